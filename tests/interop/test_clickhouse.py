@@ -63,7 +63,7 @@ def check_map(house: ClickHouse, rows: int) -> None:
                       'numbers(%d, 100))' % (rows - 50)), '50')
 
 
-def test_keeper_map_and_transactions() -> None:
+def test_keeper_map_tables_and_transactions_work() -> None:
     with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         check_map(house, 100)
         house.query("ALTER TABLE map UPDATE v = 'y' WHERE k < 10")
@@ -82,7 +82,7 @@ def test_large_table_needs_few_requests() -> None:
         assert requests < 200, requests
 
 
-def test_identity_chroot_and_restricted_root() -> None:
+def test_authenticated_client_works_with_chroot_and_restricted_root() -> None:
     named_tests.require_long()
     login = 'house:secret'
     with Ensemble().running() as e:
@@ -141,7 +141,7 @@ def test_unsupported_handshake_names_the_setting() -> None:
             equal(server.metrics()['zk_global_sessions'], '0')
 
 
-def test_disabled_features_override_copied_znodes() -> None:
+def test_disabled_keeper_features_override_stored_feature_flags() -> None:
     with CorralServer(CONFIG + 'keeperFeatures=none\n') as server:
         with zkwire.open_session(server.address) as conn:
             conn.must('create', path='/keeper')

@@ -53,7 +53,7 @@ def test_insert_of_too_many_rows_keeps_the_session() -> None:
         check_failure_keeps_session(server, house, INSERT % 70000)
 
 
-def test_lookup_of_many_keys_is_limited_only_beyond_262144() -> None:
+def test_lookup_of_more_than_262144_keys_fails_but_keeps_the_session() -> None:
     lookup = ('SELECT count() FROM map WHERE k IN (SELECT * FROM numbers(%d)) '
               'SETTINGS max_block_size=300000')
     with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:

@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""ClickHouse and Patroni with PostgreSQL do their usual work inside a fence,
-with nothing but a login. Then the quota is full, each of Corral's servers dies
-in turn, and Patroni's primary: they recover. ClickHouse needs a spare node for
-each replica to do so by itself.
+"""ClickHouse and Patroni (with PostgreSQL) work normally under a subtree ACL,
+and need only credentials to do so. They also recover when the quota is
+exhausted, when each Corral server is killed in turn, and when Patroni's
+primary is killed. To recover without help, ClickHouse needs enough quota for
+one more znode per replica.
 
     LONG=yes test_fenced_systems.py [NAME...]
 
-Takes Debian's clickhouse-server, patroni and postgresql. Exit status 77
-without LONG."""
+Requires Debian's clickhouse-server, patroni and postgresql. The exit status is
+77 without LONG."""
 
 import contextlib
 import glob
@@ -48,7 +49,7 @@ CLICKHOUSE_CONFIG = """<yandex>
 
 
 class Program:
-    """One with a directory and a log, and a port for HTTP."""
+    """A process that has its own directory, log file and HTTP port."""
 
     def __init__(self, team: Team, name: str) -> None:
         self.name = name
@@ -79,7 +80,7 @@ class Program:
         self.process.wait()
 
     def http(self, path: str, body: Any = None) -> str:
-        """The answer; that of an error begins with a !."""
+        """Returns the response body, or "!" followed by the error."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
             with opener.open('http://127.0.0.1:%d%s' % (self.port, path), body,
@@ -128,7 +129,7 @@ class ClickHouse(Program):
                  '%r for %s' % (wanted, text), DEADLINE)
 
 
-def test_clickhouse() -> None:
+def test_clickhouse_recovers_under_a_subtree_acl_and_a_full_quota() -> None:
     if not shutil.which('clickhouse-server'):
         raise named_tests.Skip('no clickhouse-server')
     with Team() as team:
@@ -139,7 +140,8 @@ def test_clickhouse() -> None:
                 stdin=b'sync\ncount /shop/tables/kept/leader_election'))
 
         def recover(rows: int) -> None:
-            """Each has a session, sees the other, and has all rows."""
+            """Waits until each replica has a session, sees the other replica,
+            and has all rows."""
             for replica in both:
                 replica.answers('SELECT is_readonly, is_session_expired, '
                                 'active_replicas FROM system.replicas',
@@ -171,7 +173,8 @@ def test_clickhouse() -> None:
             for _ in team.failovers():
                 recover(6)
 
-            # Without room for that it gives up, and has to be told.
+            # Without spare quota for that znode, a replica gives up and must
+            # be restarted manually.
             team.fill()
             for server in team.servers.servers:
                 server.kill()
@@ -192,7 +195,8 @@ def test_clickhouse() -> None:
 # ---- Patroni ---------------------------------------------------------------
 
 class Patroni(Program):
-    """Its release has no digest login: it shows a certificate."""
+    """Authenticates with a certificate, because this release of Patroni does
+    not support the digest scheme."""
 
     def __init__(self, team: Team, name: str, authority: Authority,
                  hosts: List[str], programs: str) -> None:
@@ -225,7 +229,7 @@ class Patroni(Program):
                                 'HOME=' + self.directory]
 
     def kill(self) -> None:
-        """As its machine would: PostgreSQL goes, too."""
+        """Also terminates PostgreSQL, as a failure of the machine would."""
         super().kill()
         with contextlib.suppress(FileNotFoundError, ProcessLookupError), \
                 open(self.path('data/postmaster.pid')) as file:
@@ -242,7 +246,7 @@ class Patroni(Program):
         return not self.http('/' + role).startswith('!')
 
 
-def test_patroni() -> None:
+def test_patroni_fails_over_under_a_subtree_acl_and_a_full_quota() -> None:
     found = glob.glob('/usr/lib/postgresql/*/bin/postgres')
     if not found or not shutil.which('patroni'):
         raise named_tests.Skip('no patroni, or no postgresql')
@@ -260,7 +264,8 @@ def test_patroni() -> None:
             for name in ('one', 'two')]
 
     def roles() -> List[Patroni]:
-        """The primary and the replica."""
+        """Waits for a primary and a replica, and returns them in that
+        order."""
         order: List[Patroni] = wait_for(lambda: next(
             ([a, b] for a, b in (both, both[::-1])
              if a.has_role('primary') and b.has_role('replica')), None),
@@ -278,7 +283,7 @@ def test_patroni() -> None:
         equal(primary.sql('CREATE TABLE kept (n int)'), '')
         replicates(0)
 
-        team.fill(spare_bytes=100)  # positions in the log get more digits
+        team.fill(spare_bytes=100)  # The stored WAL positions gain digits.
         for i in team.failovers():
             replicates(1 + i)
         equal(roles(), [primary, replica])

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Apache Kafka 3.9, the last one that keeps its state in ZooKeeper, on three
-Corral servers. While they and Kafka's controller are killed, it loses no
-message that it acknowledged, and no broker its session.
+"""Runs Apache Kafka 3.9, the last release that stores its state in ZooKeeper,
+on three Corral servers. While the servers and Kafka's controller are killed,
+no acknowledged message may be lost, and no running broker may lose its
+session.
 
     LONG=yes test_kafka.py
 
-Takes Kafka from Maven, or from the jars in KAFKA_JARS. Exit status 77 without
-LONG or Kafka."""
+Downloads Kafka with Maven, or uses the jars in KAFKA_JARS. The exit status is
+77 without LONG or if Kafka is unavailable."""
 
 import glob
 import json
@@ -46,7 +47,7 @@ DEADLINE = 300
 
 
 def jars(directory: str) -> str:
-    """The folder that has them; '' where they cannot be had."""
+    """Returns the directory of Kafka's jars, or '' if they are unavailable."""
     if 'KAFKA_JARS' in os.environ:
         return os.environ['KAFKA_JARS']
     return maven.jars(directory, 'org.apache.kafka:kafka_2.13:' + VERSION,
@@ -89,7 +90,7 @@ class Kafka:
         self.brokers[number].wait()
 
     def tool(self, name: str, *words: str) -> 'subprocess.Popen[str]':
-        """One of Kafka's, which prints into a file for told()."""
+        """Starts a Kafka tool, and saves its output in a file for told()."""
         with open(os.path.join(self.directory, name), 'w') as out, \
                 open(os.path.join(self.directory, name + '.err'), 'w') as err:
             return subprocess.Popen(
@@ -98,7 +99,8 @@ class Kafka:
                 stdin=subprocess.DEVNULL, stdout=out, stderr=err, text=True)
 
     def told(self, name: str, event: str) -> Set[str]:
-        """The values of messages of which a tool has told this."""
+        """Returns the values of the messages for which a tool has reported
+        this event."""
         values = set()
         with open(os.path.join(self.directory, name)) as lines:
             for line in lines:
@@ -121,13 +123,14 @@ class Kafka:
 
 
 class Watcher:
-    """What Kafka has in Corral."""
+    """Reads the state that Kafka stores in Corral."""
 
     def __init__(self, hosts: str) -> None:
         self.zk = Kazoo(hosts, timeout=20)
 
     def controller(self) -> int:
-        """The broker that is it; 0 while there is none."""
+        """Returns the controller's broker ID, or 0 if there is no
+        controller."""
         try:
             return int(json.loads(self.zk.get('/kafka/controller')[0])
                        ['brokerid'])
@@ -135,7 +138,7 @@ class Watcher:
             return 0
 
     def sessions(self) -> Dict[int, int]:
-        """Those of the brokers."""
+        """Maps each broker's ID to its session ID."""
         found = {}
         for name in self.zk.get_children('/kafka/brokers/ids'):
             stat = self.zk.exists('/kafka/brokers/ids/' + name)
@@ -144,7 +147,7 @@ class Watcher:
         return found
 
     def in_sync(self) -> bool:
-        """Whether each partition has all its copies."""
+        """Returns true if all replicas of every partition are in sync."""
         base = '/kafka/brokers/topics/%s/partitions/' % TOPIC
         try:
             return all(len(json.loads(self.zk.get(
@@ -199,7 +202,7 @@ def run(kafka: Kafka, servers: Ensemble) -> str:
         restart(server)
     assert watcher.sessions() == sessions, (watcher.sessions(), sessions)
 
-    # Kafka's own failover, with Corral's in the middle of it.
+    # Kill Corral's leader during a failover of Kafka's controller.
     controller = watcher.controller()
     kafka.kill(controller)
     leader = servers.leader()
@@ -226,7 +229,7 @@ def script_fixture() -> Iterator[None]:
     yield
 
 
-def test_kafka() -> None:
+def test_kafka_loses_no_acknowledged_message_during_failovers() -> None:
     if not shutil.which('java') or not (
             'KAFKA_JARS' in os.environ or shutil.which('mvn')):
         raise named_tests.Skip('java or mvn is not installed')

@@ -367,7 +367,7 @@ def expect_violation(message: str, check: Callable[..., None],
         raise AssertionError('not detected: ' + message)
 
 
-def test_the_check_of_the_data_detects_each_violation() -> None:
+def test_the_data_checker_detects_each_kind_of_violation() -> None:
     first, second = '0-0000000000', '1-0000000001'
     both = {0: Reply(0, '/s/' + first), 1: Reply(0, '/s/' + second)}
     unknown = dict.fromkeys(both, Reply(CONNECTION_LOSS, '-'))

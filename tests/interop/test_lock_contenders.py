@@ -99,7 +99,7 @@ def contend(s: Server, add_theirs: Any) -> None:
 
 
 @each_server_if_long
-def test_with_curator(s: Server) -> None:
+def test_lock_is_exclusive_with_curator_contenders(s: Server) -> None:
     def add_curator(contest: Round) -> None:
         for number in range(THEIRS):
             name = 'c%d-%d' % (s.paths, number)
@@ -113,7 +113,7 @@ def test_with_curator(s: Server) -> None:
 
 
 @each_server_if_long
-def test_with_kazoo(s: Server) -> None:
+def test_lock_is_exclusive_with_kazoo_contenders(s: Server) -> None:
     def add_kazoo(contest: Round) -> None:
         contest.threads += [
             contest.kazoo_thread(lambda zk: zk.Lock(contest.path), 'lock',
@@ -123,7 +123,7 @@ def test_with_kazoo(s: Server) -> None:
 
 
 @each_server_if_long
-def test_with_an_earlier_release(s: Server) -> None:
+def test_lock_is_exclusive_with_an_earlier_libcorral(s: Server) -> None:
     def add_released(contest: Round) -> None:
         if RELEASED is None:
             contest.add_libcorral(THEIRS, 'kazoo-only')

@@ -36,7 +36,7 @@ def check_exclusive(agent: Agent, layout: str) -> None:
     agent.take(others[0])
 
 
-def test_overflow_never_gives_two_holders() -> None:
+def test_lock_stays_exclusive_after_sequence_number_overflow() -> None:
     if not apache_server.available():
         raise named_tests.Skip('needs java and zookeeper.jar')
     with tempfile.TemporaryDirectory() as directory, subprocess.Popen(

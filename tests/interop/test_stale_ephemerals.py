@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Apache Kafka 3.9 and ClickHouse 18.16 are killed and started again at once.
-Without corral guard they meet the nodes of their last run; under it they do
-not, whether the guard was killed with them or not.
+"""Kills Apache Kafka 3.9 and ClickHouse 18.16, and restarts them immediately.
+Without corral guard, they find the ephemeral znodes of their previous run.
+Under the guard they do not, even if the guard is killed with them.
 
     LONG=yes test_stale_ephemerals.py [NAME...]
 
-Takes Kafka as test_kafka.py does, and Debian 12's clickhouse-server from PATH.
-Exit status 77 without LONG."""
+Downloads Kafka as test_kafka.py does, and requires Debian 12's
+clickhouse-server in PATH. The exit status is 77 without LONG."""
 
 import os
 import shutil
@@ -55,9 +55,9 @@ CLICKHOUSE_USERS = """<yandex>
 
 
 class Program:
-    """One that has the ephemeral node `node` while it serves, and whose log
-    says `complaint` if that exists. Its configuration names the port of the
-    servers, as it would on a machine with one of them."""
+    """An application that owns the ephemeral znode `node` while it is serving,
+    and that logs `complaint` if the znode already exists. Its configuration
+    contains a local port, as it would on a machine that also runs a server."""
     node = complaint = ''
 
     def __init__(self, directory: str, e: Ensemble, zk: Kazoo) -> None:
@@ -108,7 +108,7 @@ class Program:
         return 0 if stat is None else int(stat.ephemeralOwner)
 
     def comes_up(self, old_session: int) -> bool:
-        """False: it has met its ghost."""
+        """Waits for the start. Returns false if a stale znode prevented it."""
         wait_for(lambda: self.complaint in self.log() or (
             self.session() not in (0, old_session) and self.serves()),
             'its start', DEADLINE)
@@ -133,7 +133,7 @@ class Kafka(Program):
         self.port = self.ports.take()
 
     def command(self, port: int) -> List[str]:
-        # Longer than a start takes on a busy machine.
+        # The session timeout exceeds the startup time on a busy machine.
         config = kafka.CONFIG % (1, self.port, 'data', '127.0.0.1:%d' % port
                                  ) + 'zookeeper.session.timeout.ms=120000\n'
         return ['java', '-Xmx300m', '-Dlog4j.configuration=file:' +
@@ -164,7 +164,7 @@ class ClickHouse(Program):
             'config.xml', CLICKHOUSE_CONFIG % dict(vars(self), servers=port))]
 
     def query(self, text: str) -> Optional[str]:
-        """None: it has failed."""
+        """Returns the result, or None if the query fails."""
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler(
                     {})).open('http://127.0.0.1:%d/' % self.http,
@@ -180,7 +180,7 @@ class ClickHouse(Program):
         return super().session()
 
     def serves(self) -> bool:
-        """It takes a row, and has those of the runs before."""
+        """Inserts a row, and checks that the rows of earlier runs exist."""
         if self.query('INSERT INTO kept VALUES (%d)' % self.rows) is None:
             return False
         self.rows += 1
@@ -216,11 +216,11 @@ def restarts(kind: Any) -> None:
             zk.stop()
 
 
-def test_kafka() -> None:
+def test_guard_removes_stale_ephemerals_when_kafka_restarts() -> None:
     restarts(Kafka)
 
 
-def test_clickhouse() -> None:
+def test_guard_removes_stale_ephemerals_when_clickhouse_restarts() -> None:
     restarts(ClickHouse)
 
 

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Test suites that start ZooKeeper, with the lines of docs/install.md: kazoo's
-and Curator's own tests of their recipes run on ZooKeeper and then on Corral,
-where all must pass that did before. Prints the times. The lines that start
-corrald --ephemeral are run in each language.
+"""Checks the instructions in docs/install.md for test suites that start
+ZooKeeper. The recipe tests of kazoo and Curator run on ZooKeeper and then on
+Corral, and their durations are printed. Every test that passes on ZooKeeper
+must also pass on Corral. The script also runs each language's example for
+starting corrald --ephemeral.
 
     LONG=yes test_suites.py [NAME...]
 
-Takes Curator's tests from Maven. Exit status 77 without LONG."""
+Downloads Curator's tests with Maven. The exit status is 77 without LONG."""
 
 import os
 import re
@@ -39,14 +40,15 @@ CURATOR_JARS = ('org.apache.curator:curator-recipes:5.9.0',
                 'org.junit.jupiter:junit-jupiter-api:5.10.2',
                 'org.awaitility:awaitility:4.2.0',
                 'org.apache.commons:commons-math:2.2')
-# Those with one server, which they do not reach into.
+# These tests use a single server and do not access its internals.
 CURATOR = ('atomic.TestDistributedAtomicLong',
            'barriers.TestDistributedBarrier', 'cache.TestNodeCache',
            'queue.TestDistributedIdQueue', 'queue.TestSimpleDistributedQueue',
            'shared.TestSharedCount')
 CURATOR_LARGE_MULTI = ('org.apache.curator.framework.recipes.cache.'
                        'TestCuratorCache#testGreaterThan64kZNodes')
-# Around the lines of a language: print the address, and end with the input.
+# For each language, a program that contains the example, prints the server's
+# address, and exits when its input ends.
 PROGRAMS = {
     'python': ([sys.executable, 'main.py'], 'import subprocess, sys\n%s\n'
                'print(hosts, flush=True); sys.stdin.read()'),
@@ -72,8 +74,8 @@ def cpu_s() -> float:
 
 def passed(server: str, command: List[str], env: Dict[str, str],
            report: str) -> Set[str]:
-    """Runs a suite that writes a report as JUnit's, and names its good tests.
-    """
+    """Runs a suite that writes a JUnit report, and returns the names of the
+    tests that passed."""
     began, cpu = time.monotonic(), cpu_s()
     with tempfile.TemporaryDirectory(prefix='suite-') as place:
         done = capture(command, merge=True, env=dict(env, TMPDIR=place),
@@ -99,7 +101,7 @@ def compare(run: Callable[[str], Set[str]]) -> Set[str]:
     return after
 
 
-def test_kazoo() -> None:
+def test_kazoo_recipe_tests_pass_as_on_zookeeper() -> None:
     def run(server: str) -> Set[str]:
         env = with_path(OURS) if server == 'Corral' else with_path()
         env.update(ZOOKEEPER_VERSION='3.8.0',
@@ -113,7 +115,7 @@ def test_kazoo() -> None:
     compare(run)
 
 
-def test_curator() -> None:
+def test_curator_recipe_tests_pass_as_on_zookeeper() -> None:
     with tempfile.TemporaryDirectory(prefix='curator-') as place:
         jars = maven.jars(place, *CURATOR_JARS)
         if not jars:
@@ -137,7 +139,8 @@ def is_refused(hosts: str) -> bool:
 
 
 def run_lines(language: str) -> None:
-    """The server serves, and neither it nor the program outlives the other."""
+    """Runs a language's example. Checks that the server works, and that it
+    exits together with the program."""
     command, program = PROGRAMS[language]
     if not shutil.which(command[0]):
         raise named_tests.Skip('no ' + command[0])
@@ -158,19 +161,19 @@ def run_lines(language: str) -> None:
         wait_for(lambda: is_refused(hosts), 'the end of the server')
 
 
-def test_python() -> None:
+def test_python_example_starts_and_stops_a_temporary_server() -> None:
     run_lines('python')
 
 
-def test_java() -> None:
+def test_java_example_starts_and_stops_a_temporary_server() -> None:
     run_lines('java')
 
 
-def test_go() -> None:
+def test_go_example_starts_and_stops_a_temporary_server() -> None:
     run_lines('go')
 
 
-def test_node() -> None:
+def test_nodejs_example_starts_and_stops_a_temporary_server() -> None:
     run_lines('js')
 
 

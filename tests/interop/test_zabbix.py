@@ -41,7 +41,7 @@ def check_items(server: Any) -> None:
     assert re.match(r'[0-9.]+', metrics['version'])
 
 
-def test_standalone_server() -> None:
+def test_standalone_server_reports_the_zabbix_metrics() -> None:
     with CorralServer(config=ADMIN + 'snapCount=100\n') as server:
         check_items(server)
         conn = zkwire.open_session(server.address)
@@ -70,7 +70,7 @@ def test_standalone_server() -> None:
         assert monitor(server)['connection_drop_count'] == 0
 
 
-def test_session_that_moves_in_an_ensemble() -> None:
+def test_moved_session_is_counted_as_dropped_and_revalidated() -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
         wait_for(lambda: len(ensemble.followers()) == 2, 'two followers')
