@@ -1,7 +1,7 @@
-"""Debians of their own, each in a directory: bare as debootstrap makes them,
-from where this machine has its packages, and copies to install things in. To
-be used after own_mounts(), as root. What takes long to make stays in
-build-tests/packages."""
+"""Creates isolated Debian systems, each in its own directory. debootstrap
+builds a minimal system from this machine's package mirror, and the tests
+install packages into copies of that system. Run as root, and call own_mounts()
+first. Results that take long to build are cached in build-tests/packages."""
 
 import fcntl
 import os
@@ -36,7 +36,8 @@ def run(*command: str, cwd: str = '/') -> str:
 
 
 def own_mounts() -> None:
-    """What is mounted goes with this process, which unshare becomes."""
+    """Executes this script again in a new mount namespace, so that its mounts
+    disappear when the process exits."""
     if os.environ.get(MOUNTS) != str(os.getpid()):
         os.environ[MOUNTS] = str(os.getpid())
         os.execvp('unshare', ['unshare', '--mount', sys.executable, '-u',
@@ -44,7 +45,7 @@ def own_mounts() -> None:
 
 
 def put_source(commit: str, directory: str) -> None:
-    """The files of a commit, as a fresh clone has them."""
+    """Extracts the files of a commit, as they would be in a fresh clone."""
     shutil.rmtree(directory, ignore_errors=True)
     os.makedirs(directory)
     archive = directory + '.tar'
@@ -54,7 +55,7 @@ def put_source(commit: str, directory: str) -> None:
 
 
 def packages(*purposes: str) -> typing.List[str]:
-    """Those that scripts/packages has for them."""
+    """Returns the packages that scripts/packages lists for these purposes."""
     with open(os.path.join(SOURCE, 'scripts', 'packages')) as lines:
         rows = [line.split() for line in lines]
     return [name for row in rows for name in row[1:]
@@ -62,10 +63,10 @@ def packages(*purposes: str) -> typing.List[str]:
 
 
 class Debian:
-    """A release by its number, in the directory root."""
+    """A Debian system of the given release number, in the directory root."""
 
     def __init__(self, release: str, name: str, keep: bool = False) -> None:
-        """keep: with what was installed there before."""
+        """If keep is true, reuses the system of an earlier run."""
         self.release = release
         self.root = os.path.join(PLACE, release, name)
         if not (keep and os.path.exists(self.root + '.done')):
@@ -81,7 +82,7 @@ class Debian:
         base = os.path.join(PLACE, self.release, 'bare')
         os.makedirs(os.path.dirname(base), exist_ok=True)
         with open(base + '.lock', 'w') as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)  # tests run at the same time
+            fcntl.flock(lock, fcntl.LOCK_EX)  # Tests run concurrently.
             if os.path.exists(base + '.done'):
                 return base
             shutil.rmtree(base, ignore_errors=True)
@@ -89,7 +90,7 @@ class Debian:
                           'Created-By: Packages', 'Label: Debian')
             run('debootstrap', '--variant=minbase', RELEASES[self.release],
                 base, mirrors.split()[0])
-            # Nobody needs it after a power cut.
+            # Skip dpkg's syncs, because the system need not survive a crash.
             with open(base + '/etc/dpkg/dpkg.cfg.d/fast', 'w') as config:
                 config.write('force-unsafe-io\n')
             with open(base + '/etc/hosts', 'w') as hosts:
@@ -98,13 +99,15 @@ class Debian:
         return base
 
     def command(self, *command: str) -> typing.List[str]:
-        """What env takes can precede it."""
+        """Returns the command line that runs a command in the chroot. The
+        command may begin with options and variables for env(1)."""
         return ['chroot', self.root, 'env', *command]
 
     def booted(self, *command: str) -> typing.List[str]:
-        """As command(), but as on a machine of its own: with devices, with
-        the right to make namespaces, which a chroot lacks, and with nothing of
-        our environment. All that it starts ends with it."""
+        """Works like command(), but resembles a separate machine. The command
+        has devices, may create namespaces (which a chroot forbids), and
+        inherits no environment variables. All processes that it starts exit
+        with it."""
         return ['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount',
                 '--pid', '--fork', '--kill-child', 'sh', '-euc', BOOT,
                 self.root, 'env', '-i', 'HOME=/root', 'LANG=C.UTF-8',
@@ -121,7 +124,7 @@ class Debian:
         self.apt('install', *packages(*purposes))
 
     def mount(self, source: str, path: str) -> None:
-        """A directory of this machine, which both see."""
+        """Bind-mounts a directory of this machine into the system."""
         os.makedirs(source, exist_ok=True)
         os.makedirs(self.root + path, exist_ok=True)
         run('mount', '--bind', source, self.root + path)

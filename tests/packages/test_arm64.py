@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""Corral for arm64: Debian's cross compiler builds it without a warning, and
-its unit tests run under qemu. That shows what an unsigned char, another
-alignment or another system call breaks, but not what the weaker order of a
-real processor's memory does.
+"""Checks that Debian's cross compiler builds Corral for arm64 without
+warnings, and runs the unit tests under qemu. This finds bugs that are caused
+by an unsigned char type, different alignment or different system calls, but
+not by the weaker memory ordering of a real processor.
 
 Run as root: tests/packages/test_arm64.py [PROGRAM...]
-PROGRAM is one such as unit-zab; without any all run, in a Debian 13 of their
-own. They take each fifth of their drawn cases, with TEST_STEP=N each N-th.
-Exit status 77 on Linux before 6.7, where qemu could only be registered for the
-whole machine."""
+
+PROGRAM is a unit test program such as unit-zab, and the default is all of
+them. They run in an isolated Debian 13 system. Randomized tests run every
+fifth case, or every Nth case with TEST_STEP=N. The exit status is 77 on Linux
+before 6.7, where qemu could only be registered for the whole machine."""
 
 import os
 import platform
@@ -29,8 +30,9 @@ configured /corral/build --host=aarch64-linux-gnu --enable-werror \\
 unit=$(make -C /corral/build -s print-unit-tests)
 built /corral/build corrald corral $unit
 echo $unit'''
-# Criterion starts its program anew for each test, so the kernel must know
-# that qemu runs it. In a user namespace the rest of the machine is not told.
+# Criterion executes its program again for each test, so qemu must be
+# registered with the kernel. In a user namespace, the registration does not
+# affect the rest of the machine.
 EMULATED = '''mount -t binfmt_misc none /proc/sys/fs/binfmt_misc
 cat /usr/lib/binfmt.d/qemu-aarch64.conf >/proc/sys/fs/binfmt_misc/register
 mount -t tmpfs tmp /tmp
@@ -39,7 +41,7 @@ exec "$@"'''
 
 
 def install(tree: Debian) -> None:
-    """The libraries for arm64, the tools for this machine."""
+    """Installs the arm64 libraries and the build tools for this machine."""
     tree.run('dpkg', '--add-architecture', 'arm64')
     tree.apt('update')
     tree.apt('install', *debian.packages('arm64'),
@@ -48,7 +50,7 @@ def install(tree: Debian) -> None:
 
 
 def build(tree: Debian) -> List[str]:
-    """Gives the programs of unit tests."""
+    """Builds Corral, and returns the names of the unit test programs."""
     debian.put_source('HEAD', tree.root + '/corral')
     tree.mount(os.path.join(debian.PLACE, tree.release, 'ccache'),
                '/corral/build-tests/ccache')

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-"""The two commands of the README in a fresh clone, on a Debian that has
-nothing installed: ./quickstart, with what follows it there, and ./runtests.
-Then tools/container/image.py, as docs/install.md calls it.
+"""Runs the README's two commands in a fresh clone on a minimal Debian system:
+./quickstart with the examples that follow it, and ./runtests. Then runs
+tools/container/image.py as described in docs/install.md.
 
 Run as root: tests/packages/test_commands.py RELEASE [ARGUMENT...]
-RELEASE is Debian's, 12 or 13. The arguments are those of runtests. The logs
-stay in build-tests/packages/RELEASE/commands/corral/build-tests/logs."""
+
+RELEASE is the Debian release, 12 or 13. The arguments are passed to runtests.
+The logs are kept in
+build-tests/packages/RELEASE/commands/corral/build-tests/logs."""
 
 import os
 import subprocess
@@ -14,7 +16,7 @@ import sys
 import debian
 from debian import Debian
 
-# In a network of its own, so that the ports are free.
+# This script runs in its own network namespace, so that the ports are free.
 README = '''ip link set lo up
 mkfifo /tmp/said
 ./quickstart >/tmp/said &
@@ -34,7 +36,7 @@ def main() -> int:
                  '|'.join(debian.RELEASES))
     debian.own_mounts()
     tree = Debian(sys.argv[1], 'commands')
-    # Packages start no services here.
+    # Prevent the installed packages from starting services.
     with open(tree.root + '/usr/sbin/policy-rc.d', 'w') as policy:
         policy.write('#!/bin/sh\nexit 101\n')
         os.fchmod(policy.fileno(), 0o755)

@@ -187,7 +187,7 @@ def new_reader() -> Iterator[Reader]:
                 terminal.close()
 
 
-def test_the_commands_of_the_readme() -> None:
+def test_readme_commands_print_the_documented_output() -> None:
     steps = examples('README.md')
     assert [step.command.split()[1] for step in steps] == [
         'create', 'get', 'lock'], steps
@@ -198,7 +198,7 @@ def test_the_commands_of_the_readme() -> None:
         server.press_ctrl_c()
 
 
-def test_the_guide_from_start_to_finish() -> None:
+def test_getting_started_guide_works_from_start_to_finish() -> None:
     steps = examples(GUIDE)
     with new_reader() as reader:
         server = reader.follow(steps, './quickstart')
@@ -223,7 +223,7 @@ def test_the_guide_from_start_to_finish() -> None:
         restarted.finish()
 
 
-def test_the_lock_of_the_guide_in_several_terminals() -> None:
+def test_lock_example_grants_the_lock_to_each_terminal_in_order() -> None:
     lock = example(GUIDE, 'corral lock')
     with new_reader() as reader:
         reader.quickstart(Example('./quickstart', []))

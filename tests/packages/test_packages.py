@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""The Debian packages, as their users have them. In a Debian of its own they
-are built and installed, serve as the unit says, are upgraded under a session
-and put back, removed and purged; a program that Debian linked to Apache's
-library runs with ours.
+"""Tests the Debian packages in an isolated Debian system. The packages are
+built and installed, and the server is started as its systemd unit specifies.
+They are then upgraded and rolled back while a session is open, and finally
+removed and purged. A program that Debian linked with Apache's C client must
+run with the drop-in library.
 
 Run as root: tests/packages/test_packages.py RELEASE [BEFORE [AFTER]]
-RELEASE is Debian's, 12 or 13. The packages of commit AFTER (HEAD) replace
-those of BEFORE (the one before it). What was built stays in
-build-tests/packages."""
+
+RELEASE is the Debian release, 12 or 13. The packages of commit AFTER (default:
+HEAD) replace those of BEFORE (default: the parent of AFTER). The built
+packages are cached in build-tests/packages."""
 
 import glob
 import os
@@ -32,8 +34,8 @@ def git(*command: str) -> str:
 
 
 def built(builder: Debian, name: str) -> str:
-    """The directory with the packages of a commit. The later of two commits
-    has the higher version."""
+    """Builds the packages of a commit unless they are cached, and returns
+    their directory. A later commit gets a higher version."""
     commit = git('rev-parse', name + '^{commit}')
     place = os.path.join(debian.PLACE, builder.release, 'built', commit)
     if glob.glob(os.path.join(place, '*.changes')):
@@ -55,7 +57,7 @@ def built(builder: Debian, name: str) -> str:
 
 
 def install(tree: Debian, place: str, *names: str) -> None:
-    """Packages that were built, with what they depend on."""
+    """Installs built packages and their dependencies."""
     files = []
     for name in names:
         found, = glob.glob(os.path.join(place, name + '_*.deb'))
@@ -69,7 +71,7 @@ def status(tree: Debian, name: str) -> str:
 
 
 class Network:
-    """One with the loopback alone, so that the ports are free."""
+    """A network namespace with only a loopback interface and free ports."""
 
     def __init__(self) -> None:
         self.holder = subprocess.Popen(
@@ -90,7 +92,7 @@ class Network:
 
 
 class Service:
-    """What systemd makes of the unit, as far as a server needs it."""
+    """Emulates as much of systemd as is needed to run corral.service."""
 
     def __init__(self, tree: Debian, network: Network,
                  manager: Manager) -> None:
@@ -130,7 +132,7 @@ class Service:
 
 
 class Session:
-    """A shell of ours, which has one session for all that it is told."""
+    """A corral shell, which uses one session for all of its commands."""
 
     def __init__(self, tree: Debian, network: Network) -> None:
         self.shell = subprocess.Popen(
@@ -139,7 +141,8 @@ class Session:
             stderr=subprocess.STDOUT)
 
     def ask(self, command: str, last: str) -> str:
-        """What it says, up to the line that begins with last."""
+        """Runs a command, and returns its output up to and including the line
+        that begins with last."""
         assert self.shell.stdin and self.shell.stdout
         print(command, file=self.shell.stdin, flush=True)
         said = ''

@@ -75,7 +75,7 @@ def new_pod(**variables: str) -> Iterator[Pod]:
             pod.kill()
 
 
-def test_invalid_variables_are_named() -> None:
+def test_invalid_environment_variable_is_named_in_the_error() -> None:
     for name, value, message in (
             ('SERVICE', '', 'SERVICE must be'),
             ('REPLICAS', '08', 'REPLICAS must be'),
@@ -92,7 +92,7 @@ def test_start_hook_of_older_manifests_does_not_wait() -> None:
         assert pod.run(SCRIPT, 'join').returncode == 0
 
 
-def test_empty_pod_without_the_api_creates_nothing() -> None:
+def test_empty_pod_creates_no_ensemble_without_the_kubernetes_api() -> None:
     with new_pod(BOOTSTRAP_CONFIGMAP='corral-bootstrap') as pod:
         pod.start('cannot read the scale of StatefulSet corral')
         assert pod.process
@@ -101,7 +101,7 @@ def test_empty_pod_without_the_api_creates_nothing() -> None:
         assert os.listdir(pod.data) == ['myid']
 
 
-def test_pod_with_data_starts_without_the_api() -> None:
+def test_pod_with_data_starts_without_the_kubernetes_api() -> None:
     with new_pod() as pod:
         pod.start()
         assert pod.run('corral', 'create', '/kept').returncode == 0
@@ -136,7 +136,7 @@ def test_recovery_options_reach_the_server() -> None:
             assert ('Sessions closed' in pod.output()) == (not options)
 
 
-def test_own_line_is_restored() -> None:
+def test_pod_restores_its_own_server_line_in_zoo_cfg() -> None:
     """Release 0.2.0 dropped the line of a pod that had been removed."""
     with new_pod() as pod:
         pod.start()
@@ -149,7 +149,7 @@ def test_own_line_is_restored() -> None:
             assert 'server.1=corral-0.headless:' in file.read()
 
 
-def test_start_on_a_full_volume() -> None:
+def test_pod_starts_on_a_full_volume() -> None:
     with new_pod() as pod:
         subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=40m', 'none',
                         pod.data], check=True)
