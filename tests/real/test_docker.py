@@ -76,19 +76,19 @@ def check_ensemble(name: str, port: int = 2181) -> None:
             assert TEMPORARY not in server.log()
 
 
-def test_official() -> None:
+def test_ensemble_survives_restarts_with_official_image_settings() -> None:
     check_ensemble('official')
 
 
-def test_bitnami() -> None:
+def test_ensemble_survives_restarts_with_bitnami_settings() -> None:
     check_ensemble('bitnami')
 
 
-def test_confluent() -> None:
+def test_ensemble_survives_restarts_with_confluent_settings() -> None:
     check_ensemble('confluent', 22181)
 
 
-def test_compose_file_of_the_repository() -> None:
+def test_bundled_compose_file_keeps_data_across_restarts() -> None:
     compose = ['docker-compose', '--project-directory', SOURCE]
     corral = [CORRAL, '--servers']
     try:
@@ -105,7 +105,7 @@ def test_compose_file_of_the_repository() -> None:
 
 # ---- volumes ----
 
-def test_any_one_volume_keeps_the_data() -> None:
+def test_single_volume_at_any_supported_path_keeps_the_data() -> None:
     cases: List[Tuple[str, Dict[str, Any]]] = [
         ('/data', {}), ('/datalog', {}), ('/bitnami', {}),
         ('/bitnami/zookeeper', {'ZOO_SERVER_ID': 1}),
@@ -129,7 +129,7 @@ def test_any_one_volume_keeps_the_data() -> None:
             assert TEMPORARY not in server.log(), case
 
 
-def test_volume_inside_an_anonymous_volume_of_an_outer_engine() -> None:
+def test_docker_in_docker_volume_is_not_mistaken_for_anonymous() -> None:
     """Docker in Docker and kind keep all of their volumes at such a path."""
     with single() as server:
         server.service['volumes'] = ['%s/%s/_data/volumes/zk/_data:/data' % (
@@ -139,7 +139,7 @@ def test_volume_inside_an_anonymous_volume_of_an_outer_engine() -> None:
         assert exists(server, '/kept') and TEMPORARY not in server.log()
 
 
-def test_volume_added_later_hides_no_data() -> None:
+def test_data_is_kept_when_a_second_volume_is_added() -> None:
     for first, second in ('/data', '/datalog'), ('/datalog', '/data'):
         with single(volumes=['first:' + first], read_only=True) as server:
             create(server.up().wait_healthy(), '/kept')
@@ -148,13 +148,13 @@ def test_volume_added_later_hides_no_data() -> None:
             assert exists(server, '/kept'), first
 
 
-def test_no_volume_is_reported() -> None:
+def test_container_without_a_volume_warns_about_data_loss() -> None:
     with single() as server:
         log = server.up().wait_healthy().log()
         assert re.search('dataDir /data .*' + TEMPORARY, log), log
 
 
-def test_lost_log_stops_the_start() -> None:
+def test_missing_transaction_log_prevents_startup() -> None:
     """The entrypoint cannot change the directories of a mounted zoo.cfg."""
     with single(volumes=['data:/data']) as server:
         server.mount_file('/conf/zoo.cfg', b'clientPort=2181\ndataDir=/data\n'
@@ -178,7 +178,7 @@ def test_member_without_its_log_resynchronizes() -> None:
         assert 'transaction log is missing from /datalog' in server.log()
 
 
-def test_variables_of_another_image_hide_no_data() -> None:
+def test_startup_fails_if_bitnami_variables_would_hide_existing_data() -> None:
     with single(volumes=['data:/data']) as server:
         create(server.up().wait_healthy(), '/kept')
         server.service['environment'] = {'ZOO_PORT_NUMBER': 2999}
@@ -187,7 +187,7 @@ def test_variables_of_another_image_hide_no_data() -> None:
         check_refuses(server, '/data contains Corral data')
 
 
-def test_mounted_config_hides_no_data() -> None:
+def test_startup_fails_if_a_mounted_config_would_hide_existing_data() -> None:
     with single(volumes=['data:/data']) as server:
         create(server.up().wait_healthy(), '/kept')
         server.mount_file('/conf/zoo.cfg',
@@ -195,7 +195,7 @@ def test_mounted_config_hides_no_data() -> None:
         check_refuses(server, '/data contains Corral data')
 
 
-def test_changed_mount_point_hides_no_data() -> None:
+def test_startup_fails_if_a_new_mount_point_would_hide_existing_data() -> None:
     for first, second in (('/bitnami', '/bitnami/zookeeper'),
                           ('/bitnami/zookeeper', '/bitnami'),
                           ('/data', '/bitnami'), ('/bitnami', '/data')):
@@ -209,7 +209,7 @@ def test_changed_mount_point_hides_no_data() -> None:
             assert exists(server.up().wait_healthy(), '/kept'), first
 
 
-def test_changed_log_directory_hides_no_data() -> None:
+def test_startup_fails_if_a_new_log_directory_would_hide_the_log() -> None:
     """A server that was killed early has all of its data in the log."""
     cases: List[Tuple[List[str], Dict[str, Any], str, str]] = [
         (['data:/data'], {}, '/data', 'transaction log is in /data,'),
@@ -242,7 +242,7 @@ def data_of_zookeeper() -> Iterator[Tuple[str, str]]:
         yield place + '/data/version-2', place + '/log/version-2'
 
 
-def test_volumes_of_zookeeper() -> None:
+def test_zookeeper_volumes_are_imported_only_once() -> None:
     """The data is imported once, and ZooKeeper's files stay in place."""
     with data_of_zookeeper() as (snapshots, log):
         for name, port, data_dir, log_dir, owner in (
@@ -266,7 +266,7 @@ def test_volumes_of_zookeeper() -> None:
                 assert 'log.1' in left, left
 
 
-def test_data_of_zookeeper_in_unusual_places() -> None:
+def test_zookeeper_data_in_unusual_places_is_imported_or_reported() -> None:
     with data_of_zookeeper() as (snapshots, log):
         for volume in '/data', '/datalog':  # The other volume is anonymous.
             with single(volumes=['only:' + volume]) as server:
@@ -289,7 +289,7 @@ def test_data_of_zookeeper_in_unusual_places() -> None:
             assert 'ZooKeeper data in /opt/zookeeper/data' in server.log()
 
 
-def test_myid_that_a_power_cut_left_empty() -> None:
+def test_server_starts_with_an_empty_myid_file() -> None:
     with single(environment={'ZOO_STANDALONE_ENABLED': 'false'}) as server:
         empty = os.path.join(server.project.directory, 'myid')
         open(empty, 'w').close()
@@ -297,7 +297,7 @@ def test_myid_that_a_power_cut_left_empty() -> None:
         server.up().wait_healthy()
 
 
-def test_files_of_root_in_the_users_volumes() -> None:
+def test_server_starts_with_root_owned_files_in_its_volumes() -> None:
     """A server that ran as root in another image leaves such files."""
     with single() as server:
         create(server.up().wait_healthy(), '/a')
@@ -307,14 +307,14 @@ def test_files_of_root_in_the_users_volumes() -> None:
         assert exists(server.up().wait_healthy(), '/a')
 
 
-def test_read_only_root_without_a_volume() -> None:
+def test_read_only_container_without_a_volume_fails_with_a_hint() -> None:
     with alone('users') as server:
         server.service['read_only'] = True
         assert server.up().wait() == 1
         assert 'Mount a volume there' in server.log()
 
 
-def test_full_volume() -> None:
+def test_full_volume_allows_reads_and_writes_resume_after_cleanup() -> None:
     """The server starts and reads, and writes once there is free space."""
     with tempfile.TemporaryDirectory(prefix='corral-full-') as volume, \
             contextlib.ExitStack() as stack:
@@ -336,7 +336,7 @@ def test_full_volume() -> None:
                  'writes to work')
 
 
-def test_history_on_volumes_of_different_sizes() -> None:
+def test_history_works_on_volumes_of_different_sizes() -> None:
     for sizes in ('10G', '1G'), ('100M', '1G'):
         with alone('hardened') as server:
             server.service['tmpfs'] = ['/data:mode=1777,size=%s' % sizes[0],
@@ -348,7 +348,7 @@ def test_history_on_volumes_of_different_sizes() -> None:
 
 # ---- upgrades ----
 
-def test_volumes_of_each_release() -> None:
+def test_volumes_written_by_every_release_are_readable() -> None:
     """Each archive contains the files of a server that was killed."""
     for archive in glob.glob(SOURCE + '/tests/released/*/data.tar.xz'):
         with single(volumes=['data:/data', 'log:/datalog']) as server:
@@ -411,12 +411,12 @@ def check_upgrade(old: Callable[[Dict[str, Any]], Dict[str, Any]]) -> None:
                 assert len(names) == 5000 + 9
 
 
-def test_upgrade_from_the_released_image() -> None:
+def test_upgrade_from_the_released_image_keeps_sessions_and_data() -> None:
     require_released_image()
     check_upgrade(lambda service: dict(service, image=RELEASED_IMAGE))
 
 
-def test_upgrade_from_an_image_of_the_user() -> None:
+def test_upgrade_from_a_custom_image_keeps_sessions_and_data() -> None:
     """Release 0.2.0 had no image, so its users ran corrald as root."""
     if not RELEASED:
         raise named_tests.Skip('CORRALD_RELEASED is not set')
@@ -429,7 +429,7 @@ def test_upgrade_from_an_image_of_the_user() -> None:
         volumes=[*service['volumes'], RELEASED + ':/old-corrald:ro']))
 
 
-def test_upgrade_with_data_in_anonymous_volumes() -> None:
+def test_upgrade_keeps_data_in_anonymous_volumes_and_warns() -> None:
     """Release 0.3.0 ignored a volume at /bitnami without variables, and kept
     the log in an anonymous volume if only /data had a name."""
     require_released_image()
@@ -452,7 +452,7 @@ def test_upgrade_with_data_in_anonymous_volumes() -> None:
             assert exists(server, '/kept') and TEMPORARY not in server.log()
 
 
-def test_rollback_of_a_server_with_one_volume() -> None:
+def test_rollback_of_a_server_with_one_volume_keeps_the_data() -> None:
     """Release 0.3.0 must be told where the log is, as upgrading.md says."""
     require_released_image()
     for volume, variables in (
@@ -473,7 +473,7 @@ def test_rollback_of_a_server_with_one_volume() -> None:
 
 # ---- variables and commands ----
 
-def test_single_servers() -> None:
+def test_standalone_compose_services_support_the_zookeeper_scripts() -> None:
     with Project(read_services('alone')) as project:
         servers = {server.name: server for server in project.up()}
         for words in (['status'], ['status', 'zoo.cfg'],
@@ -496,7 +496,7 @@ def test_single_servers() -> None:
         assert cli.returncode != 0 and 'auth' in cli.stderr.lower(), cli
 
 
-def test_variables_that_contradict() -> None:
+def test_conflicting_server_id_variables_prevent_startup() -> None:
     with single(environment={'ZOO_MY_ID': 1, 'ZOO_SERVER_ID': 2}) as server:
         assert server.up().wait() == 1
         assert 'server IDs: 2 and 1 (from ZOO_MY_ID)' in server.log()
@@ -513,14 +513,14 @@ def test_wrong_server_id_is_not_stored() -> None:
         server.up().wait_healthy()
 
 
-def test_check_reports_a_wrong_value() -> None:
+def test_check_option_reports_an_invalid_setting() -> None:
     result = attempt('docker', 'run', '--rm', '--env', 'ZOO_TICK_TIME=two',
                      IMAGE, '--check')
     assert result.returncode == 1, result
     assert 'tickTime: invalid value "two"' in result.stderr, result
 
 
-def test_password_from_a_windows_file() -> None:
+def test_password_file_with_utf16_and_crlf_is_accepted() -> None:
     with single(environment={
             'ZOO_ENABLE_AUTH': 'yes', 'ZOO_SERVER_USERS': 'a',
             'ZOO_CLIENT_USER': 'a',
@@ -539,7 +539,7 @@ def test_mounted_config_overrides_variables_of_another_image() -> None:
             kazoo.create('/a')
 
 
-def test_with_ipv6_and_without() -> None:
+def test_admin_server_listens_with_and_without_ipv6() -> None:
     for off, host in (1, '127.0.0.1'), (0, '[::1]'):
         with single(sysctls={'net.ipv6.conf.all.disable_ipv6': off}) as server:
             result = server.up().wait_healthy().exec(
@@ -558,7 +558,7 @@ def test_times_use_the_zone_in_tz() -> None:
             assert '2020-01-31T%d:30:00' % hour in result.stderr, result
 
 
-def test_operator_commands_of_the_manual() -> None:
+def test_documented_operator_login_can_revert_a_deletion() -> None:
     """The log is on another file system, so the history cannot link to it."""
     with open(os.path.join(SOURCE, 'docs', 'operate/containers.md')) as page:
         login, = re.findall(r'^    (export CORRAL_AUTH=.*)', page.read(),
@@ -584,7 +584,7 @@ def test_operator_commands_of_the_manual() -> None:
             assert kazoo.get('/app/color')[0] == b'red', result
 
 
-def test_missing_programs_are_named() -> None:
+def test_image_script_names_the_missing_program() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-empty-') as empty:
         result = attempt(os.path.join(SOURCE, 'tools/container/image.py'),
                          '--build', empty)
@@ -595,7 +595,7 @@ def test_missing_programs_are_named() -> None:
 
 # ---- health checks and TLS ----
 
-def test_health_checks_with_curl() -> None:
+def test_curl_health_check_passes_with_each_images_settings() -> None:
     check = {'test': 'curl -fs http://localhost:8080/commands/ruok | '
                      'grep -q \'"error" *: *null\''}
     with Project({name: {'image': IMAGE, 'environment': variables,
@@ -633,7 +633,7 @@ def tls_only(settings: str, own_ca: bool = True) -> \
         yield server, clients
 
 
-def test_health_check_without_a_plaintext_port() -> None:
+def test_health_check_passes_without_a_plaintext_port() -> None:
     for settings, own_ca, output in (
             ('admin.enableServer=false', True, 'Mode: standalone'),
             ('admin.enableServer=false ssl.clientAuth=none', False, 'Mode: '),
@@ -654,7 +654,7 @@ def test_tls_server_without_a_quorum_is_unhealthy() -> None:
         assert status.returncode == 1 and 'quorum' in status.stderr, status
 
 
-def test_http_api_is_not_more_open_than_mutual_tls() -> None:
+def test_http_api_requires_a_client_certificate_under_mutual_tls() -> None:
     with tls_only('admin.portUnification=true') as (server, clients):
         address = server.up().wait_healthy().address
         stranger = certificates.Authority(server.project.directory)
@@ -675,7 +675,7 @@ def test_http_api_is_not_more_open_than_mutual_tls() -> None:
 
 # ---- corral as process 1 ----
 
-def test_docker_stop_of_a_wrapped_command() -> None:
+def test_docker_stop_keeps_the_lock_until_the_command_has_finished() -> None:
     """The worker needs a second to shut down, and its shell does not wait for
     it. It must get one SIGTERM, and hold its znode until it has finished."""
     worker = ('trap "echo terminated; stop=1" TERM; echo working; '

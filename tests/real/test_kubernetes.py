@@ -65,7 +65,7 @@ def test_manifest_matches_chart() -> None:
             '>contrib/kubernetes/corral.yaml'
 
 
-def test_values() -> None:
+def test_chart_accepts_valid_values_and_rejects_invalid_ones() -> None:
     """Helm reads the numbers in a values file as floats."""
     def render(values: str) -> str:
         return run('helm', 'template', 'corral', CHART, '--values', '-',
@@ -135,12 +135,12 @@ def exercise_chart(corral: Installation, address: str, values: List[str],
     assert corral.get('configmap', 'corral-bootstrap')['data']['created']
 
 
-def test_session_with_chart() -> None:
+def test_session_survives_pod_changes_with_the_chart() -> None:
     with installation() as corral:
         exercise_chart(corral, corral.service, [])
 
 
-def test_session_with_chart_and_tls() -> None:
+def test_session_survives_pod_changes_with_the_chart_and_tls() -> None:
     with installation() as corral, tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         corral.kubectl(
@@ -154,7 +154,7 @@ def test_session_with_chart_and_tls() -> None:
                        ca=authority.file, certfile=identity, keyfile=identity)
 
 
-def test_session_with_manifest() -> None:
+def test_session_survives_pod_changes_with_the_manifest() -> None:
     with installation() as corral:
         corral.kubectl('apply', '-f', MANIFEST)
         corral.settle(3)
@@ -198,7 +198,7 @@ def test_empty_pods_never_create_a_second_ensemble() -> None:
         assert read(corral, '/kept') == 'value'
 
 
-def test_creation_is_refused_if_a_pod_has_data() -> None:
+def test_no_new_ensemble_is_created_if_a_pod_has_data() -> None:
     """Reinstalling resets the ConfigMap, but one volume has survived."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait')
@@ -214,7 +214,7 @@ def test_creation_is_refused_if_a_pod_has_data() -> None:
         assert read(corral, '/kept') == 'value'
 
 
-def test_creation_is_refused_if_a_stopped_pod_has_a_volume() -> None:
+def test_no_new_ensemble_is_created_if_a_stopped_pod_has_a_volume() -> None:
     """The second installation has only one pod, whose volume is lost. The two
     retained volumes are a quorum of the first ensemble."""
     with installation() as corral:
@@ -233,7 +233,7 @@ def test_creation_is_refused_if_a_stopped_pod_has_a_volume() -> None:
         assert read(corral, '/kept') == 'value'
 
 
-def test_creation_waits_only_for_its_own_retained_claims() -> None:
+def test_ensemble_creation_is_blocked_only_by_its_own_retained_pvcs() -> None:
     """Neither the claims of other installations nor a label named "created"
     prevent the creation of an ensemble."""
     with installation() as corral, open(MANIFEST) as file:
@@ -253,7 +253,7 @@ def test_creation_waits_only_for_its_own_retained_claims() -> None:
         corral.settle(2)
 
 
-def test_starting_over_with_a_single_pod() -> None:
+def test_single_pod_can_be_reset_and_restored_after_volume_loss() -> None:
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=1')
         corral.exec(0, 'corral', 'create', '/lost')
@@ -326,7 +326,7 @@ def evict(corral: Installation, ordinal: int) -> None:
                           'metadata': {'name': name}}))
 
 
-def test_maintenance() -> None:
+def test_session_survives_password_change_and_volume_resize() -> None:
     """Follows the procedures in docs/operate/kubernetes.md."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait')
@@ -357,7 +357,7 @@ def test_maintenance() -> None:
             assert 'disruption budget' in refused(lambda: evict(corral, 1))
 
 
-def test_update_without_a_quorum() -> None:
+def test_stuck_rolling_update_recovers_when_all_pods_are_deleted() -> None:
     """A rolling update stops at the first pod, which cannot become ready
     alone. Follows the procedure in docs/operate/kubernetes.md."""
     with installation() as corral:
@@ -371,7 +371,7 @@ def test_update_without_a_quorum() -> None:
         corral.settle(3)
 
 
-def test_full_volume() -> None:
+def test_pod_with_a_full_volume_stays_ready_and_recovers() -> None:
     """The pod stays ready, and accepts writes again when its volume grows."""
     def on_every_node(script: str) -> None:
         for node in cluster.NODES:
@@ -454,7 +454,7 @@ def check_upgrade(corral: Installation, upgrade: Callable[[], Any]) -> None:
         session.check(corral, 'a deleted volume after the upgrade')
 
 
-def test_upgrade_of_manifest() -> None:
+def test_manifest_upgrade_keeps_sessions_and_data() -> None:
     """The old pods still leave the ensemble whenever they are stopped."""
     old = without_start_hook('contrib/kubernetes/corral.yaml')
     with installation() as corral:
@@ -463,7 +463,7 @@ def test_upgrade_of_manifest() -> None:
         check_upgrade(corral, lambda: corral.kubectl('apply', '-f', MANIFEST))
 
 
-def test_upgrade_of_chart() -> None:
+def test_chart_upgrade_keeps_sessions_and_can_be_rolled_back() -> None:
     """The old pods have no hooks, so their membership has never changed."""
     old = re.sub(r' +lifecycle:\n.*\n.*\n.*\n', '',
                  without_start_hook(os.path.join(CHART_PATH, TEMPLATE)))
@@ -482,7 +482,7 @@ def test_upgrade_of_chart() -> None:
             assert read(corral, '/old', ordinal) == 'value'
 
 
-def test_released_manifest_with_current_image() -> None:
+def test_released_manifest_works_with_the_current_image() -> None:
     """The manifest of 0.3.0 stands for any StatefulSet that uses REPLICAS and
     has no access to the API. This one also starts its pods in order."""
     path = os.path.join(released_source(), 'contrib/kubernetes/corral.yaml')

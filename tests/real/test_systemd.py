@@ -122,7 +122,7 @@ def test_watchdog_restarts_a_hanging_server() -> None:
     assert 'Watchdog timeout' in run('journalctl -u corral')
 
 
-def test_journal_priorities() -> None:
+def test_log_levels_map_to_journal_priorities() -> None:
     with extra_config('forceSync=no\nlogLevel=debug'):
         run('systemctl restart corral; corral ls /')
     for lines in ('audit.enable=true\naudit.file=/var/log/corral/no/file',
@@ -173,7 +173,7 @@ def test_stop_lets_the_command_finish_under_its_lock() -> None:
                     (wrapper, mode, log)
 
 
-def test_stop_of_a_command_that_dies_from_sigterm() -> None:
+def test_unit_stops_cleanly_if_the_command_dies_from_sigterm() -> None:
     for wrapper in LOCK, GUARD + LOCK:
         for mode in 'control-group', 'mixed':
             with worker_unit(wrapper + 'sleep 1000', 'KillMode=' + mode):
@@ -182,7 +182,7 @@ def test_stop_of_a_command_that_dies_from_sigterm() -> None:
                 stop_worker()
 
 
-def test_guard_with_type_notify() -> None:
+def test_guard_forwards_readiness_and_status_with_type_notify() -> None:
     run('corral create -p /lock || true')
     for mode in 'control-group', 'mixed':
         with worker_unit(GUARD + 'worker', 'Type=notify', 'KillMode=' + mode):
@@ -194,7 +194,7 @@ def test_guard_with_type_notify() -> None:
             assert log == 'working\nterminated\nholders: 0\n', (mode, log)
 
 
-def test_guard_with_a_watchdog_and_an_unprivileged_user() -> None:
+def test_unprivileged_guard_forwards_watchdog_notifications() -> None:
     """The watchdog fires only after the command has stopped reporting."""
     put('/usr/local/bin/reporter', b'''#!/bin/sh
 [ -z "$WATCHDOG_PID" ] && systemd-notify --ready || exit 1
