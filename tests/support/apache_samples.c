@@ -87,7 +87,7 @@ void apache_sample_txn(size_t i, struct buf *out)
     CHECK(i < APACHE_SAMPLES);
     apache_put(out, "h", types[i], (int64_t)i + 1);
     switch (i) {
-        case 0: /* of ZooKeeper 3.3: without the parent's counter */
+        case 0: /* ZooKeeper 3.3 omits the parent's counter. */
             apache_put(out, "ssab", "/old", "x", "anyone", 0);
             break;
         case 1:

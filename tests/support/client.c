@@ -1,4 +1,4 @@
-/* A client made of bytes: packets out, answers and events in. */
+/* A test client that encodes requests and decodes replies and watch events. */
 #include "tests/support/client.h"
 
 #include <stdlib.h>
@@ -29,7 +29,7 @@ static int by_name(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* Sorted: servers promise no order. */
+/* Sorts the names, because servers do not guarantee an order. */
 static void write_names(struct buf *text, const struct slice *names,
                         size_t count)
 {
@@ -48,7 +48,7 @@ static void write_names(struct buf *text, const struct slice *names,
     mem_free(sorted);
 }
 
-/* What each kind of reply shows. */
+/* The following functions format each type of reply. */
 
 static void write_nothing(struct buf *text, const void *reply)
 {
@@ -137,7 +137,7 @@ static void write_page_response(struct buf *text,
 {
     buf_append_text(text, " [");
     for (size_t i = 0; i < reply->names_count; i++) {
-        buf_append(text, reply->names[i]); /* in their order */
+        buf_append(text, reply->names[i]); /* Keep the server's order. */
         buf_append_text(text, " ");
     }
     buf_printf(text, "] left=%d", reply->left);
@@ -373,7 +373,8 @@ static void take_confirmation(struct test_client *client, struct slice body)
     }
 }
 
-/* Answers come in the order of the requests, but for those that pass by. */
+/* Returns the operation of the request that a reply answers. Replies arrive in
+ * request order, except for ping, auth and SASL requests. */
 static enum zk_op answered_op(struct test_client *client, int32_t xid)
 {
     bool passes = xid == ZK_XID_PING || xid == ZK_XID_AUTH;
@@ -418,7 +419,7 @@ void test_client_take(struct test_client *client, struct slice packet)
     client->answers++;
     CHECK(client_reply_decode(frame, answered_op(client, header.xid),
                               client->arena, &reply) == 0);
-    if (header.zxid != 0) { /* else it says nothing */
+    if (header.zxid != 0) { /* 0 means that the reply has no zxid. */
         client->went_back |= header.zxid < client->zxid;
         client->zxid = header.zxid;
     }

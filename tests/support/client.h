@@ -1,5 +1,6 @@
-/* A client made of bytes: request packets out, answers and events in, told as
- * lines of text. Knows no server and no socket. One thread. */
+/* A test client that encodes request packets, and formats replies and watch
+ * events as lines of text. It does not use a server or a socket, and it is not
+ * thread-safe. */
 #ifndef CORRAL_TESTS_CLIENT_H
 #define CORRAL_TESTS_CLIENT_H
 
@@ -15,44 +16,46 @@ struct test_client {
     uint8_t password[16];
     int32_t timeout_ms;
     int32_t xid; /* of the last request */
-    zxid_t zxid; /* highest header seen */
+    zxid_t zxid; /* from the latest reply header */
     bool connected, refused, closed, paused;
-    bool read_only;  /* it allows that, in its handshake */
-    bool went_back;  /* a reply header's zxid was below the one before */
-    const char *why; /* the server's reason to close */
-    /* What was asked and not yet answered, in order. */
+    bool read_only;  /* The handshake allows a read-only server. */
+    bool went_back;  /* A reply had a lower zxid than the previous one. */
+    const char *why; /* why the server closed the connection */
+    /* The outstanding requests, in the order in which they were sent. */
     struct {
         int32_t xid;
         enum zk_op op;
     } asked[TEST_CLIENT_OPS_MAX];
     size_t asked_count;
-    size_t answers, events; /* counted */
-    struct buf text;        /* one line per packet taken */
-    bool quiet;             /* count, write no lines */
+    size_t answers, events; /* numbers of replies and events */
+    struct buf text;        /* one line per received packet */
+    bool quiet;             /* only count, without writing lines */
     struct arena *arena;
 };
 
 void test_client_init(struct test_client *client, uint64_t conn_id);
 void test_client_finish(struct test_client *client);
 
-/* Frames without their length, in out, which is cleared first. Requests get
- * the next xid, but for ping, auth and setWatches. */
+/* These functions replace the contents of out with a frame that has no length
+ * prefix. Every request except ping, auth and setWatches gets the next xid. */
 void test_client_connect(struct test_client *client, int32_t timeout_ms,
-                         struct buf *out); /* resumes if it has a session */
+                         struct buf *out); /* resumes an existing session */
 void test_client_request(struct test_client *client,
                          struct client_request *request, struct buf *out);
-/* Any bytes as a body behind a header; the answer is taken as op's. */
+/* Writes a request header followed by an arbitrary body. The reply will be
+ * decoded as a reply to op. */
 void test_client_raw(struct test_client *client, int32_t op, struct slice body,
                      struct buf *out);
 
-/* One packet with its length. Lines:
+/* Decodes one packet, including its length prefix, and appends a line to text:
  *   session 10000 | read-only 10000 | refused
  *   event created /a z3
- *   1 create z2 /a          xid, op, zxid's counter, what op answers
- *   2 getData z2 -101       a code */
+ *   1 create z2 /a          xid, operation, zxid counter and result
+ *   2 getData z2 -101       the same with an error code */
 void test_client_take(struct test_client *client, struct slice packet);
 
-/* Requests, short. Strings must outlive the call to test_client_request(). */
+/* Shorthand constructors for requests. The strings must remain valid until
+ * test_client_request() returns. */
 struct client_request request_create(const char *path, const char *data,
                                      int32_t flags);
 struct client_request request_path(enum zk_op op, const char *path);

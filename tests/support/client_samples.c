@@ -22,7 +22,7 @@ static const struct zk_acl acl[] = {
 };
 static const struct slice names[] = {T("a"), T("b-0000000001"), EMPTY};
 static const struct slice paths[] = {T("/a"), T("/a/b"), T("/")};
-/* A vector of none: there is a pointer, but nothing behind it. */
+/* An empty vector, which differs from a null vector in having a pointer. */
 static const struct slice no_names[1];
 static const struct zk_client_info infos[] = {
     {T("ip"), T("127.0.0.1")},
@@ -116,7 +116,7 @@ static const struct client_request multi[] = {
     {.xid = 4, .op = ZK_OP_CHECK, .path_version = {T("/a"), 3}},
     {.xid = 4, .op = ZK_OP_CHECK_STAT, .check_stat = {T("/a"), 7, 3, -1}},
     DELETE,
-    DELETE, /* more than the first array of a decoder holds */
+    DELETE, /* exceeds the decoder's initial array size */
 };
 static const struct client_request keeper_multi[] = {
     {.xid = 4, .op = ZK_OP_CHECK_NOT_EXISTS, .path_version = {T("/a"), -1}},
@@ -234,7 +234,7 @@ const struct client_request client_sample_requests[] = {
 };
 const size_t client_sample_requests_count = COUNT(client_sample_requests);
 
-/* Parts carry the xid and zxid of their reply: so the decoder leaves them. */
+/* The decoder gives each part the xid and zxid of the enclosing reply. */
 #define HEAD(kind, error) \
     .xid = 1, .op = (kind), .zxid = UINT64_C(0x10000002a), .code = (error)
 

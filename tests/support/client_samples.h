@@ -1,5 +1,5 @@
-/* One request and one reply of every kind, and memberwise equality: for round
- * trips and as the seeds of fuzzing. */
+/* A sample request and reply of every type, and memberwise comparisons. They
+ * are used for round-trip tests and as fuzzing seeds. */
 #ifndef CORRAL_TESTS_SUPPORT_CLIENT_SAMPLES_H
 #define CORRAL_TESTS_SUPPORT_CLIENT_SAMPLES_H
 
@@ -10,11 +10,12 @@ extern const size_t client_sample_requests_count;
 extern const struct client_reply client_sample_replies[];
 extern const size_t client_sample_replies_count;
 
-/* Null is not equal to empty here. */
+/* Compares two requests. A null field differs from an empty one. */
 bool client_request_equal(const struct client_request *a,
                           const struct client_request *b);
-/* A part's op is that of its place on the wire: every create with a stat is
- * CREATE2, every error ERROR. */
+/* Compares two replies. The parts of a multi are compared by their opcodes on
+ * the wire, where every create that returns a stat is CREATE2 and every error
+ * is ERROR. */
 bool client_reply_equal(const struct client_reply *a,
                         const struct client_reply *b);
 

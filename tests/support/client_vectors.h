@@ -1,5 +1,5 @@
-/* Whole packets as real ZooKeeper servers and clients send them, in hex: the
- * checks of our codec that our codec did not write. */
+/* Complete packets from real ZooKeeper servers and clients, in hex. They test
+ * the codec with data that the codec did not produce. */
 #ifndef CORRAL_TESTS_SUPPORT_CLIENT_VECTORS_H
 #define CORRAL_TESTS_SUPPORT_CLIENT_VECTORS_H
 
@@ -15,7 +15,7 @@
     "00000010"         /* password */         \
     "00000000000000000000000000000000"        \
     "00" /* read only */
-/* the same of an old client: no last byte */
+/* The same request from an old client, which omits the read-only byte. */
 #define VECTOR_CONNECT_OLD                                     \
     "0000002c000000000000000000000000000075300000000000000000" \
     "0000001000000000000000000000000000000000"
@@ -57,9 +57,9 @@
 #define VECTOR_CLOSE_SESSION "0000000800000005fffffff5"
 #define VECTOR_CLOSE_SESSION_REPLY "0000001000000005000000010000000600000000"
 
-/* The bytes that hex says, in the arena. */
+/* Decodes a hex string into memory that is allocated from the arena. */
 struct slice bytes_from_hex(struct arena *arena, const char *hex);
-/* A packet's frame: without the length, which must be right. */
+/* Decodes a packet, checks its length prefix, and returns the rest. */
 struct slice frame_from_hex(struct arena *arena, const char *hex);
 
 #endif

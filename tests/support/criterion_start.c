@@ -1,7 +1,8 @@
-/* Criterion starts libgit2 in the process of each test, which reads all
- * certificates of the machine: half of the time that a short test takes, under
- * AddressSanitizer 25 ms. It needs libgit2 only to show how two long values
- * differ, so these, which come before libgit2's own, start it then. */
+/* Delays the initialization of libgit2. Criterion initializes libgit2 in every
+ * test process, and libgit2 then reads all of the machine's certificates. This
+ * takes half of the time of a short test, or 25 ms under AddressSanitizer.
+ * Criterion needs libgit2 only to show the difference between two long values,
+ * so these functions override libgit2's own and initialize it at that point. */
 #include <dlfcn.h>
 #include <stdlib.h>
 

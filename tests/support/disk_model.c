@@ -1,7 +1,7 @@
-/* What is on one disk, and what the ops of proto/store_op.h do to it. As
- * store/ does them: a log that is purged by whole segments, a checkpoint, the
- * next generation of one beside it, readers that see what was there when they
- * began. */
+/* Models the contents of one disk, and the effects of the operations in
+ * proto/store_op.h. Like store/, the model has a log that is purged in whole
+ * segments, a checkpoint, a staging area for the next checkpoint generation,
+ * and readers that see the state at the time when they were opened. */
 #include "tests/support/disk_model.h"
 
 #include <stdlib.h>
@@ -24,13 +24,13 @@ struct log_record {
     struct blob *payload;
 };
 
-/* One key of a checkpoint; key and sealed value behind the struct. */
+/* One checkpoint entry. The key and the checksummed value follow the struct. */
 struct record {
     struct map_link link;
     struct slice key, sealed;
 };
 
-/* A snapshot, made when it is opened. */
+/* A reader has a snapshot that is taken when the reader is opened. */
 struct reader {
     bool open;
     enum store_owner owner;
@@ -43,15 +43,15 @@ struct reader {
 struct disk_model {
     uint32_t epoch_accepted, epoch_current;
     uint8_t cluster_id[16];
-    zxid_t checkpoint, floor; /* the log begins behind floor */
-    struct buf parts;         /* of a checkpoint that is not complete yet */
-    struct buf changes;       /* of later checkpoints: only in memory, */
-    zxid_t changed;           /* as of this one; 0: nothing */
+    zxid_t checkpoint, floor; /* the log begins after floor */
+    struct buf parts;         /* the parts of an incomplete checkpoint */
+    struct buf changes;       /* later checkpoints, not yet durable */
+    zxid_t changed;           /* the zxid of the latest of them, or 0 */
     struct log_record *log;   /* first .. count */
     size_t log_first, log_count, log_capacity;
-    uint64_t log_dropped; /* records purged ever: where segments begin */
-    size_t segment;       /* records; purged as a whole */
-    struct map *records;  /* live */
+    uint64_t log_dropped; /* total purged, for segment boundaries */
+    size_t segment;       /* records that are purged together */
+    struct map *records;  /* the current generation */
     struct map *staging;  /* the next generation, or NULL */
     struct reader readers[READERS_MAX];
 
@@ -151,7 +151,8 @@ static void note_members(struct disk_model *model, struct store_members members)
     model->members[model->members_count++] = members;
 }
 
-/* The checkpoint's, if there is one. Gives. */
+/* Returns the checkpoint's membership record, if there is one. The caller owns
+ * the reference to the payload. */
 static struct store_members kept_members(const struct disk_model *model)
 {
     struct map_link *link = map_find_bytes(model->records, SLICE_LITERAL("c"));
@@ -183,7 +184,7 @@ static struct store_members kept_members(const struct disk_model *model)
     return members;
 }
 
-/* The checkpoint's record, and those behind it in the log. */
+/* Collects the checkpoint's membership record and the later ones in the log. */
 static void find_members(struct disk_model *model)
 {
     struct store_members kept = kept_members(model);
@@ -291,7 +292,7 @@ static int truncate_log(struct disk_model *model, zxid_t after)
     return 0;
 }
 
-/* Whole segments only. */
+/* Purges only whole segments. */
 static void purge(struct disk_model *model, zxid_t up_to)
 {
     size_t gone = 0;
@@ -400,7 +401,7 @@ static int records_check(struct slice list, zxid_t *marker)
     return err == ERR_NOT_FOUND ? 0 : ERR_CORRUPT;
 }
 
-/* Nothing is put when something of it is no record. */
+/* Applies a list of records. Changes nothing if any record is invalid. */
 static int records_put(struct map *records, struct slice list, zxid_t *marker)
 {
     struct record_entry entry;
@@ -432,7 +433,8 @@ static void flush(struct disk_model *model)
     forget_changes(model);
 }
 
-/* It stays in memory while the log is short, as the log has the same. */
+/* Keeps the checkpoint in memory while the log after the durable checkpoint is
+ * short, because the log contains the same changes. */
 static int write_checkpoint(struct disk_model *model, const struct store_op *op)
 {
     zxid_t marker = 0;
@@ -561,7 +563,8 @@ static void expand_acls(struct buf *list)
     *list = expanded;
 }
 
-/* What the checkpoint is now, whatever comes later. */
+/* Returns the operation's reader. A new reader takes a snapshot of the current
+ * checkpoint, which later changes do not affect. */
 static struct reader *open_reader(struct disk_model *model,
                                   const struct store_op *op)
 {
@@ -726,7 +729,7 @@ bool disk_model_purge_exactly(struct disk_model *model, zxid_t zxid)
     return model->floor == zxid;
 }
 
-/* ---- what tests break */
+/* ---- fault injection */
 
 size_t disk_model_log_count(const struct disk_model *model)
 {

@@ -1,4 +1,5 @@
-/* What is on one disk, and what the ops of proto/store_op.h do to it. */
+/* Models the contents of one disk, and the effects of the operations in
+ * proto/store_op.h. */
 #ifndef CORRAL_TESTS_DISK_MODEL_H
 #define CORRAL_TESTS_DISK_MODEL_H
 
@@ -9,21 +10,21 @@ struct disk_model;
 /* segment is the number of log records that are purged together. If it is 0,
  * the caller decides when the log is purged and the checkpoint is flushed. */
 struct disk_model *disk_model_create(size_t segment);
-void disk_model_destroy(struct disk_model *model); /* NULL is fine */
+void disk_model_destroy(struct disk_model *model); /* accepts NULL */
 /* Returns a copy of the durable contents, which the caller must destroy. */
 struct disk_model *disk_model_copy(const struct disk_model *model);
 void disk_model_wipe(struct disk_model *model);
-/* Readers, and what was staged, are gone. */
+/* Simulates a process exit, which discards the readers and all staged data. */
 void disk_model_process_ends(struct disk_model *model);
-/* Borrowed until the next call. */
+/* Returns the durable state, which remains valid until the next call. */
 const struct durable_state *disk_model_durable(struct disk_model *model);
-uint32_t
-disk_model_epoch(const struct disk_model *model); /* current; 0: blank */
+/* Returns the current epoch, which is 0 on a blank disk. */
+uint32_t disk_model_epoch(const struct disk_model *model);
 zxid_t
 disk_model_checkpoint(const struct disk_model *model); /* the durable one */
-/* Does it, and fills in what of the result is not the op's own; payloads in it
- * are the caller's. What no server may ask is the answer, as text; NULL: fine.
- */
+/* Performs an operation, and fills in the fields of result that are not copies
+ * of the operation's fields. The caller owns the payloads in result. Returns
+ * NULL, or a description if no correct server would request the operation. */
 const char *disk_model_do(struct disk_model *model, const struct store_op *op,
                           struct store_result *result);
 
@@ -34,11 +35,11 @@ void disk_model_flush_if_at(struct disk_model *model, zxid_t zxid);
 /* Purges the log up to zxid. Returns false if zxid was not in the log. */
 bool disk_model_purge_exactly(struct disk_model *model, zxid_t zxid);
 
-/* What tests look at and break. */
+/* Functions for inspection and fault injection. */
 size_t disk_model_log_count(const struct disk_model *model);
-/* Loses the record before the last one of the log. */
+/* Removes the second-to-last record of the log. */
 void disk_model_lose_logged(struct disk_model *model);
-/* Loses one znode record, as damage would. */
+/* Removes one znode record to simulate corruption. */
 void disk_model_lose_record(struct disk_model *model, const char *path);
 /* Changes one znode record's data and corrects its CRC. */
 void disk_model_forge_record(struct disk_model *model, const char *path);

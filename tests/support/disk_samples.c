@@ -19,7 +19,7 @@ static const struct zk_acl open_acl[] = {
 static const struct zk_acl nearly_open_acl[] = {
     {30, {TEXT("world"), TEXT("anyone")}},
 };
-/* More than are built on the stack. */
+/* This ACL is too long for the encoder's array on the stack. */
 static const struct zk_acl long_acl[] = {
     {1, {TEXT("ip"), TEXT("10.0.0.0/8")}},
     {2, {TEXT("digest"), TEXT("bob:xyz")}},

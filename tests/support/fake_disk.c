@@ -1,4 +1,4 @@
-/* A disk in memory that does its operations when told to. */
+/* An in-memory disk that performs operations only when the test requests it. */
 #include "tests/support/fake_disk.h"
 
 #include "base/check.h"
@@ -46,7 +46,7 @@ void fake_disk_submit(struct fake_disk *disk, const struct store_op *op)
     lanes_push(&disk->lanes, op, 0);
 }
 
-/* The next op. */
+/* Performs the next operation. */
 static void carry_out(struct fake_disk *disk, struct store_result *result)
 {
     int lane = lanes_next(&disk->lanes, true);

@@ -1,6 +1,6 @@
-/* A disk in memory that does what proto/store_op.h asks, when it is told to:
- * ops wait until the test lets them be done, and what waits is lost in a crash.
- * Two lanes, as the real one. One thread. */
+/* An in-memory disk that implements proto/store_op.h. Operations stay queued
+ * until the test lets them run, and a crash loses the queued operations. Like
+ * the real store, the disk has two queues (lanes). It is not thread-safe. */
 #ifndef CORRAL_TESTS_FAKE_DISK_H
 #define CORRAL_TESTS_FAKE_DISK_H
 
@@ -10,26 +10,27 @@
 struct fake_disk;
 
 struct fake_disk *fake_disk_create(void);
-void fake_disk_destroy(struct fake_disk *disk); /* NULL is fine */
+void fake_disk_destroy(struct fake_disk *disk); /* accepts NULL */
 
-/* As at a start. Borrowed until the next call. */
+/* Returns the state that a starting server would find. The result remains valid
+ * until the next call. */
 const struct durable_state *fake_disk_durable(struct fake_disk *disk);
 
-/* Takes the op over, with its payload reference. */
+/* Queues an operation, and takes ownership of its payload reference. */
 void fake_disk_submit(struct fake_disk *disk, const struct store_op *op);
-/* Does the next op, the log lane first; false: nothing waits. The result's
- * payload is the caller's to drop. */
+/* Performs the next operation, preferring the log queue. Returns false if no
+ * operation is queued. The caller must release the result's payload. */
 bool fake_disk_next(struct fake_disk *disk, struct store_result *result);
 size_t fake_disk_waiting(const struct fake_disk *disk);
 
-/* The process died: the first kept of what waits were done, the rest never.
- * Open readers are gone. */
+/* Simulates a crash. Performs the first `kept` queued operations, discards the
+ * rest, and closes all readers. */
 void fake_disk_crash(struct fake_disk *disk, size_t kept);
 
-/* What tests look at and break. */
+/* Functions for inspection and fault injection. */
 struct disk_model *fake_disk_model(struct fake_disk *disk);
 uint64_t fake_disk_checkpoints(const struct fake_disk *disk);
-/* The next op that is done fails so, once. */
+/* Makes only the next operation fail with this error. */
 void fake_disk_fail_next(struct fake_disk *disk, int err);
 
 #endif

@@ -1,4 +1,4 @@
-/* A server that answers, or does not, as the test says. */
+/* A mock server whose replies and failures are controlled by the test. */
 #include "tests/support/fake_server.h"
 
 #include <arpa/inet.h>
@@ -25,7 +25,7 @@ struct fake_conn {
     struct buf in, out;
 };
 
-/* What another thread wants. */
+/* A command from another thread to the server's thread. */
 struct order {
     char what; /* s(top), d(rop), t(ell) */
     int type;
@@ -160,7 +160,7 @@ static void fill(struct client_reply *reply,
         case ZK_OP_SYNC:
             reply->path.path = request->path.path;
             break;
-        default: /* zeros will do */
+        default: /* A zeroed reply is sufficient. */
             break;
     }
 }
@@ -240,7 +240,7 @@ static bool take_frames(struct fake *fake, struct fake_conn *conn)
     return goes_on;
 }
 
-/* A conn with fd -1 is to be hung up. */
+/* Reads and handles input. Sets fd to -1 if the connection must be removed. */
 static void take_bytes(struct fake *fake, struct fake_conn *conn)
 {
     uint8_t *place = buf_extend(&conn->in, 65536);
@@ -281,7 +281,8 @@ static void *run(void *arg)
             }
         }
         (void)poll(fds, (nfds_t)count + 2, -1);
-        /* From behind: one that hangs up leaves its place to the last. */
+        /* Iterate backward, because hang_up() moves the last connection into
+         * the freed slot. */
         for (size_t i = count; i-- > 0;) {
             if ((fds[i + 2].revents & POLLOUT) != 0) {
                 send_out(fake->conns[i]);

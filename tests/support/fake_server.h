@@ -1,8 +1,8 @@
-/* A server of one process and one thread that answers whatever it is asked, or
- * does not, as the test says: for the faults that no real server makes on
- * demand. Sessions are numbers; there is no tree.
+/* An in-process mock server whose replies and failures are controlled by the
+ * test. It produces faults that a real server cannot produce on demand.
+ * Sessions are only numbers, and there is no data tree.
  *
- * Thread: it has its own; hooks run there. */
+ * The server has its own thread, which also runs the hooks. */
 #ifndef CORRAL_TESTS_FAKE_SERVER_H
 #define CORRAL_TESTS_FAKE_SERVER_H
 
@@ -14,27 +14,28 @@ enum fake_does {
     FAKE_ANSWERS,
     FAKE_KEEPS_SILENT,
     FAKE_HANGS_UP,
-    FAKE_REFUSES,    /* the handshake: timeOut 0; a request: -115 */
-    FAKE_READ_ONLY,  /* the handshake */
-    FAKE_MIXES_XIDS, /* answers with another's xid */
-    FAKE_GARBLES,    /* a body that does not parse */
-    FAKE_TOO_LONG    /* a frame of a negative length */
+    FAKE_REFUSES,    /* timeOut 0 in a handshake, otherwise error -115 */
+    FAKE_READ_ONLY,  /* accepts the handshake as a read-only server */
+    FAKE_MIXES_XIDS, /* replies with the wrong xid */
+    FAKE_GARBLES,    /* sends a body that cannot be parsed */
+    FAKE_TOO_LONG    /* sends a frame with a negative length */
 };
 
-/* NULL: FAKE_ANSWERS. */
+/* A NULL hook is equivalent to one that returns FAKE_ANSWERS. */
 struct fake_hooks {
     enum fake_does (*greeted)(void *arg, const struct client_connect *connect);
     enum fake_does (*asked)(void *arg, const struct client_request *request);
     void *arg;
-    int timeout_ms;   /* 0: what is asked for */
-    const char *isro; /* the answer to "isro"; NULL: none */
+    int timeout_ms;   /* 0 grants the requested session timeout */
+    const char *isro; /* the reply to "isro", or NULL for no reply */
 };
 
 struct fake *fake_start(const struct fake_hooks *hooks);
 void fake_stop(struct fake *fake);
-/* "127.0.0.1:PORT" */
+/* Returns "127.0.0.1:PORT". */
 const char *fake_hosts(const struct fake *fake);
-/* Any thread: hangs up on all; tells all of a change of path. */
+/* fake_drop_all() closes all connections, and fake_tell() sends a watch event
+ * for path to all clients. Any thread may call them. */
 void fake_drop_all(struct fake *fake);
 void fake_tell(struct fake *fake, int type, const char *path);
 

@@ -1,4 +1,4 @@
-/* The operations that a disk has not done yet, in two lanes. */
+/* The two queues (lanes) of pending disk operations. */
 #include "tests/support/lanes.h"
 
 void lanes_init(struct lanes *lanes)
@@ -55,7 +55,8 @@ static uint64_t order_at(const struct ring *lane, size_t index)
     return waiting->order;
 }
 
-/* The first op that waits for both lanes; UINT64_MAX: none. */
+/* Returns the order of the first barrier, which is an operation that waits for
+ * both queues. Returns UINT64_MAX if there is no barrier. */
 static uint64_t next_fence(const struct lanes *lanes)
 {
     uint64_t fence = UINT64_MAX;
@@ -93,7 +94,8 @@ int lanes_next(const struct lanes *lanes, bool log_first)
     bool slow_ready = lanes_ready(lanes, LANE_SLOW) > 0;
 
     if (log_ready == slow_ready && !(log_ready && log_first)) {
-        /* The first of all; if none is ready, that is the fence. */
+        /* Choose the oldest operation. If neither queue is ready, that
+         * operation is the barrier. */
         log_ready = log->count > 0 &&
                     (slow->count == 0 || order_at(log, 0) < order_at(slow, 0));
     }

@@ -1,5 +1,5 @@
-/* Ops that a disk has not done yet, in the two lanes of proto/store_op.h: which
- * may be next. */
+/* Keeps pending disk operations in the two queues (lanes) that proto/store_op.h
+ * defines, and determines which operation may run next. */
 #ifndef CORRAL_TESTS_LANES_H
 #define CORRAL_TESTS_LANES_H
 
@@ -12,7 +12,7 @@ enum { LANE_LOG, LANE_SLOW, LANES_COUNT };
 
 struct waiting {
     struct store_op op;
-    uint64_t order; /* of all ops, in both lanes */
+    uint64_t order; /* submission order across both queues */
     uint64_t asked_us;
 };
 
@@ -23,16 +23,18 @@ struct lanes {
 
 void lanes_init(struct lanes *lanes);
 void lanes_finish(struct lanes *lanes);
-/* Takes the op over, with its payload reference. */
+/* Queues an operation, and takes ownership of its payload reference. */
 void lanes_push(struct lanes *lanes, const struct store_op *op,
                 uint64_t asked_us);
 size_t lanes_count(const struct lanes *lanes);
-/* How many of this lane may be done before an op that waits for both. */
+/* Returns the number of operations in this queue that precede the first
+ * barrier, which is an operation that waits for both queues. */
 size_t lanes_ready(const struct lanes *lanes, int lane);
-/* The lane whose first op may be done, while any waits; if both may, the log's
- * or the one asked first. */
+/* Returns the queue whose first operation may run next. At least one operation
+ * must be pending. If both queues are ready, returns the log queue if log_first
+ * is true, and otherwise the queue with the older operation. */
 int lanes_next(const struct lanes *lanes, bool log_first);
-/* Drops the lane's first op. */
+/* Removes the first operation of a queue. */
 void lanes_pop(struct lanes *lanes, int lane);
 void lanes_clear(struct lanes *lanes);
 

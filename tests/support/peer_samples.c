@@ -1,4 +1,4 @@
-/* Messages of every type between servers. */
+/* Sample server-to-server messages of every type. */
 #include "tests/support/peer_samples.h"
 
 #include "proto/server_id.h"
@@ -30,7 +30,7 @@ struct sample {
 
 static const zxid_t ends[] = {ZXID(1, 7), ZXID(2, 0), ZXID(9, MAX32),
                               ZXID(MAX32, 1)};
-/* More than are built on the stack. */
+/* This list is too long for the encoder's array on the stack. */
 static const struct zk_auth auths[] = {
     {TEXT("ip"), TEXT("127.0.0.1"), false},
     {TEXT("digest"), TEXT("bob:xyz"), false},

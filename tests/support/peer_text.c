@@ -1,6 +1,6 @@
-/* Formats a message between servers as one line. Payloads appear as number and
- * sizes only, as they may contain secrets. Passwords and the ids of a
- * connection are left out. */
+/* Formats a server-to-server message as one line. Only the number and the size
+ * of the payloads are shown, because payloads may contain secrets. Passwords
+ * and the authentication IDs of a connection are omitted. */
 #include <inttypes.h>
 
 #include "base/line.h"

@@ -1,4 +1,4 @@
-/* Real servers' answers to the requests of fuzz_client_session. */
+/* The replies of real servers to the requests of fuzz_client_session. */
 #include "tests/support/session_bytes.h"
 
 const char *const session_bytes[SESSION_BYTES_COUNT] = {

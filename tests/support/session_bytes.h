@@ -1,6 +1,6 @@
-/* All that real servers sent to fuzz_client_session's requests, in hex: from
- * the answer to the greeting to the end of the session, notifications between.
- */
+/* Everything that real servers sent in response to the requests of
+ * fuzz_client_session, in hex. Each string covers a session from the handshake
+ * reply to the end, including watch notifications. */
 #ifndef CORRAL_TESTS_SUPPORT_SESSION_BYTES_H
 #define CORRAL_TESTS_SUPPORT_SESSION_BYTES_H
 

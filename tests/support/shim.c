@@ -1,35 +1,37 @@
-/* A disk that can lose power, fail, fill up and be slow, and a wall clock that
- * jumps, as a preload library.
+/* A preload library that simulates a disk that can lose power, fail, fill up or
+ * be slow, and a wall clock that jumps.
  *
- * Environment (tests/harness/shim_disk.py makes all of it; each process of an
- * ensemble has its own):
- *   SHIM_CONTROL  a file of struct control, shared with the test, which may
- *                 change any of its fields at any time
- *   SHIM_DIR      the directory whose disk this is; without it only the clock
- *                 is ours
- *   SHIM_JOURNAL  every change below SHIM_DIR is written here, together with
- *                 what stood there before; syncs are marked. After kill -9 the
- *                 test undoes what was not synced, whole or in part. Real syncs
- *                 are left out then: the page cache outlives the process, and
- *                 the test takes the power away itself. When nothing is left to
- *                 be synced the journal is emptied. Without it syncs are real.
+ * tests/harness/shim_disk.py sets these environment variables, with different
+ * values for each process of an ensemble:
+ *   SHIM_CONTROL  A file that contains struct control. It is shared with the
+ *                 test, which may change any field at any time.
+ *   SHIM_DIR      The directory on the simulated disk. If it is not set, only
+ *                 the clocks are simulated.
+ *   SHIM_JOURNAL  A file that records every change below SHIM_DIR, the previous
+ *                 contents, and every sync. After kill -9, the test undoes some
+ *                 or all of the unsynced changes. Real syncs are skipped,
+ *                 because the page cache outlives the process and the test
+ *                 simulates the power failure itself. The journal is emptied
+ *                 whenever everything has been synced. If the variable is not
+ *                 set, syncs are real.
  *
- * Controls, all zero but free_bytes (all ones) at first:
- *   fail_syncs    so many of the next syncs of files fail with EIO
- *   delay_us_max, delay_us_min  each sync takes so long, drawn between the two
- *   hold_syncs    1: a sync does not come back until this is 0 again
- *   free_bytes    what may still be taken of the disk (statvfs says so, too);
- *                 0: full, all ones: no limit
- *   wall_shift_ms added to the wall clock, below 0 too; no other clock moves
- *   suspended_ms  the machine was, in all: boot time is so far ahead
- *   monotonic_shift_ms  added to the monotonic clock only
- *   trap, trap_after  the process ends at a sync soon after such a thing
- *   pause_journal 1: nothing is recorded
- *   syncs         counted here, for the test to read
+ * The controls are initially zero, except that free_bytes is UINT64_MAX:
+ *   fail_syncs    The number of upcoming file syncs that fail with EIO.
+ *   delay_us_max, delay_us_min  Each sync takes a random time in this range.
+ *   hold_syncs    While this is 1, syncs block.
+ *   free_bytes    The free space, which statvfs also reports. 0 means that the
+ *                 disk is full, and UINT64_MAX means that there is no limit.
+ *   wall_shift_ms An offset for the wall clock only, which may be negative.
+ *   suspended_ms  The total time for which the machine was suspended, which is
+ *                 added to CLOCK_BOOTTIME.
+ *   monotonic_shift_ms  An offset for the monotonic clock only.
+ *   trap, trap_after  Kill the process at a sync soon after a given event.
+ *   pause_journal While this is 1, nothing is recorded.
+ *   syncs         The number of syncs so far, for the test to read.
  *
- * What stdio writes is not seen: nothing that must last may be written with it.
- * One thread at a time writes and syncs a file, as store/ does. Files
- * called lock or LOCK do not count: nobody syncs them. */
+ * The library does not see writes through stdio, so durable data must not be
+ * written that way. Only one thread at a time may write and sync a file, as in
+ * store/. Files named lock or LOCK are ignored, as they are never synced. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -72,7 +74,7 @@ static bool below_root(int dirfd, const char *path, char full[PATH_MAX])
     if (root[0] == '\0' || (dirfd != AT_FDCWD && path[0] != '/')) {
         return false;
     }
-    /* The last part need not exist; what is before it does. */
+    /* The last path component need not exist, but its parent must. */
     if (strlen(path) >= sizeof(dir)) {
         return false;
     }
@@ -171,7 +173,7 @@ static uint64_t size_of(int fd)
     return fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-/* What stands in [offset, offset + len) now, before it is overwritten. */
+/* Journals the contents of [offset, offset + len) before they change. */
 static void put_change(enum kind kind, int fd, uint64_t offset, uint64_t len,
                        uint64_t new_len)
 {
@@ -211,7 +213,8 @@ static bool tracked(int fd)
     return fd >= 0 && fd < FDS_MAX && fds[fd].on && !fds[fd].is_dir;
 }
 
-/* False, with errno ENOSPC, when so many more bytes do not fit. */
+/* Consumes free space. Returns false and sets errno to ENOSPC if there is not
+ * enough. */
 static bool take_space(uint64_t bytes)
 {
     if (control == NULL || control->free_bytes == UINT64_MAX) {
@@ -319,7 +322,7 @@ int creat(const char *path, mode_t mode)
     return open_common(AT_FDCWD, path, O_CREAT | O_WRONLY | O_TRUNC, mode);
 }
 
-/* What fortified callers use. */
+/* Programs that are built with _FORTIFY_SOURCE call these variants. */
 int __open_2(const char *path, int flags)
 {
     return open_common(AT_FDCWD, path, flags, 0);
@@ -355,7 +358,8 @@ static ssize_t write_vector(int fd, const struct iovec *parts, int count,
         uint64_t at = (uint64_t)at_now;
 
         if (at_now < 0) {
-            /* stdio closed a file unseen, and this is a socket now. */
+            /* stdio closed the file without calling close() above, and the
+             * descriptor now refers to a socket. */
             fds[fd].on = false;
             (void)pthread_mutex_unlock(&lock);
             return syscall(SYS_writev, fd, parts, count);
@@ -460,7 +464,7 @@ int fallocate(int fd, int mode, off_t offset, off_t len)
             (void)pthread_mutex_unlock(&lock);
             return -1;
         }
-        /* Only the length can change; bytes read as they did. */
+        /* Only the file's length can change, and not its existing bytes. */
         put_change(KIND_TRUNCATE, fd, end > size_of(fd) ? end : size_of(fd), 0,
                    end);
         done = (int)syscall(SYS_fallocate, fd, mode, offset, len);

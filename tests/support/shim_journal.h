@@ -1,6 +1,6 @@
-/* Part of shim.c: its controls, and the journal of what is not durable yet. One
- * translation unit, because nothing but libc's own names may be seen outside of
- * a preload library. */
+/* The control block of shim.c, and its journal of changes that are not durable
+ * yet. This header is part of the same translation unit, because a preload
+ * library must export only the names of libc functions. */
 #ifndef CORRAL_TESTS_SHIM_JOURNAL_H
 #define CORRAL_TESTS_SHIM_JOURNAL_H
 
@@ -34,23 +34,24 @@ enum kind {
     KIND_SYNC_DIR,
 };
 
-/* In the journal: this, then name, then old bytes. */
+/* In the journal, this header is followed by the name and the old bytes. */
 struct record {
     uint32_t magic, kind;
     uint64_t inode;     /* of the file, or of the directory (SYNC_DIR) */
     uint64_t dir_inode; /* CREATE, UNLINK, RENAME */
-    uint64_t offset, new_len, old_size, saved; /* saved: number of the link
-                                                * kept of a lost file, or 0 */
+    /* saved identifies the link that preserves a removed file, or is 0. */
+    uint64_t offset, new_len, old_size, saved;
     uint32_t name_len, old_len;
 };
 
-/* Written by the test, read here; volatile: between two looks of one loop. */
+/* The test writes these fields, and the shim reads them. They are accessed as
+ * volatile, because they can change between two iterations of a loop. */
 struct control {
     uint32_t fail_syncs, delay_us_max;
     uint64_t free_bytes;
     uint32_t pause_journal, syncs;
-    uint32_t trap;       /* enum trap: the process dies soon after */
-    uint32_t trap_after; /* so many of them are let pass */
+    uint32_t trap;       /* enum trap: the event that triggers a crash */
+    uint32_t trap_after; /* the number of such events to skip first */
     int64_t wall_shift_ms;
     uint32_t delay_us_min;
     uint32_t hold_syncs;
@@ -59,21 +60,22 @@ struct control {
 };
 
 enum trap {
-    TRAP_ENTRY = 1,   /* a file was made or renamed */
-    TRAP_ENTRY_BELOW, /* the same in a subdirectory: the
-                       * checkpoint's */
+    TRAP_ENTRY = 1,   /* a file was created or renamed */
+    TRAP_ENTRY_BELOW, /* the same in a subdirectory (the checkpoint) */
     TRAP_SYNC_BELOW,  /* a file in a subdirectory was synced */
 };
 
-/* Not synced yet: a file, or a directory with an entry made or taken away. */
+/* A file or directory with unsynced changes. A directory changes when an entry
+ * is created or removed. */
 struct dirty {
     uint64_t inode;
-    uint64_t gone_from; /* a file without a name: synced with this directory */
+    /* For an unlinked file, the directory whose sync also cleans the file. */
+    uint64_t gone_from;
 };
 
 static struct dirty dirty[DIRTY_MAX];
 static size_t dirty_count;
-static bool dirty_too_many; /* then the journal is kept as it is */
+static bool dirty_too_many; /* if true, the journal is never emptied */
 static bool kept_some;
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
 static char root[PATH_MAX];
@@ -81,7 +83,8 @@ static char keep_dir[PATH_MAX];
 static int journal = -1;
 static volatile struct control *control;
 static uint64_t saved_count;
-static uint32_t cut_in; /* halves of syncs till the process dies, or 0 */
+/* The number of cut_if_due() calls (two per sync) until the crash, or 0. */
+static uint32_t cut_in;
 static uint64_t random_state = 88172645463325252u;
 
 static void fatal(const char *what)
@@ -172,7 +175,7 @@ static void dirty_sync(uint64_t inode)
     dirty_count = left;
 }
 
-/* What a record means for what is left to be synced. */
+/* Updates the set of unsynced files for a journal record. */
 static void account(const struct record *head)
 {
     struct dirty *file;
@@ -201,7 +204,8 @@ static void account(const struct record *head)
     kept_some = kept_some || head->saved != 0;
 }
 
-/* An earlier process of this directory left it, and the power stayed on. */
+/* Loads the journal of an earlier process that used this directory and exited
+ * without a simulated power failure. */
 static void read_journal(void)
 {
     struct record head;
@@ -217,7 +221,8 @@ static void read_journal(void)
     }
 }
 
-/* Everything is durable: nothing of the past can be undone any more. */
+/* Empties the journal if everything is durable, because no change can be undone
+ * any longer. */
 static void forget_past(void)
 {
     const struct dirent *entry;
@@ -257,7 +262,7 @@ static bool recording(void)
     return journal >= 0 && control->pause_journal == 0;
 }
 
-/* Sets the clock when the trap is of this kind. */
+/* Starts the countdown to a crash if the configured trap is of this kind. */
 static void trap(enum trap kind)
 {
     if (control->trap != (uint32_t)kind || cut_in != 0) {
@@ -270,7 +275,8 @@ static void trap(enum trap kind)
     cut_in = 1 + (uint32_t)(draw() % 12);
 }
 
-/* Before and behind each sync, and nowhere else something becomes durable. */
+/* Kills the process when the countdown ends. Runs before and after each sync,
+ * because only a sync makes data durable. */
 static void cut_if_due(void)
 {
     if (cut_in > 0 && --cut_in == 0) {
@@ -278,7 +284,8 @@ static void cut_if_due(void)
     }
 }
 
-/* One record in one write: whole in the journal or not at all. */
+/* Appends a record with a single write, so that the journal contains either the
+ * whole record or none of it. */
 static void put(const struct record *head, const char *name, const void *old)
 {
     struct iovec parts[3] = {

@@ -1,6 +1,7 @@
-/* Tests that try very many drawn cases, or each byte of a file, go through all
- * of them; with TEST_STEP=N in the environment they take each N-th: under
- * sanitizers, which are slow, and where all have run before. */
+/* By default, tests that try many random cases, or every byte of a file, run
+ * all of their cases. With TEST_STEP=N in the environment, they run every Nth
+ * case. This is useful under sanitizers, which are slow, and when all cases
+ * have already run elsewhere. */
 #ifndef CORRAL_TESTS_SUPPORT_STEP_H
 #define CORRAL_TESTS_SUPPORT_STEP_H
 

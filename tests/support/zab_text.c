@@ -1,5 +1,5 @@
-/* One line of text per input and effect, without a newline. Payloads appear as
- * sizes only: they may hold secrets. */
+/* Formats each input and effect as one line of text without a newline. Only the
+ * size of a payload is shown, because payloads may contain secrets. */
 #include <inttypes.h>
 
 #include "base/err.h"
