@@ -172,7 +172,7 @@ def stored_id(client: Cli, path: str) -> str:
     return str(client.json('getacl', path)[0]['acl'][0]['id'])
 
 
-def test_an_ambiguous_secret_is_a_password_on_corral() -> None:
+def test_hash_like_acl_secret_is_treated_as_a_password_on_corral() -> None:
     for algorithm in ('sha224', 'sha256', 'sha3_256', 'sha384', 'sha512'):
         login, path = digest_id(algorithm), '/' + algorithm
         cli('create', path, '', 'digest:%s:cdrwa' % login)
@@ -197,7 +197,7 @@ def test_apache_stores_a_sha256_hash_as_given() -> None:
         equal(anonymous('--auth', 'digest:app:secret', 'get', '/a'), 'x')
 
 
-def test_an_ambiguous_secret_is_hashed_on_request() -> None:
+def test_hash_like_acl_secret_is_hashed_if_declared_a_password() -> None:
     login = digest_id('sha256')
     create = 'create', '/ambiguous', '', 'digest:%s:cdrwa' % login
     cli(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'yes'}, status=2)

@@ -115,7 +115,7 @@ def restore_by_import(conn: Conn, cli: Cli, path: str) -> None:
     cli(*BOB, 'import', stdin=exported.encode())
 
 
-def test_a_random_subtree_is_restored_by_every_route() -> None:
+def test_undo_revert_and_import_restore_a_random_subtree_exactly() -> None:
     rng = random.Random(seeds.SEED)
     for config in '', SMALL:
         with served(NO_EXPIRY + config) as (conn, cli):
@@ -138,7 +138,7 @@ def test_a_random_subtree_is_restored_by_every_route() -> None:
                     assert int(name[len(path) + 2:]) >= sequence, name
 
 
-def test_numbers_used_after_the_point_in_time_are_not_reused() -> None:
+def test_restore_does_not_reuse_later_sequence_numbers() -> None:
     with served('') as (conn, cli):
         create(conn, '/jobs')
         create(conn, '/jobs/a')
@@ -154,7 +154,7 @@ def test_numbers_used_after_the_point_in_time_are_not_reused() -> None:
             equal(counter(conn, '/jobs'), used, words)
 
 
-def test_the_counter_of_a_recreated_parent_is_raised() -> None:
+def test_revert_raises_the_sequence_counter_of_a_recreated_parent() -> None:
     with served('') as (conn, cli):
         create(conn, '/jobs')
         raise_counter(conn, '/jobs', 7)
@@ -166,7 +166,7 @@ def test_the_counter_of_a_recreated_parent_is_raised() -> None:
         equal(counter(conn, '/jobs'), 8)
 
 
-def test_a_raised_counter_is_neither_logged_nor_watched() -> None:
+def test_raising_a_sequence_counter_causes_no_log_entry_or_event() -> None:
     with served('') as (conn, cli):
         create(conn, '/a')
         conn.must('addWatch', path='/a', mode=1)
@@ -184,7 +184,7 @@ def wait_for_an_expiry_pass(conn: Conn) -> None:
     wait_for(lambda: not exists(conn, '/sentinel'), 'a TTL znode to expire')
 
 
-def test_an_interrupted_plan_is_safe_and_can_be_repeated() -> None:
+def test_an_interrupted_undo_or_revert_is_safe_and_can_be_repeated() -> None:
     large = b'x' * 12000
     with served(SMALL + EXPIRY) as (conn, cli):
         create(conn, '/q')
@@ -218,7 +218,7 @@ def test_an_interrupted_plan_is_safe_and_can_be_repeated() -> None:
         wait_for(lambda: not exists(conn, '/q/app/box'), 'the container to go')
 
 
-def test_a_repeated_plan_finishes_a_parent_with_all_children() -> None:
+def test_repeated_revert_completes_a_parent_whose_children_all_exist() -> None:
     with served(SMALL) as (conn, cli):
         create(conn, '/q')
         create(conn, '/q/box', CONTAINER, data=b'x' * 12000)
@@ -234,7 +234,7 @@ def test_a_repeated_plan_finishes_a_parent_with_all_children() -> None:
         equal(snapshot(conn, '/q'), before)
 
 
-def test_a_znode_that_cannot_fit_prevents_all_changes() -> None:
+def test_revert_changes_nothing_if_a_znode_exceeds_the_request_limit() -> None:
     with served(SMALL) as (conn, cli):
         create(conn, '/a', data=b'x' * 5000)
         create(conn, '/a/full')
@@ -245,7 +245,7 @@ def test_a_znode_that_cannot_fit_prevents_all_changes() -> None:
         assert not exists(conn, '/a')
 
 
-def test_a_znode_that_appears_between_transactions_is_kept() -> None:
+def test_revert_keeps_a_znode_that_was_created_concurrently() -> None:
     with served(SMALL) as (conn, cli), tempfile.TemporaryDirectory() as home:
         create(conn, '/q')
         for name in 'abc':
@@ -266,7 +266,7 @@ def test_a_znode_that_appears_between_transactions_is_kept() -> None:
         equal(counter(conn, '/q/c'), 8)
 
 
-def test_deleted_data_whose_name_was_reused_is_listed() -> None:
+def test_revert_lists_a_deleted_znode_whose_name_was_reused() -> None:
     with served('') as (conn, cli):
         for data, count in (b'old', 2), (b'new', 1):
             cli.result('deleteall', '/q')
@@ -277,7 +277,7 @@ def test_deleted_data_whose_name_was_reused_is_listed() -> None:
         equal([step['action'] for step in plan['steps']], ['stays', 'create'])
 
 
-def test_an_import_into_a_live_queue_reserves_the_numbers_first() -> None:
+def test_import_reserves_sequence_numbers_before_creating_children() -> None:
     with served('') as (conn, cli):
         create(conn, '/q')
         for _ in range(3):
@@ -371,7 +371,7 @@ def restored_counter(ensemble: Ensemble, path: str) -> int:
         return number
 
 
-def test_rolling_upgrade_and_rollback() -> None:
+def test_restored_sequence_counters_survive_upgrade_and_rollback() -> None:
     with Ensemble() as ensemble:
         for member in ensemble.servers:
             select_release(member, old=True)

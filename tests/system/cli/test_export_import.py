@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""corral export and import, and the text files that people save: what comes
-out of a copy is what went in."""
+"""Checks that corral export and import copy a subtree faithfully, and that
+corral accepts text files in the formats in which editors save them."""
 
 import json
 import os
@@ -58,7 +58,7 @@ def copies(cli: Cli) -> None:
         equal(cli('get', '/made/dst/none/below'), 'x')
         equal(cli.json('get', '/made/dst/none')[0]['data'], None)
         equal(cli.json('get', '/made/dst/empty')[0]['data'], '')
-        # Again: what is there stays unless it is said.
+        # A second import keeps existing znodes unless --overwrite is given.
         status, out, err = cli.result('import', '--to', '/made/dst', one)
         equal((status, out), (4, b''))
         assert b'--skip-existing' in err and b'--overwrite' in err, err
@@ -73,7 +73,7 @@ def copies(cli: Cli) -> None:
               {'created': 2, 'skipped': 0, 'overwritten': 4,
                'ephemerals_left_out': 0})
         equal(cli('get', '/made/dst'), 'top')
-        # Through a pipe, and what is cut off.
+        # Import from a pipe, and reject truncated or malformed input.
         whole = cli.result('export', '/src')[1]
         cli('import', '--to', '/piped', stdin=whole)
         equal(cli('count', '/piped'), '5\n')
@@ -90,20 +90,20 @@ def copies(cli: Cli) -> None:
             equal(cli('import', '--to', '/cut', two, status=2), '')
             equal(cli('import', '--to', '/cut', stdin=text, status=2), '')
         equal(cli.result('exists', '/cut')[0], 3)
-        # Lines of one, as grep leaves them.
+        # Import only some lines of an export, as grep would select them.
         cli('import', stdin=b''.join(lines[2:4]).replace(b'/src', b'/a/some'))
         equal(cli('count', '/a/some'), '2\n')
         cli('import', '--to', '/headless', stdin=b''.join(lines[1:]))
         equal(cli('ls', '/headless'), cli('ls', '/src'))
         equal(cli('export', '/nope', two + 'x', status=3), '')
         assert not os.path.exists(two + 'x')
-        # Everything, below the root.
+        # Export and import the whole tree.
         cli('export', '/', two)
         cli('import', '--skip-existing', two)
 
 
 def sequences(cli: Cli, restores: bool) -> None:
-    """Who goes on with a copy gets the numbers that the first one would."""
+    """A copy must assign the same sequence numbers as the original would."""
     cli('create', '/seq')
     for _ in range(3):
         cli('create', '-s', '/seq/n-')
@@ -118,11 +118,13 @@ def sequences(cli: Cli, restores: bool) -> None:
     equal(cli.result('export', '/seq1')[1].replace(b'/seq1', b'/seq'), whole)
     equal(cli('create', '-s', '/seq1/n-'), '/seq1/n-0000000004\n')
     equal(cli('create', '-s', '/seq1/ids/'), '/seq1/ids/0000000001\n')
-    # Files of before do not say it: their nodes do.
+    # Older exports have no counter, so it is derived from the children's
+    # names.
     old = re.sub(rb',"sequence":\d+', b'', whole)
     cli('import', '--to', '/seq2', stdin=old)
     equal(cli('create', '-s', '/seq2/n-'), '/seq2/n-0000000003\n')
-    # Several requests' worth, and more than is made.
+    # The first counter may need several requests. The second one is too large
+    # to reach by creating znodes.
     far = whole.replace(b'"sequence":4', b'"sequence":1000')
     cli('import', '--to', '/seq3', stdin=far)
     equal(cli('create', '-s', '/seq3/n-'), '/seq3/n-0000001000\n')
@@ -144,7 +146,7 @@ def sequences(cli: Cli, restores: bool) -> None:
     equal(cli('create', '-s', '/id/n-'), '/id/n-0000000002\n')
     cli('import', '--renumber', '--to', '/seq5', stdin=whole)
     equal(cli('ls', '/seq5'), cli('ls', '/seq'))
-    # One node alone: below its own parent, and elsewhere.
+    # Import a single znode, first under its own name and then under another.
     one = cli.result('export', '/seq/n-0000000002')[1]
     cli('import', stdin=one.replace(b'/seq', b'/seq6'))
     equal(cli('create', '-s', '/seq6/n-'), '/seq6/n-0000000003\n')
@@ -153,7 +155,7 @@ def sequences(cli: Cli, restores: bool) -> None:
 
 
 def closed_parents(cli: Cli) -> None:
-    """An ACL that forbids creates comes when the children are there."""
+    """An ACL that denies CREATE is set only after the children exist."""
     cli('create', '-p', '/shut/in/deep', 'x')
     for path in ('/shut/in', '/shut'):
         cli('setacl', path, 'world:anyone:r')
@@ -162,7 +164,7 @@ def closed_parents(cli: Cli) -> None:
         cli('import', '--to', to, stdin=whole, env=env)
         equal(cli.result('export', to)[1].replace(to.encode(), b'/shut'),
               whole)
-    # One that nobody may look at has a number, too.
+    # The counter of an unreadable znode is restored too.
     cli('import', stdin=b'{"path":"/dark","data":"","sequence":9,"acl":[{"id":'
         b'"anyone","scheme":"world","perms":"cd"}]}\n{"path":"/dark/x","data":'
         b'""}\n')
@@ -185,7 +187,7 @@ def overwrites(cli: Cli) -> None:
     equal(cli.json('getacl', '/over', env=shop)[0]['acl'], PRIVATE)
 
 
-def test_export_and_import() -> None:
+def test_export_and_import_preserve_data_acls_and_sequence_counters() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         copies(cli)
@@ -194,7 +196,7 @@ def test_export_and_import() -> None:
         overwrites(cli)
 
 
-def test_import_without_restore_znode() -> None:
+def test_import_into_zookeeper_keeps_containers_but_not_ttls() -> None:
     """ZooKeeper also stands for older releases of Corral."""
     apache_server.require()
     with apache_server.ApacheServer(
@@ -215,7 +217,7 @@ def test_import_without_restore_znode() -> None:
         equal(cli('get', '/', env={'CORRAL_AUTH': 'digest:' + SHOP}), 'secret')
 
 
-def test_types_and_large_counters_are_exact() -> None:
+def test_znode_types_and_large_sequence_counters_are_preserved() -> None:
     lines = by_path([dict(TYPED[0], sequence=2 ** 33 + 5)] + TYPED[1:])
     with CorralServer(CONFIG + SUPER_CONFIG) as server:
         cli = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
@@ -233,7 +235,7 @@ def test_types_and_large_counters_are_exact() -> None:
         equal((status, b'modulo 2^31' in err), (0, True))
 
 
-def test_disabled_ttl_znodes_become_persistent() -> None:
+def test_ttl_znodes_are_imported_as_persistent_if_ttls_are_disabled() -> None:
     with CorralServer('extendedTypesEnabled=false\n') as server:
         cli = Cli(server.hosts)
         status, _, err = cli.result('-q', 'import', stdin=file_of(TYPED))
@@ -272,8 +274,8 @@ def test_an_interrupted_import_can_be_completed() -> None:
 
 
 def as_saved(text: str) -> Dict[str, bytes]:
-    """Forms that editors, Windows and people give a text file; the others are
-    in tests/unit/tools."""
+    """Returns the text in formats that editors and Windows produce.
+    tests/unit/tools covers further formats."""
     return {
         'byte order mark, CR LF':
             text.replace('\n', '\r\n').encode('utf-8-sig'),
@@ -284,7 +286,7 @@ def as_saved(text: str) -> Dict[str, bytes]:
     }
 
 
-def test_files_as_people_save_them() -> None:
+def test_input_files_may_use_utf16_crlf_and_extra_whitespace() -> None:
     with corral() as server, tempfile.TemporaryDirectory() as directory:
         cli = Cli(server.hosts)
         name = os.path.join(directory, 'file')
@@ -314,13 +316,13 @@ def test_files_as_people_save_them() -> None:
             equal((form, cli(stdin=text)), (form, 'grün\ngrün'))
         cli('set', '/f', '-', '--hex', stdin='00 ff\r\n'.encode('utf-16'))
         equal(cli.result('get', '/f')[1], b'\0\xff')
-        # What cannot be known is asked for, not guessed.
+        # An unknown encoding or format is reported instead of guessed.
         err = cli.result('import', '--to', '/g',
                          stdin=whole.decode().encode('latin-1'))[2]
         assert b'line 2: invalid UTF-8' in err, err
         err = cli.result('import', stdin=b'CORRAL\0\1')[2]
         assert b"use 'corral restore' for a backup" in err, err
-        # Nor does a misspelt "acl" open a node to everybody.
+        # A misspelled "acl" key must not give a znode the open ACL.
         with open(name, 'wb') as file:
             file.write(whole.replace(b'"acl"', b'"Acl"'))
         code, _, err = cli.result('import', '--to', '/h', name)
@@ -329,8 +331,8 @@ def test_files_as_people_save_them() -> None:
         equal(cli.result('exists', '/h')[:2], (3, b'no\n'))
 
 
-def test_hidden_passwords_are_not_exported() -> None:
-    """They would lock everybody out of the copy."""
+def test_export_fails_if_an_acl_digest_is_masked() -> None:
+    """Masked digests would lock every client out of the copy."""
     with corral() as server:
         cli = Cli(server.hosts)
         ada = {'CORRAL_AUTH': 'digest:ada:secret'}
@@ -347,7 +349,7 @@ def test_hidden_passwords_are_not_exported() -> None:
         equal(cli('getacl', '/open'), 'world:anyone:cdrwa\n')
 
 
-def test_a_root_that_nobody_wrote_is_imported() -> None:
+def test_import_overwrites_the_root_only_if_it_is_unmodified() -> None:
     with corral() as one, corral() as other:
         cli = Cli(one.hosts)
         cli('set', '/', 'top')
@@ -361,7 +363,8 @@ def test_a_root_that_nobody_wrote_is_imported() -> None:
         equal(cli.json('import', stdin=whole)[0],
               dict(counts, skipped=1, overwritten=0))
         equal(cli('get', '/'), 'mine')
-        # Where a chroot is, anybody may have made it.
+        # The root of a chroot is not overwritten, because any client may have
+        # created that znode.
         cli('create', '/app', 'secret', 'ip:127.0.0.1:cdrwa')
         equal(Cli(other.hosts + '/app')('import', stdin=whole, status=4), '')
         equal(cli('get', '/app'), 'secret')
@@ -382,8 +385,9 @@ def test_ephemerals_are_not_imported() -> None:
         equal(cli('ls', '/g'), '')
 
 
-def test_answers_that_are_lost() -> None:
-    """What is not known is not called a failure, and what helps is named."""
+def test_import_reports_an_unknown_outcome_after_connection_loss() -> None:
+    """An unknown outcome is not reported as a failure, and the message names
+    the remedy."""
     with corral() as server:
         proxy = Proxy(('127.0.0.1', server.port))
         cli = Cli(proxy.hosts)
@@ -399,7 +403,7 @@ def test_answers_that_are_lost() -> None:
         proxy.close()
 
 
-def test_a_hundred_thousand_nodes() -> None:
+def test_100000_znodes_are_imported_exported_and_deleted_in_time() -> None:
     with corral() as server, tempfile.TemporaryDirectory() as directory:
         cli = Cli(server.hosts)
         path = os.path.join(directory, 'nodes')

@@ -42,7 +42,7 @@ def imitate_keeper(server: CorralServer) -> Iterator[str]:
         yield proxy.hosts
 
 
-def test_export_requires_force() -> None:
+def test_export_from_clickhouse_keeper_requires_force() -> None:
     with CorralServer() as server, imitate_keeper(server) as hosts:
         for chroot, expected in (
                 ('', ['/', '/app', '/keepers', '/app/keeper']),
@@ -64,7 +64,7 @@ def test_export_requires_force() -> None:
         assert not os.path.exists(file)
 
 
-def test_system_znodes_are_never_exported() -> None:
+def test_clickhouse_keeper_system_znodes_are_never_exported() -> None:
     with CorralServer() as server, imitate_keeper(server) as hosts, \
             Web('--servers', hosts) as web:
         for chroot, path in (('', '/keeper'), ('', '/keeper/api_version'),
@@ -74,7 +74,7 @@ def test_system_znodes_are_never_exported() -> None:
         equal(web('GET', '/v1/export/keeper?force').status, 400)
 
 
-def test_an_ordinary_keeper_znode_is_exported() -> None:
+def test_an_ordinary_znode_named_keeper_is_exported() -> None:
     with server_and_web() as (server, web):
         cli = Cli(server.hosts)
         cli('create', '-p', '/keeper/api_version')

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""corral find and corral du, and the same calls by HTTP: on Corral, and on
-Apache's server, where they read each node. kazoo makes the trees."""
+"""Tests corral find, corral du and their HTTP equivalents on Corral and on
+Apache ZooKeeper, where they must read every znode. kazoo creates the trees."""
 
 import contextlib
 import json
@@ -16,7 +16,8 @@ from harness.corral_cli import Cli, corral
 from harness.corral_web import Web
 from harness.kazoo_client import Kazoo
 
-# The pairs below /many. The gateway needs two pages to read those on Apache.
+# The number of parent-child pairs below /many. corral web needs two pages to
+# read the pairs on Apache ZooKeeper.
 PAIRS, PAIRS_APACHE = 1500, 300
 
 
@@ -112,7 +113,7 @@ def calls(web: Web, pairs: int) -> None:
     equal(web('GET', '/v1/du/nowhere').status, 404)
 
 
-def test_on_corral() -> None:
+def test_find_and_du_return_correct_results_on_corral() -> None:
     with corral() as server, tree(server.hosts) as client:
         cli = Cli(server.hosts)
         conditions(cli, client, PAIRS)
@@ -141,7 +142,7 @@ def check_unreadable_znode_on_apache(cli: Cli, client: Kazoo,
               {'nodes': 1, 'visited': 5, 'unreadable': 1})
 
 
-def test_on_apache() -> None:
+def test_find_and_du_fall_back_to_a_traversal_on_zookeeper() -> None:
     if not available():
         raise named_tests.Skip('no Apache ZooKeeper here')
     with ApacheServer(tick_ms=500) as server:
@@ -160,7 +161,7 @@ def test_on_apache() -> None:
             check_unreadable_znode_on_apache(cli, client, hosts)
 
 
-def test_what_is_not_readable_is_counted() -> None:
+def test_find_skips_and_counts_unreadable_subtrees() -> None:
     with corral() as server, tree(server.hosts) as client:
         acl = [make_digest_acl('bob', 'secret', all=True)]
         client.set_acls('/many', acl)
@@ -177,7 +178,7 @@ def test_what_is_not_readable_is_counted() -> None:
             equal(lines[-1]['unreadable'], 1)
 
 
-def test_slow_and_leaving_readers() -> None:
+def test_http_find_tolerates_slow_and_disconnecting_clients() -> None:
     with corral() as server, tree(server.hosts), \
             Web('--servers', server.hosts) as web:
         with web.open('GET', '/v1/find/many') as answer:
@@ -190,14 +191,14 @@ def test_slow_and_leaving_readers() -> None:
         equal(web('GET', '/v1/du/app').lines()[-1]['nodes'], 6)
 
 
-def test_names_are_escaped() -> None:
+def test_find_escapes_znode_names_in_json() -> None:
     with corral() as server, tree(server.hosts):
         cli = Cli(server.hosts)
         equal(json.loads(cli('--json', 'find', '/app', '--name', '\u00e4*'))[
             'path'], '/app/\u00e4 "')
 
 
-def test_wrong_usage() -> None:
+def test_invalid_find_and_du_arguments_exit_with_status_2() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         for line in ('find --larger 1x', 'find --kind odd', 'find --owner x',
@@ -207,8 +208,7 @@ def test_wrong_usage() -> None:
             assert (code, out) == (2, b'') and err, (line, code, out, err)
 
 
-def test_while_nodes_come_and_go() -> None:
-    """Those that stay are found once."""
+def test_find_lists_each_stable_znode_once_during_concurrent_writes() -> None:
     with corral() as server, tree(server.hosts) as client:
         cli = Cli(server.hosts)
         end = time.monotonic() + 3

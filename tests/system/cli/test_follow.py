@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""The feed: corral follow, GET /v1/changes and examples/follow.c, against
-servers that die, forget and hide. LONG=yes: a follower is away for a minute.
-"""
+"""Tests the change feed (corral follow, GET /v1/changes and examples/follow.c)
+with server crashes, discarded history and unreadable znodes. With LONG=yes, a
+subscriber stays disconnected for a minute."""
 
 import contextlib
 import http.client
@@ -35,7 +35,7 @@ PAGE = 256 << 10
 
 
 def until(follower: Follower, **wanted: Any) -> List[Event]:
-    """Its events, up to one with these fields."""
+    """Returns the subscriber's events up to the first with these fields."""
     events: List[Event] = []
     while not events or not wanted.items() <= events[-1].items():
         events.append(json.loads(follower.line()))
@@ -47,7 +47,7 @@ def changes(events: List[Event]) -> List[Tuple[str, str, Any]]:
             if 'type' in e]
 
 
-def test_a_follower_that_was_away_gets_exactly_what_it_missed() -> None:
+def test_resumed_subscriber_receives_exactly_the_missed_changes() -> None:
     wanted: List[Tuple[str, str, Any]] = []
 
     def write(count: int) -> str:
@@ -73,7 +73,8 @@ def test_a_follower_that_was_away_gets_exactly_what_it_missed() -> None:
                 write(1)
             follower = Follower(cli, '--json', 'follow', '/app', '--from',
                                 last_id(got))
-            # One of them is its server.
+            # Kill every server in turn, since one of them serves the
+            # subscriber.
             leader = servers.leader()
             for victim in sorted(servers.servers,
                                  key=lambda one: one is not leader):
@@ -100,7 +101,7 @@ def large_multi(zk: KazooClient) -> List[Tuple[str, str, Any]]:
     return made
 
 
-def test_a_multi_of_several_pages_survives_breaks_and_has_one_id() -> None:
+def test_large_multi_survives_reconnects_and_has_a_single_cursor() -> None:
     with server() as own, writer(own.hosts) as zk, \
             contextlib.closing(Proxy(own.address)) as proxy:
         zk.create('/m')
@@ -109,7 +110,8 @@ def test_a_multi_of_several_pages_survives_breaks_and_has_one_id() -> None:
         proxy.cut_after(PAGE * 3 // 2, 'down', again=PAGE * 3 // 2)
         follower = Follower(Cli(proxy.hosts), '--json', 'follow', '/m',
                             '--from', place)
-        # Its pipe takes less than a page: it waits inside the transaction.
+        # The output pipe holds less than a page, so the subscriber blocks in
+        # the middle of the transaction.
         got = until(follower, path='/m/0000')
         end_sessions(own.hosts, zk)
         got += until(follower, event='current')
@@ -120,7 +122,7 @@ def test_a_multi_of_several_pages_survives_breaks_and_has_one_id() -> None:
         follower.end()
 
 
-def test_a_follower_that_does_not_read_is_not_sent_more() -> None:
+def test_server_stops_sending_to_a_subscriber_that_does_not_read() -> None:
     with server() as own, writer(own.hosts) as zk, \
             contextlib.closing(Proxy(own.address)) as proxy:
         slow = Follower(Cli(proxy.hosts), '--json', 'follow', '/big')
@@ -133,7 +135,7 @@ def test_a_follower_that_does_not_read_is_not_sent_more() -> None:
         slow.end()
 
 
-def test_too_old_after_a_restore() -> None:
+def test_cursor_is_too_old_after_a_backup_is_restored() -> None:
     with server() as own, tempfile.TemporaryDirectory() as place:
         root, cli = operator(own.hosts), Cli(own.hosts)
         root('create', '/app', 'then')
@@ -159,7 +161,7 @@ def test_too_old_after_a_restore() -> None:
                           'node /app then'])
 
 
-def test_too_old_for_a_small_history() -> None:
+def test_cursor_is_too_old_once_it_leaves_the_retention_window() -> None:
     with server('historyBytes=4194304\npreAllocSize=256\n') as own, \
             writer(own.hosts) as zk:
         cli = Cli(own.hosts)
@@ -174,7 +176,7 @@ def test_too_old_for_a_small_history() -> None:
         equal(once(cli, '--state', '/big')[0]['type'], 'node')
 
 
-def test_a_gap_of_one_server_is_left_to_another() -> None:
+def test_subscriber_uses_another_server_if_the_history_has_a_gap() -> None:
     with Ensemble().running() as servers:
         leader, copied = servers.leader(), servers.followers()[0]
         whole = Cli(leader.hosts)
@@ -186,7 +188,9 @@ def test_a_gap_of_one_server_is_left_to_another() -> None:
             copied.kill()
             with contextlib.closing(zkwire.Conn(leader.address)) as link:
                 assert link.handshake()
-                for _ in range(21):  # so far behind the leader's checkpoint
+                # Make the server lag far enough behind the leader's
+                # checkpoint.
+                for _ in range(21):
                     link.send(zkwire.request(1, 'setData', path='/') * 1000)
                     assert all(link.read_frame() for _ in range(1000))
                 link.ask('setData', path='/', data=b'x' * 300000)
@@ -194,7 +198,7 @@ def test_a_gap_of_one_server_is_left_to_another() -> None:
             return is_too_old(Cli(copied.hosts), place)
 
         wait_for(takes_a_copy, 'a gap', 60)
-        # The client shuffles them.
+        # Repeat the query, because the client shuffles its list of servers.
         both = Cli('%s,%s/app' % (copied.hosts, leader.hosts))
         for _ in range(8):
             equal(changes(once(both, '--from', place)),
@@ -202,7 +206,7 @@ def test_a_gap_of_one_server_is_left_to_another() -> None:
         assert is_too_old(both, '0' * 32 + place[32:])
 
 
-def test_a_subtree_goes_and_appears() -> None:
+def test_acl_changes_make_a_subtree_disappear_and_reappear() -> None:
     with server() as own, writer(own.hosts) as zk:
         root = operator(own.hosts)
         zk.create('/m')
@@ -281,7 +285,7 @@ def test_the_operators_cursor_survives_a_new_operator_password() -> None:
                                '/a')), [('created', '/a', 'new')])
 
 
-def test_where_it_begins() -> None:
+def test_from_and_state_options_select_where_the_change_feed_starts() -> None:
     with server() as own, writer(own.hosts) as zk:
         cli = Cli(own.hosts)
         first = zk.create('/a', b'1', include_data=True)[1]
@@ -315,7 +319,7 @@ def test_where_it_begins() -> None:
             cli('follow', '--from', wrong, status=2)
 
 
-def test_servers_without_a_feed_say_so() -> None:
+def test_servers_without_a_change_feed_return_a_clear_error() -> None:
     with server('historyBytes=0\n') as own:
         status, _, error = Cli(own.hosts).result('follow')
         assert status == 1 and b'historyBytes' in error, error
@@ -331,7 +335,8 @@ def test_servers_without_a_feed_say_so() -> None:
 # ---- HTTP
 
 def read_until(stream: http.client.HTTPResponse, name: str) -> List[Event]:
-    """As a browser reads them, with the id of the line `id:`."""
+    """Parses server-sent events as a browser does, up to the first event with
+    this name. Each event's ID comes from its `id:` line."""
     events: List[Event] = []
     fields: Event = {}
     while not events or events[-1]['event'] != name:
@@ -374,7 +379,7 @@ def streams_resume(api: Api, root: Cli, path: str) -> None:
     equal(api('HEAD', '/v1/changes').status, 200)
 
 
-def test_http_streams_resume_and_end_with_their_server() -> None:
+def test_http_streams_resume_from_a_cursor_and_after_a_restart() -> None:
     port = free_port()
     config = 'admin.enableServer=true\nadmin.serverPort=%d\n' % port
     with server(config) as own, Web('--servers', own.hosts) as web:
@@ -396,7 +401,7 @@ def test_http_streams_resume_and_end_with_their_server() -> None:
             equal(web.stop(), 0)
 
 
-def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
+def test_stalled_http_clients_use_little_memory_and_block_nobody() -> None:
     count = 200 if LONG else 10
     with server() as own, writer(own.hosts) as zk, \
             Web('--servers', own.hosts) as api, \
@@ -409,7 +414,7 @@ def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
             link.connect((api.host, api.port))
             link.sendall(b'GET /v1/changes/big?from=start HTTP/1.1\r\n'
                          b'Host: localhost\r\n\r\n')
-        # All have one session, whose pages come in turn.
+        # All streams share one session, which fetches their pages in turn.
         events = api.events('/v1/changes/big?from=start')
         equal(sum(name == 'change' for name, _ in itertools.takewhile(
             lambda event: event[0] != 'current', events)), 201)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""corral log, --at, diff, undo, revert and log --forget, on real servers.
+"""Tests corral log, --at, diff, undo, revert and log --forget on real servers.
 kazoo makes the changes."""
 
 import contextlib
@@ -28,9 +28,9 @@ UNKNOWN = 11  # the exit status
 
 class World(NamedTuple):
     server: CorralServer
-    zk: Kazoo  # logged in as bob
-    cli: Cli  # without a login
-    operator: Tuple[str, str]  # options
+    zk: Kazoo  # authenticated as bob
+    cli: Cli  # not authenticated
+    operator: Tuple[str, str]  # the options that pass the operator credentials
 
 
 def bob(hosts: str) -> Kazoo:
@@ -61,7 +61,7 @@ def last(zk: Kazoo) -> str:
 
 
 def said(cli: Cli, *words: str, status: int) -> str:
-    """stderr"""
+    """Runs a command that must exit with this status. Returns its stderr."""
     code, out, err = cli.result(*words)
     assert code == status, (words, code, out, err)
     return str(err.decode())
@@ -92,7 +92,7 @@ def create_many(zk: Kazoo, parent: str, count: int, data: bytes) -> None:
 
 # ---- reading ---------------------------------------------------------------
 
-def test_the_log_says_what_and_who() -> None:
+def test_log_shows_changes_and_reveals_authors_to_administrators() -> None:
     with world() as (_, zk, cli, operator):
         zk.create('/app', b'a\nb\nc\nd\ne\nf\n')
         zk.create('/app/x', b'1')
@@ -133,7 +133,7 @@ def test_the_log_says_what_and_who() -> None:
         equal((change['before']['data'][-2], change['data'][-2]), ('f', 'F'))
 
 
-def test_reads_at_a_moment_give_what_they_gave_then() -> None:
+def test_point_in_time_reads_match_the_original_results() -> None:
     with world() as (_, zk, cli, _):
         create_many(zk, '/app', 700, b'x' * 500)  # several pages
         zk.create('/app/n1/a b', None)
@@ -161,7 +161,7 @@ def test_reads_at_a_moment_give_what_they_gave_then() -> None:
         equal(cli(stdin=b'get --at %s /app/n2\n' % zxid.encode()), 'x' * 500)
 
 
-def test_diff() -> None:
+def test_diff_reports_each_kind_of_change() -> None:
     with world() as (_, zk, cli, _):
         for name in ('again', 'data', 'empty', 'gone', 'line', 'same', 'shut'):
             zk.create('/d/' + name, b'1', makepath=True)
@@ -199,7 +199,7 @@ def test_diff() -> None:
                                      status=6)
 
 
-def test_text_of_users_stays_text() -> None:
+def test_control_characters_from_users_are_escaped() -> None:
     evil = '\x1b]0;x\x07\r\x9b\u202e'
     with world() as (server, zk, cli, operator):
         zk.create('/t')
@@ -216,7 +216,7 @@ def test_text_of_users_stays_text() -> None:
             assert not set(text) & set(evil) - set(']0;x'), (words, text)
 
 
-def test_wrong_words_are_explained() -> None:
+def test_invalid_arguments_produce_specific_error_messages() -> None:
     with world() as (_, _, cli, _):
         for line, wanted in (
                 ('get / --at 17', 'ambiguous'),
@@ -248,14 +248,15 @@ def test_wrong_words_are_explained() -> None:
 
 # ---- undo and revert -------------------------------------------------------
 
-def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
+def test_documented_commands_recover_a_deleted_subtree() -> None:
     with open(os.path.join(SOURCE, 'docs', 'operate/history.md')) as file:
         section = file.read().split('## Recovering a deleted subtree')[1]
     commands = re.findall(r'^ +\$ corral (.*)', section.split('\n## ')[0],
                           re.M)
     with world() as (server, zk, cli, operator):
         zk.create('/app/old', makepath=True)
-        zk.delete('/app/old')  # on purpose
+        # This intentional deletion must not be reverted.
+        zk.delete('/app/old')
         create_many(zk, '/app/many', 100, b'x')
         zk.create('/app/none', None)
         zk.create('/app/secret', b's', acl=[BOB_ALL])
@@ -287,7 +288,7 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
               ('container', 3600000))
 
 
-def test_a_revert_to_before_its_path_deletes_nothing() -> None:
+def test_revert_to_a_time_before_the_znode_existed_deletes_nothing() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/app/a', makepath=True)
         assert 'did not exist at zxid 0x' in said(
@@ -299,7 +300,7 @@ def test_a_revert_to_before_its_path_deletes_nothing() -> None:
         assert zk.exists('/app/a')
 
 
-def test_a_long_plan_ends_with_what_stays() -> None:
+def test_long_revert_preview_ends_with_a_summary_of_skipped_znodes() -> None:
     with world() as (server, zk, cli, operator):
         zk.create('/p/app', makepath=True)
         zk.create('/p/app/a', acl=[BOB_ALL])
@@ -322,7 +323,7 @@ def test_a_long_plan_ends_with_what_stays() -> None:
             '/', status=3)
 
 
-def test_forget_warns_of_a_path_without_changes() -> None:
+def test_redaction_warns_if_the_path_has_no_history() -> None:
     with world() as (_, zk, cli, operator):
         zk.create('/app/password', b'secret', makepath=True)
         zk.delete('/app/password')
@@ -332,7 +333,7 @@ def test_forget_warns_of_a_path_without_changes() -> None:
                                      status=0), warns)
 
 
-def test_undo_leaves_what_has_changed_since() -> None:
+def test_undo_skips_znodes_that_were_modified_later() -> None:
     with world() as (_, zk, cli, _):
         for name in ('set', 'set2', 'del', 'del2', 'twice', 'dir/del'):
             zk.create('/u/' + name, b'old', makepath=True)
@@ -374,7 +375,7 @@ def test_undo_leaves_what_has_changed_since() -> None:
         equal(steps(cli, 'undo', zxid, '/u/set2', '--yes'), [])
 
 
-def test_revert_with_a_chroot_and_acls() -> None:
+def test_revert_works_under_a_chroot_and_needs_permission_for_acls() -> None:
     with world() as (server, zk, _, _):
         cli = Cli(server.hosts + '/root')
         for name in ('zookeeper', 'gone/deep', 'acl'):
@@ -397,7 +398,7 @@ def test_revert_with_a_chroot_and_acls() -> None:
         equal(nodes(zk, '/root'), before)
 
 
-def test_older_servers_set_acls_after_the_transaction() -> None:
+def test_revert_on_older_servers_sets_acls_after_the_transaction() -> None:
     with without_restore_znode() as (zk, cli):
         zk.create('/acl', b'old')
         before, zxid = nodes(zk, '/acl'), last(zk)
@@ -413,7 +414,7 @@ def test_older_servers_set_acls_after_the_transaction() -> None:
         equal(nodes(zk, '/acl'), before)
 
 
-def test_what_is_not_known_is_named() -> None:
+def test_revert_lists_the_znodes_it_cannot_restore_with_reasons() -> None:
     with world() as (_, zk, cli, operator):
         zk.create('/k')
         zk.create('/k/masked', acl=[BOB_ALL, ANYONE_READS])
@@ -448,7 +449,7 @@ def copy_as_told(cli: Cli, error: str) -> None:
     cli(*load.split(), stdin=cli(*export.split()).encode())
 
 
-def test_a_refusal_by_older_servers_names_a_way_that_works() -> None:
+def test_failed_revert_on_older_servers_suggests_a_working_command() -> None:
     with without_restore_znode('jute.maxbuffer=100000\n') as (zk, cli):
         create_many(zk, '/large', 30, b'x' * 4000)
         zk.create('/closed/child', makepath=True)
@@ -467,7 +468,7 @@ def test_a_refusal_by_older_servers_names_a_way_that_works() -> None:
             equal(nodes(zk, path), before)
 
 
-def test_older_servers_refuse_too_many_operations() -> None:
+def test_revert_with_too_many_operations_fails_on_older_servers() -> None:
     with without_restore_znode('jute.maxbuffer=100000\n') as (zk, cli):
         zxid = last(zk)
         create_many(zk, '/many', 5000, b'')
@@ -477,7 +478,7 @@ def test_older_servers_refuse_too_many_operations() -> None:
         assert 'import' not in error, error
 
 
-def test_undo_of_the_largest_atomic_deleteall() -> None:
+def test_undo_reverses_the_largest_atomic_deleteall() -> None:
     with world() as (_, zk, cli, _):
         create_many(zk, '/many', 9999, b'value')
         before = cli('export', '/many')
@@ -505,7 +506,7 @@ def test_undo_of_a_deleteall_ignores_earlier_deletions() -> None:
         equal(nodes(zk, '/app'), before)
 
 
-def test_undo_of_a_deleteall_that_exceeds_a_request() -> None:
+def test_undo_of_a_large_deleteall_uses_several_transactions() -> None:
     with world() as (_, zk, cli, _):
         create_many(zk, '/large', 30, b'x' * 40000)
         before = nodes(zk, '/large')
@@ -515,7 +516,7 @@ def test_undo_of_a_deleteall_that_exceeds_a_request() -> None:
         assert nodes(zk, '/large') == before
 
 
-def test_undo_below_an_unreadable_root() -> None:
+def test_undo_needs_a_path_if_the_root_is_unreadable() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/open', b'old')
         zk.set_acls('/', [BOB_ALL])
@@ -536,7 +537,7 @@ def shifting() -> Generator[Tuple[ShimDisk, Kazoo, Cli], None, None]:
             yield disk, zk, Cli(server.hosts)
 
 
-def test_a_slow_deletion_is_one_and_an_earlier_one_is_not_in_it() -> None:
+def test_revert_restores_a_gradual_deletion_but_not_an_earlier_one() -> None:
     with shifting() as (clock, zk, cli):
         names = ['/a/%d' % i for i in range(9)]
         for name in names + ['/a/earlier']:
@@ -551,7 +552,7 @@ def test_a_slow_deletion_is_one_and_an_earlier_one_is_not_in_it() -> None:
         equal(cli('get', '/a'), 'by an application')
 
 
-def test_a_clock_that_went_back_is_named() -> None:
+def test_point_in_time_read_warns_if_the_clock_went_back() -> None:
     with shifting() as (clock, zk, cli):
         zk.create('/c')
         times = []
@@ -564,7 +565,7 @@ def test_a_clock_that_went_back_is_named() -> None:
         assert 'clock went back' in said(cli, *words, status=0)
 
 
-def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
+def test_a_change_after_the_preview_aborts_the_whole_revert() -> None:
     with world() as (server, zk, cli, _):
         def again(path: str, data: bytes) -> None:
             zk.delete(path)
@@ -601,7 +602,7 @@ def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
 # ---- ensembles -------------------------------------------------------------
 
 
-def test_other_members_are_asked_and_forget() -> None:
+def test_history_queries_and_redaction_reach_the_other_servers() -> None:
     with NamedPorts(config='tickTime=200\n').running() as ensemble:
         leader, (new, other) = ensemble.leader(), ensemble.followers()
         with bob(leader.hosts) as zk:
@@ -632,7 +633,7 @@ def test_other_members_are_asked_and_forget() -> None:
             assert 'password' not in patch and 'better' in patch, patch
 
 
-def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
+def test_undo_fails_on_servers_without_czxid_checks() -> None:
     with Ensemble(config='peerProtocolVersion=4\n').running() as ensemble:
         cli = Cli(ensemble.followers()[0].hosts)
         zxid = hex(cli.json('create', '/a')[0]['stat']['czxid'])
@@ -641,7 +642,7 @@ def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
         cli('exists', '/a')
 
 
-def test_unknown_says_how_far_the_history_reaches() -> None:
+def test_query_outside_the_history_reports_the_available_range() -> None:
     with CorralServer(CONFIG) as server:
         cli, operator = Cli(server.hosts), ('--auth-file',
                                             server.operator_file)

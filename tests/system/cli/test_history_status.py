@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""How far back the history reaches, how large it is, and its gaps: in corral
-status, mntr and /metrics."""
+"""Checks that corral status, mntr and /metrics report the history's retention
+window, size and gaps."""
 
 import json
 import os
@@ -28,7 +28,7 @@ def metrics_of(member: Member) -> Dict[str, int]:
         r'zk_corral_history_(\w+)\t(\d+)', member.word('mntr'))}
 
 
-def test_a_gap_is_shown_also_without_a_quorum() -> None:
+def test_history_gap_is_reported_even_without_a_quorum() -> None:
     with Ensemble(2, config=CONFIG + 'historyBytes=100M\n') as ensemble:
         first, second = ensemble.servers
         api = Api(first.host, ensemble.ports.take())
@@ -70,7 +70,7 @@ def test_a_gap_is_shown_also_without_a_quorum() -> None:
             out.decode()), out
 
 
-def test_paused_and_off_are_notes_of_healthy_servers() -> None:
+def test_paused_or_disabled_history_is_reported_but_still_healthy() -> None:
     with Ensemble(2, config=CONFIG) as ensemble:
         small, bare = ensemble.servers
         small.config += 'historyBytes=1M\n'
@@ -82,7 +82,7 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
         wait_for(lambda: metrics_of(small)['paused'] == 1, 'the pause', 60)
         equal((metrics_of(bare)['paused'], metrics_of(bare)['max_bytes']),
               (0, 0))
-        out = cli('status')  # with the exit status 0
+        out = cli('status')  # The exit status must be 0.
         assert ('History of server 1: paused: a snapshot of the tree needs '
                 'more than') in out, out
         assert ('History of server 2: off: the history is disabled on this '
@@ -93,14 +93,14 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
               [(None, None, 'paused'), (None, None, 'off')])
 
 
-def test_a_new_member_knows_who_has_an_old_session() -> None:
+def test_server_synced_by_snapshot_knows_authors_of_older_sessions() -> None:
     with Ensemble(3, config=CONFIG).running() as ensemble:
         leader = ensemble.leader()
         new = next(one for one in ensemble.servers if one is not leader)
         new.kill()
         bob = Wire(leader.address, 'bob:secret')
         bob.must('create', path='/a')
-        for _ in range(80):  # so many that a copy is shorter
+        for _ in range(80):  # Make a snapshot smaller than the missed log.
             bob.each([('setData', {'path': '/a', 'data': b''})] * 500)
         new.start()
         ensemble.wait_serving()

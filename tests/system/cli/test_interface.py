@@ -27,7 +27,7 @@ NEVER_EXISTED = {
     'symbol': {'libcorral.so.0 corral_openx@@CORRAL_0'}}
 
 
-def test_released_names_still_exist() -> None:
+def test_public_names_of_all_releases_still_exist() -> None:
     recorded: Dict[str, Set[str]] = collections.defaultdict(set)
     for path in glob.glob(SOURCE + '/tests/released/*/interface.txt'):
         with open(path) as file:

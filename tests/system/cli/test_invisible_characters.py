@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Letters that nobody sees, in names of nodes: the terminal and the console
-show the same ones, and these are Unicode's."""
+"""Tests invisible characters in znode names. The CLI and the web console must
+escape the same characters, including all that Unicode defines as invisible."""
 
 import os
 import re
@@ -12,7 +12,8 @@ from harness import SOURCE, named_tests
 from harness.checks import equal
 from harness.corral_cli import Cli, Terminal, corral
 
-# escapeInvisible() of each letter, and what the properties say.
+# Prints the code points that escapeInvisible() escapes, and then those that
+# are invisible according to their Unicode properties.
 SCRIPT = r"""
 import { escapeInvisible } from "%s";
 const wanted = /[\p{Default_Ignorable_Code_Point}\p{Cc}\p{White_Space}]/u;
@@ -45,10 +46,11 @@ def letters_of_the_terminal() -> Set[int]:
             for code in range(int(first, 0), int(last, 0) + 1)}
 
 
-def test_one_list() -> None:
+def test_cli_and_console_escape_the_same_invisible_characters() -> None:
     module = os.path.join(SOURCE, 'http/console/text.js')
     with tempfile.TemporaryDirectory() as place:
-        # Outside of a package only this name tells that it is a module.
+        # Outside a package, Node.js recognizes a module only by this
+        # extension.
         copy = os.path.join(place, 'text.mjs')
         with open(module, encoding='utf-8') as file, \
                 open(copy, 'w', encoding='utf-8') as out:
@@ -71,7 +73,7 @@ def shown(cli: Cli, *args: str) -> List[str]:
         return lines[:-1]
 
 
-def test_names_look_different() -> None:
+def test_names_with_invisible_characters_are_distinguishable() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         for name in NAMES:
@@ -86,7 +88,8 @@ def test_names_look_different() -> None:
             file.flush()
             line = shown(cli, 'multi', file.name)[0]
             assert line.endswith(r'\x20') or r'\x20 ' in line, line
-        # In data they are usual, and programs get the names as they are.
+        # These characters are common in data, so data is not escaped. Names
+        # are not escaped either if the output is not a terminal.
         equal(shown(cli, 'get', '/ab'), ['Où\u00a0? \u2764\ufe0f \u3000'])
         listed = cli('ls', '/')
         assert 'a\u3000b\n' in listed and 'ab \n' in listed, listed

@@ -147,7 +147,7 @@ def run_row(cli: Cli, words: List[str], row: Row) -> None:
         assert 'error' in message or 'notice' in message, message
 
 
-def test_every_command_has_a_row() -> None:
+def test_the_json_test_table_covers_every_command() -> None:
     names = [row['command'] for row in Cli(NOBODY).json('--help')]
     equal(sorted(names), sorted(ROWS))
 

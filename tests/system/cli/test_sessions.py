@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Which sessions there are, and the end of one: corral sessions, its HTTP
-calls, and the two operations on the wire, on an ensemble of three."""
+"""Tests listing and closing sessions on an ensemble of three servers, through
+the CLI, the HTTP API and the two operations of the wire protocol."""
 
 import http.client
 import json
@@ -20,13 +20,14 @@ from harness.kazoo_client import Kazoo
 from harness.server_process import free_port
 from harness.zkwire import NO_AUTH
 
-# Of all tests.
+# All tests share this ensemble.
 ENSEMBLE: Ensemble = named_tests.UNSET
-ADMIN_PORT = 0  # of its first server
+ADMIN_PORT = 0  # the HTTP port of the first server
 
 
 def operator(hosts: str, member: int = 0) -> Cli:
-    """By the password on one machine, at any server."""
+    """Returns a CLI that connects to any server with the operator credentials
+    of one server."""
     return Cli(hosts, CORRAL_AUTH='digest:' +
                ENSEMBLE.servers[member].operator_login())
 
@@ -43,14 +44,14 @@ def find(lines: List[Dict[str, Any]], session: str) -> Dict[str, Any]:
     return next(line for line in lines if line['session'] == session)
 
 
-def test_all_are_there_once() -> None:
+def test_every_session_is_listed_once_and_can_be_filtered() -> None:
     clients = [client(member, 'user%d' % i)
                for i, member in enumerate(ENSEMBLE.servers)]
     for i, zk in enumerate(clients):
         for k in range(i + 1):
             zk.create('/mine%d-%d' % (i, k), ephemeral=True)
             zk.exists('/x%d' % k, watch=lambda event: None)
-    for known in range(3):  # any server finds the others
+    for known in range(3):  # The CLI finds the other servers from any one.
         lines = operator(ENSEMBLE.servers[known].hosts, known).json('sessions')
         equal(len(lines), 3)
         for i, zk in enumerate(clients):
@@ -80,7 +81,7 @@ def test_all_are_there_once() -> None:
         zk.disconnect()
 
 
-def test_without_a_connection() -> None:
+def test_disconnected_session_is_listed_until_it_expires() -> None:
     member = ENSEMBLE.followers()[0]
     link = zkwire.open_session(member.address, timeout=8000)
     session = '0x%x' % link.session
@@ -97,13 +98,13 @@ def test_without_a_connection() -> None:
              'its end')
 
 
-def test_the_end_of_a_session() -> None:
+def test_operator_can_close_a_session_and_the_close_is_audited() -> None:
     zk = client(ENSEMBLE.servers[2])
     zk.create('/held', ephemeral=True)
     states: List[str] = []
     zk.add_listener(states.append)
     session = id_of(zk)
-    for member in range(3):  # the leader, and learners
+    for member in range(3):  # Try the leader and both followers.
         cli = operator(ENSEMBLE.servers[member].hosts, member)
         cli('session', 'end', '0x123', status=3)
     equal(Cli(ENSEMBLE.hosts).result('session', 'end', session)[0], 6)
@@ -119,7 +120,7 @@ def test_the_end_of_a_session() -> None:
     assert 'operation=endSession' in audit and 'ended=' + session in audit
 
 
-def test_a_member_reports_a_closed_session_once() -> None:
+def test_group_member_reports_a_closed_session_once() -> None:
     cli = operator(ENSEMBLE.hosts)
     member = Follower(Cli(ENSEMBLE.hosts), 'member', 'join', '/group', 'm')
     equal(member.line(), 'joined m')
@@ -137,11 +138,11 @@ def test_whoami_warns_only_about_unverified_passwords() -> None:
     assert b'not verified' in wrong.result('whoami')[2]
 
 
-def test_who_may_not() -> None:
+def test_only_administrators_can_list_or_close_sessions() -> None:
     status, out, error = Cli(ENSEMBLE.hosts).result('sessions')
     equal((status, out.count(b'\n')), (6, 0))
     assert b'operator.auth' in error, error
-    # As from a server that was restarted since, or of an old release.
+    # These credentials could predate a restart, or come from an old release.
     status, _, error = Cli(
         ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old').result('sessions')
     assert status == 6 and b'each time it starts' in error, error
@@ -152,7 +153,7 @@ def test_who_may_not() -> None:
     link.sock.close()
 
 
-def test_a_server_is_down() -> None:
+def test_session_list_reports_an_unreachable_server() -> None:
     gone = ENSEMBLE.followers()[0]
     zk = client(gone)
     keeper = client(ENSEMBLE.leader())
@@ -171,8 +172,8 @@ def test_a_server_is_down() -> None:
     keeper.disconnect()
 
 
-def test_many() -> None:
-    """More than fit into a page, while others come and go."""
+def test_session_list_is_complete_across_several_pages() -> None:
+    """Opens more sessions than fit into one page of the reply."""
     links = []
     for i in range(900):
         # Send the handshake immediately, because a server closes a connection
@@ -221,15 +222,16 @@ def check_api(api: Api, **login: str) -> None:
     zk.disconnect()
 
 
-def test_by_http() -> None:
+def test_http_api_lists_and_closes_sessions_for_administrators_only() -> None:
     login = basic(ENSEMBLE.servers[0].operator_login())
     with Web('--servers', ENSEMBLE.hosts) as web:
         check_api(web, **login)
     check_api(Api('127.0.0.1', ADMIN_PORT), **login)
 
 
-def test_a_restore_by_any_operator() -> None:
-    """The leader, which alone takes it, accepts a follower's."""
+def test_restore_accepts_the_operator_credentials_of_a_follower() -> None:
+    """Only the leader performs a restore, so it must accept the operator
+    credentials of a follower."""
     follower = ENSEMBLE.followers()[0]
     file = os.path.join(ENSEMBLE.directory, 'backup')
     cli = operator(follower.hosts, follower.id - 1)
@@ -237,8 +239,9 @@ def test_a_restore_by_any_operator() -> None:
     cli('restore', '--yes', file)
 
 
-def test_local_sessions() -> None:
-    """Only their server knows them, and any ends them."""
+def test_local_session_is_listed_and_closed_through_another_server() -> None:
+    """Only its own server knows a local session, but the CLI can close the
+    session when it is connected to any server."""
     with NamedPorts(kind='corral', config='administrators=ip:127.0.0.1\n'
                     'localSessionsEnabled=true\n').running() as e:
         link = zkwire.open_session(e.servers[2].address)
@@ -252,7 +255,7 @@ def test_local_sessions() -> None:
 
 
 def asked_from(address: str, port: int, path: str, **headers: str) -> Any:
-    """The answer of the HTTP API to somebody at this address."""
+    """Returns the HTTP API's response to a client at this address."""
     link = http.client.HTTPConnection('127.0.0.1', port, timeout=60,
                                       source_address=(address, 0))
     link.request('GET', path, headers=headers)
@@ -260,8 +263,8 @@ def asked_from(address: str, port: int, path: str, **headers: str) -> Any:
         return json.loads(answer.read())
 
 
-def test_who_may_not_log_in_learns_no_members() -> None:
-    """Whoever has asked before."""
+def test_unauthenticated_http_client_cannot_see_the_other_servers() -> None:
+    """The result must not depend on which client made the previous request."""
     port = free_port()
     with NamedPorts(kind='corral', config='enforce.auth.enabled=true\n'
                     'enforce.auth.schemes=digest\n') as e:
@@ -291,8 +294,9 @@ def test_who_may_not_log_in_learns_no_members() -> None:
                 e.wait_serving()
 
 
-def test_a_server_asks_others_but_not_for_everybody() -> None:
-    """It is an administrator to them by its address, the caller is not."""
+def test_load_report_hides_details_from_non_administrators() -> None:
+    """The server queries the other servers, which treat it as an administrator
+    because of its address. The HTTP client must not inherit that privilege."""
     port = free_port()
     with NamedPorts(kind='corral',
                     config='administrators=ip:127.0.0.1\n') as e:
@@ -320,7 +324,7 @@ def test_a_server_asks_others_but_not_for_everybody() -> None:
         zk.disconnect()
 
 
-def test_apaches_servers() -> None:
+def test_session_commands_report_that_zookeeper_is_unsupported() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as apache:
         hosts = '127.0.0.1:%d' % apache.port

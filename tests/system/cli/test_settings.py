@@ -76,7 +76,7 @@ def test_timeout_and_tls_are_applied() -> None:
     equal(cli('-t', '30s', '-s', second, 'get', '/name'), 'second')
 
 
-def test_the_environment_selects_the_file() -> None:
+def test_environment_variables_select_the_configuration_file() -> None:
     write('bob', 'digest:bob:x')
     path = write('xdg/corral/config', 'servers=%s\nauth-file=~/bob' % first)
     equal(users(XDG_CONFIG_HOME=home + '/xdg'), ['bob'])
@@ -124,12 +124,12 @@ def test_proxies_and_migrations_do_not_use_the_credentials() -> None:
         '-t', '0.1', 'migrate', 'status', first)[2].decode()
 
 
-def test_a_file_name_outlives_its_line_of_the_shell() -> None:
+def test_tls_ca_option_persists_across_shell_commands() -> None:
     assert home + '/no-ca.pem' in error(
         stdin=b'version --tls-ca %s/no-ca.pem\nls /\n' % home.encode())
 
 
-def test_errors_name_the_line() -> None:
+def test_configuration_errors_include_the_line_number() -> None:
     for text, wanted in (
             ('authfile = a', 'unknown key "authfile" (did you mean auth-file'),
             ('password = hunter2', 'unknown key "password" (see'),

@@ -32,12 +32,12 @@ def check_names_are_counted(hosts: str) -> None:
           [expected['/t/long']] + [1202] * 600)
 
 
-def test_du_counts_names() -> None:
+def test_du_includes_znode_names_in_memory_usage() -> None:
     with corral() as server:
         check_names_are_counted(server.hosts)
 
 
-def test_du_counts_names_on_apache() -> None:
+def test_du_includes_znode_names_in_memory_usage_on_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as apache:
         check_names_are_counted('127.0.0.1:%d' % apache.port)
