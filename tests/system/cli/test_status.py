@@ -126,7 +126,7 @@ def test_weights_determine_the_fault_tolerance() -> None:
         assert 'cannot tolerate a failure (3 of 3 voters' in text, text
 
 
-def test_expired_quorum_certificates_are_a_problem() -> None:
+def test_expired_quorum_certificates_degrade_the_status() -> None:
     with tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         config = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
@@ -153,7 +153,7 @@ def test_expired_quorum_certificates_are_a_problem() -> None:
             assert 'its CA has expired' in text and 'renew' in text, text
 
 
-def test_a_slow_disk_is_named() -> None:
+def test_status_names_the_server_with_a_slow_disk() -> None:
     with NamedPorts(config=SMALL) as ensemble:
         disks = {member: ShimDisk(SHIM, member.data_dir, power=False)
                  for member in ensemble.servers}
@@ -186,7 +186,7 @@ class Misaddressed(NamedPorts):
         return text
 
 
-def test_followers_that_cannot_reach_each_other_are_a_problem() -> None:
+def test_disconnected_followers_degrade_the_status() -> None:
     with Misaddressed() as ensemble:
         ensemble.start().wait_serving()
         one, two = ensemble.followers()
@@ -219,7 +219,8 @@ def test_members_can_be_reached_at_other_addresses() -> None:
         equal([server['server'] for server in found['servers']],
               [member.hosts for member in ensemble.servers])
 
-        # The leader vouches for the servers that the command cannot reach.
+        # The leader reports the state of the servers that the command cannot
+        # reach.
         text = degraded_report(ensemble.leader().hosts)
         assert 'can tolerate 1 failure (3 of 3 voters' in text, text
         assert 'server replace' not in text, text
@@ -247,7 +248,7 @@ def test_crashed_leaders_are_named_instead_of_the_survivor() -> None:
         assert 'restarted recently' in servers[leader.id]['warning'], servers
 
 
-def test_a_server_without_a_quorum_still_explains_itself() -> None:
+def test_a_server_without_a_quorum_reports_the_reason() -> None:
     with NamedPorts(config=SMALL) as ensemble:
         alone = ensemble.servers[0]
         alone.start()
@@ -290,7 +291,7 @@ def words_sent_to(replies: Dict[str, str]) -> List[str]:
     return words
 
 
-def test_hlth_is_sent_only_to_releases_that_know_it() -> None:
+def test_hlth_is_sent_only_to_releases_that_support_it() -> None:
     for version, knows in (('3.8.0-5a02a05e', False),
                            ('3.10.0-corral-0.2.0', False),
                            ('3.10.0-corral-0.3.0', True),

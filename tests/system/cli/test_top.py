@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What the servers do, how long it takes and who asks most: corral top and
-GET /v1/load on an ensemble with a loud client."""
+"""Tests how corral top and GET /v1/load report request rates, latencies and
+the busiest clients, on an ensemble in which one client sends most requests."""
 
 import fcntl
 import json
@@ -38,7 +38,7 @@ def script_fixture() -> Iterator[None]:
 
 
 def make_noise() -> None:
-    """Nine of ten requests, all to a follower."""
+    """Sends 90% of the requests from the address LOUD, all to one follower."""
     loud = zkwire.open_session(servers.followers()[0].address,
                                source=(LOUD, 0))
     quiet = zkwire.open_session(servers.leader().address,
@@ -55,7 +55,7 @@ def make_noise() -> None:
     quiet.close()
 
 
-def test_the_loud_client_is_named() -> None:
+def test_top_reports_the_busiest_client_and_subtree() -> None:
     load = administrator.json('top')[0]
     equal(load['whole'], True)
     equal(sorted(server['server'] for server in load['servers']),
@@ -74,7 +74,7 @@ def test_a_page_is_readable_at_80_columns() -> None:
     assert all(len(line) <= 80 for line in lines), lines
 
 
-def test_others_see_no_names() -> None:
+def test_non_administrators_see_no_addresses_or_paths() -> None:
     text = cli('top')
     assert LOUD not in text and '/app' not in text, text
     load = cli.json('top')[0]
@@ -85,7 +85,7 @@ def test_others_see_no_names() -> None:
               (None, None, None))
 
 
-def test_a_screen_renews_itself_and_fits() -> None:
+def test_the_screen_refreshes_and_fits_the_terminal() -> None:
     with tempfile.TemporaryDirectory() as home:
         terminal = Terminal(administrator, 'top', home=home)
         terminal.see('REQ/S')
@@ -100,7 +100,7 @@ def test_a_screen_renews_itself_and_fits() -> None:
         equal(terminal.end(), 0)
 
 
-def test_a_server_that_is_down_is_named() -> None:
+def test_top_reports_a_server_that_is_down() -> None:
     lost = servers.followers()[1]
     lost.kill()
     try:
@@ -114,7 +114,7 @@ def test_a_server_that_is_down_is_named() -> None:
         lost.wait_serving()
 
 
-def test_the_http_api_has_the_last_hour() -> None:
+def test_the_http_api_returns_the_load_history_on_request() -> None:
     with Web('--servers', servers.hosts) as web:
         load = web('GET', '/v1/load').json
         assert 'history' not in load['servers'][0], load
@@ -129,7 +129,7 @@ def test_the_http_api_has_the_last_hour() -> None:
             equal(sorted(point['reads']), ['count', 'p50_ms', 'p99_ms'])
 
 
-def test_the_servers_own_api_asks_the_others() -> None:
+def test_the_embedded_http_api_reports_the_load_of_all_servers() -> None:
     api = Api('127.0.0.1', PORT)
     load = api('GET', '/v1/load').json
     equal((load['whole'], load['loudest']), (True, None))
@@ -138,7 +138,7 @@ def test_the_servers_own_api_asks_the_others() -> None:
     assert load['loudest']['addresses'], load
 
 
-def test_other_servers_say_that_they_cannot() -> None:
+def test_top_reports_that_apache_zookeeper_is_unsupported() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as apache:
         done = subprocess.run(

@@ -82,7 +82,7 @@ def test_errors_name_the_cause() -> None:
     assert b'"about":"/a/b"' in cli.result('--json', 'create', '/a/b')[2]
 
 
-def test_durations_and_decimal_zxids() -> None:
+def test_compound_durations_and_decimal_zxids_are_accepted() -> None:
     zxid = str(cli.json('create', '/value', 'old')[0]['stat']['czxid'])
     changed = cli.json('set', '/value', 'new')[0]['stat']
     equal(cli('get', '--at', zxid, '/value'), 'old')

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""corral usage on an ensemble with three teams, of which one is fenced."""
+"""Tests corral usage on an ensemble that three teams share. One team has an
+enforced subtree ACL."""
 
 from typing import Any, Dict, Iterator, List
 
@@ -43,8 +44,8 @@ def script_fixture() -> Iterator[None]:
         root('quota', 'set', '/teams/wiki', '-n', '10')
         setup.close()
 
-        # The shop has a client at each server, with more than a page of
-        # watches.
+        # The shop team has a client on each server, and each client has more
+        # watches than fit into one page of results.
         shop = [Client(server, 'shop:pw') for server in servers.servers]
         for number, client in enumerate(shop):
             client.must('create', path='/teams/shop/up%d' % number,
@@ -61,7 +62,7 @@ def script_fixture() -> Iterator[None]:
 
 
 def rows(cli: Cli, *words: str) -> Dict[str, Any]:
-    """By path or identity, in the order of the lines."""
+    """Returns the rows of corral usage in order, keyed by path or identity."""
     for client in shop + [blog, idle]:
         client.must('sync', path='/')
     return {row.get('path', row.get('identity')): row
@@ -73,7 +74,7 @@ def counts(row: Dict[str, Any]) -> List[Any]:
                                  'watches')]
 
 
-def test_subtrees_and_identities_of_all_servers() -> None:
+def test_usage_sums_subtrees_and_identities_over_all_servers() -> None:
     found = rows(root, '/teams')
     equal(list(found)[:5], ['/teams', '/teams/shop', '/teams/blog',
                             '/teams/wiki', '/teams/shopping'])
@@ -87,7 +88,7 @@ def test_subtrees_and_identities_of_all_servers() -> None:
     equal(counts(rows(root)['ip:127.0.0.1']), [0, 0, 1, 0])
 
 
-def test_quotas_and_fences() -> None:
+def test_usage_shows_quotas_and_subtree_acls() -> None:
     found = rows(root, '/teams')
     equal([(found['/teams' + name]['fenced'], found['/teams' + name]['trial'])
            for name in ('', '/shop', '/blog', '/shopping')],
@@ -102,8 +103,9 @@ def test_quotas_and_fences() -> None:
            ['10%', 'soft', '-', '/teams/wiki'], ['-', '-', '/teams/shopping']])
 
 
-def test_requests_are_estimated() -> None:
-    """Three reads of the shop for each write to the wiki, at one server."""
+def test_usage_estimates_request_rates() -> None:
+    """One server receives three reads in the shop's subtree for each write in
+    the wiki's subtree."""
     writer = Client(servers.servers[0], 'wiki:pw')
     for _ in range(20):
         for client, count, request in (
@@ -124,7 +126,7 @@ def test_requests_are_estimated() -> None:
     assert found['digest:shop']['reads_per_second'] > writes, found
 
 
-def test_an_administrator_outside_of_the_fence() -> None:
+def test_a_subtree_acl_hides_usage_from_an_administrator() -> None:
     found = rows(administrator, '/teams')
     equal(counts(found['/teams/shop']), [None] * 4)
     equal(found['/teams/shop']['reads_per_second'], None)
@@ -135,26 +137,26 @@ def test_an_administrator_outside_of_the_fence() -> None:
     equal(administrator('usage', '/teams/shop', status=6), '')
 
 
-def test_others_are_refused() -> None:
+def test_usage_is_denied_to_non_administrators() -> None:
     status, out, error = Cli(servers.hosts).result('usage')
     equal((status, out), (6, b''))
     assert b'administrator' in error, error
     equal(idle.ask('load', query='usage /'), zkwire.NO_AUTH)
 
 
-def test_below_a_chroot() -> None:
+def test_usage_reports_paths_relative_to_the_chroot() -> None:
     found = rows(Cli(servers.hosts + '/teams', CORRAL_AUTH='digest:' + SUPER))
     equal(counts(found['/shop']), [2504, 2525, 3, 4500])
     equal(found['/blog']['quota']['hard_count'], 4)
 
 
-def test_a_long_list_is_cut() -> None:
+def test_a_long_list_is_truncated_with_a_notice() -> None:
     status, out, notice = root.result('usage', '-n', '2', '/teams/shop')
     equal((status, out.count(b'/teams/shop/')), (0, 2))
     assert b'2503 subtrees' in notice and b'estimated' in notice, notice
 
 
-def test_slips() -> None:
+def test_invalid_arguments_and_queries_are_rejected() -> None:
     for words, wanted in ((['--sort', 'size'], 2), (['-n', 'x'], 2),
                           (['teams'], 2), (['/none'], 3)):
         equal(root('usage', *words, status=wanted), '')
@@ -170,7 +172,7 @@ def test_slips() -> None:
     client.close()
 
 
-def test_a_server_that_is_down_is_named() -> None:
+def test_usage_reports_a_server_that_is_down() -> None:
     lost = servers.followers()[1]
     lost.kill()
     wait_for(lambda: root.result('usage')[0] == 1, 'its end to be seen')

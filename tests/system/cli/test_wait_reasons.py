@@ -105,7 +105,7 @@ def check(member: Member, code: str, sentence: str, advice: str = '') -> None:
         assert (advice or released_advice) in found['advice'], found
 
 
-def test_from_the_first_start_to_the_loss_of_a_majority() -> None:
+def test_wait_reasons_are_reported_for_bootstrap_and_quorum_loss() -> None:
     for ensemble in ensembles(3):
         one, two, three = ensemble.servers
         one.start()
@@ -132,7 +132,7 @@ def test_from_the_first_start_to_the_loss_of_a_majority() -> None:
               'without data: 2, 3')
 
 
-def test_new_servers_that_wait_to_join() -> None:
+def test_new_servers_report_why_they_cannot_join() -> None:
     for ensemble in ensembles(2):
         one, two = ensemble.servers
         two.config += JOIN
@@ -150,7 +150,7 @@ def test_new_servers_that_wait_to_join() -> None:
               'but all others are empty, too')
 
 
-def test_former_members_that_wait_to_join() -> None:
+def test_former_members_report_why_they_cannot_join() -> None:
     for ensemble in ensembles(2):
         # With an older peer, the leader writes no membership record by itself.
         if not ensemble.servers[0].binary:
@@ -170,7 +170,7 @@ def test_former_members_that_wait_to_join() -> None:
               'zoo.cfg of those that were members, and name all members there')
 
 
-def test_a_removed_server() -> None:
+def test_a_removed_server_reports_its_removal() -> None:
     for ensemble in ensembles(3):
         ensemble.start().wait_serving()
         removed = ensemble.followers()[0]
@@ -187,7 +187,7 @@ class StandaloneFirst(Ensemble):
         return str(super().server_lines()) if self.joined else ''
 
 
-def test_formerly_standalone_servers() -> None:
+def test_formerly_standalone_servers_report_why_they_wait() -> None:
     for ensemble in ensembles(2, StandaloneFirst):
         one, two = ensemble.start().wait_serving().servers
         for member in one, two:
