@@ -54,7 +54,8 @@ CORRAL_ARGUMENTS: Table = [
     (r'count|int kind|int64_t add|members_action action', '1'),
     (r'(enum \w+|int|int32_t) \w+', '0')]
 
-# Pointers that may be NULL. Every other one must give BAD_ARGUMENTS.
+# Matches the pointers that may be NULL. For any other pointer, NULL must
+# result in BAD_ARGUMENTS.
 CORRAL_OPTIONAL = (
     r'void \*\w*arg|\*\*(result|page|diff|plan)|int64_t \*value|'
     r'char \*(after|prefix|servers)|corral_code_fn \*\w+|corral_number_fn|'
@@ -227,7 +228,7 @@ def returns_code(function: Function) -> bool:
         'zoo_state', 'zoo_recv_timeout')
 
 
-def test_null_arguments() -> None:
+def test_null_is_rejected_for_required_pointers_only() -> None:
     for function, number, result, reason in outcomes(CORRAL, 'null'):
         what = '%s: %s' % (function.name, function.parameters[number])
         if not returns_code(function):
@@ -238,7 +239,7 @@ def test_null_arguments() -> None:
             assert result == BAD_ARGUMENTS and reason, (what, result)
 
 
-def test_after_fork() -> None:
+def test_calls_after_fork_fail_with_invalid_state() -> None:
     for function, _, result, reason in outcomes(CORRAL, 'fork'):
         # Either process may use a client that has no thread.
         if returns_code(function) and re.search(
@@ -253,8 +254,7 @@ def canceled(library: Library) -> List[str]:
             if outcome.result]
 
 
-def test_cancellation() -> None:
-    """Only the blocking functions are cancellation points."""
+def test_only_blocking_calls_are_cancellation_points() -> None:
     names = canceled(CORRAL)
     assert 'corral_get_wait' in names and 'corral_lock' in names, names
     for name in names:
@@ -263,7 +263,7 @@ def test_cancellation() -> None:
             name), name
 
 
-def test_dropin_null_arguments() -> None:
+def test_dropin_rejects_a_null_handle_or_path() -> None:
     for library in THREADED, UNTHREADED:
         for function, number, result, _ in outcomes(library, 'null'):
             if returns_code(function) and \
@@ -273,7 +273,7 @@ def test_dropin_null_arguments() -> None:
                 assert result == BAD_ARGUMENTS, (function.name, result)
 
 
-def test_dropin_after_fork() -> None:
+def test_dropin_calls_after_fork_fail_with_invalid_state() -> None:
     for function, _, result, _ in outcomes(THREADED, 'fork'):
         if function.name == 'zookeeper_close':
             assert result == 0
@@ -282,15 +282,15 @@ def test_dropin_after_fork() -> None:
             assert result == INVALID_STATE, (function.name, result)
 
 
-def test_unthreaded_dropin_after_fork() -> None:
-    """Either process may use such a handle, but not both."""
+def test_unthreaded_dropin_handle_is_usable_after_fork() -> None:
+    """Either the parent or the child may use the handle, but not both."""
     with CorralServer('forceSync=no\n') as server:
         done = capture([program(UNTHREADED), server.hosts, 'fork', 'special'],
                        timeout=120)
     assert done.returncode == 0, done.stderr[-500:]
 
 
-def test_dropin_cancellation() -> None:
+def test_asynchronous_dropin_calls_are_not_cancellation_points() -> None:
     names = canceled(THREADED)
     assert 'zoo_get' in names, names
     assert not [name for name in names

@@ -247,7 +247,7 @@ def test_calls_return_when_the_session_is_lost() -> None:
     assert not killed + frozen, '\n'.join([''] + killed + frozen)
 
 
-def test_every_blocking_call_has_a_row() -> None:
+def test_every_blocking_call_is_tested_or_exempt() -> None:
     declared = set()
     for path in glob.glob(os.path.join(SOURCE, 'client-lib/corral/*.h')):
         with open(path) as header:

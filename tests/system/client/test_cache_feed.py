@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Caches after a break, by examples/mirror.c: they read only what has changed,
-and equal the tree. LONG=yes: a larger tree, more seeds."""
+"""Uses examples/mirror.c to test that a cache reads only the changes after a
+disconnection, and then matches the tree. LONG=yes selects a larger tree and
+more seeds."""
 
 import contextlib
 import random
@@ -31,7 +32,7 @@ CLOSED = [make_digest_acl('shop', 'secret', all=True)]
 
 
 class Mirror:
-    """The example behind a proxy."""
+    """Runs the mirror example, which connects through a proxy."""
 
     def __init__(self, proxy: Proxy, path: str) -> None:
         self.proxy = proxy
@@ -89,12 +90,14 @@ def readable(zk: KazooClient, path: str) -> Dict[str, str]:
 
 
 def build_index(own: CorralServer) -> None:
-    """A cache does not wait for that long."""
+    """Builds the history index in advance, because a cache does not wait long
+    enough for the index to be built."""
     operator(own.hosts).result('follow', '--once', '/none')
 
 
 def bytes_after_breaks(config: str, nodes: int) -> List[int]:
-    """What a cache is sent after a reconnect, and in a new session."""
+    """Returns the number of bytes that a cache receives after a reconnection,
+    and the number that it receives after a session expiration."""
     wanted = {'/t': ''}
     wanted.update(('/t/%d' % i, 'x' * 50) for i in range(nodes))
     sent = []
@@ -125,11 +128,11 @@ def bytes_after_breaks(config: str, nodes: int) -> List[int]:
     return sent
 
 
-def test_after_a_break_it_reads_only_what_changed() -> None:
+def test_a_reconnected_cache_reads_only_the_changes() -> None:
     assert max(bytes_after_breaks('', 100000 if LONG else 5000)) < 2000
 
 
-def test_without_a_history_it_reads_everything() -> None:
+def test_a_reconnected_cache_reads_everything_without_history() -> None:
     nodes = 100000 if LONG else 500
     assert min(bytes_after_breaks('historyBytes=0\n', nodes)) > 100 * nodes
 
@@ -145,7 +148,7 @@ def with_metrics(api: Api, config: str = '') -> CorralServer:
                   (api.port, config))
 
 
-def test_a_quiet_one_keeps_its_place() -> None:
+def test_an_idle_cache_keeps_its_cursor_current() -> None:
     if not LONG:
         raise named_tests.Skip('it waits 15 s: LONG=yes')
     api = Api('127.0.0.1', free_port())
@@ -159,7 +162,8 @@ def test_a_quiet_one_keeps_its_place() -> None:
             place = last_id(once(root))
             while not is_too_old(root, place):
                 fill(zk, '/big', 10)
-            for _ in range(2):  # the first may have been on its way
+            # The first bookmark may already have been in transit.
+            for _ in range(2):
                 before = cache.proxy.bytes['down'], requests(api, 'exists')
                 wait_for(lambda: requests(api, 'exists') > before[1] and
                          cache.proxy.bytes['down'] > before[0], 'a mark', 60)
@@ -169,7 +173,7 @@ def test_a_quiet_one_keeps_its_place() -> None:
             assert cache.proxy.bytes['down'] - before[0] < 2000
 
 
-def test_a_connected_one_asks_for_no_changes() -> None:
+def test_a_connected_cache_does_not_query_the_change_feed() -> None:
     def questions() -> int:
         return requests(api, 'history')
 
@@ -222,7 +226,7 @@ def test_a_connected_cache_notices_changes_of_permissions() -> None:
             equal(sum(line[-1] == 'new' for line in by_fence.told), 1)
 
 
-def test_the_history_may_come_and_go() -> None:
+def test_a_cache_recovers_when_history_is_enabled_or_disabled() -> None:
     with server('historyBytes=0\n') as own:
         operator(own.hosts)('create', '/t', 'first')
         with mirror(own.address, '/t') as cache:
@@ -237,7 +241,8 @@ def test_the_history_may_come_and_go() -> None:
 
 
 def change(zk: KazooClient, dice: random.Random, away: bool) -> None:
-    """ACLs change only while the cache is away: they have no events."""
+    """Makes a random change. ACLs change only while the cache is disconnected,
+    because ACL changes trigger no events."""
     def path() -> str:
         return '/t/' + '/'.join(dice.choices('abc', k=dice.randint(1, 3)))
 
@@ -302,7 +307,7 @@ def drawn(seed: int) -> None:
                 cache.becomes(readable(zk, '/t'), (seed, number, fault))
 
 
-def test_it_equals_the_tree_under_drawn_faults() -> None:
+def test_a_cache_matches_the_tree_after_random_faults() -> None:
     for seed in range(SEED, SEED + (10 if LONG else 1)):
         drawn(seed)
 

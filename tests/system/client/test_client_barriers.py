@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Barriers and double barriers of the C client, beside kazoo's, with
-connections cut in the middle."""
+"""Tests the barriers and double barriers of the C client, including
+interoperation with kazoo and connection losses during an operation."""
 
 import contextlib
 import socket
@@ -70,8 +70,8 @@ def wait_until_watching(a: Agent, path: str) -> None:
 
 
 @on_each
-def test_barrier_with_kazoo(address: Address, zk: KazooClient,
-                            path: str) -> None:
+def test_barrier_interoperates_with_kazoo(address: Address, zk: KazooClient,
+                                          path: str) -> None:
     theirs = zk.Barrier(path + '/b')
     with agent(address) as a:
         a.ok('barrier', path + '/b', 0)
@@ -93,8 +93,8 @@ def test_barrier_with_kazoo(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_barrier_survives_a_cut(address: Address, zk: KazooClient,
-                                path: str) -> None:
+def test_barrier_wait_survives_a_connection_loss(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path)
     with proxied(address) as (a, proxy):
         waiting = a.start('barrier', path, 20000)
@@ -106,8 +106,8 @@ def test_barrier_survives_a_cut(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_waiter_passes_a_lift_that_it_missed(address: Address, zk: KazooClient,
-                                             path: str) -> None:
+def test_waiter_passes_if_barrier_is_recreated(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with proxied(address) as (a, proxy):
         for disconnect in False, True:
@@ -125,8 +125,8 @@ def test_waiter_passes_a_lift_that_it_missed(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_waiter_sees_only_the_next_raise(address: Address, zk: KazooClient,
-                                         path: str) -> None:
+def test_waiter_passes_on_a_creation_event(address: Address, zk: KazooClient,
+                                           path: str) -> None:
     """An ACL hides the deletion, and a second wait renews the server's watch,
     so the first event that the waiter receives is a creation."""
     zk.create(path)
@@ -157,8 +157,8 @@ def test_waiter_repeats_a_lost_sync(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_lift_does_not_end_a_later_round(address: Address, zk: KazooClient,
-                                         path: str) -> None:
+def test_retried_lift_keeps_a_later_barrier(address: Address, zk: KazooClient,
+                                            path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
         proxy.lose(DELETES, deliver=True)
@@ -171,8 +171,8 @@ def test_lift_does_not_end_a_later_round(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_raise_does_not_start_a_later_round(address: Address, zk: KazooClient,
-                                            path: str) -> None:
+def test_retried_raise_keeps_a_barrier_lifted(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
         proxy.lose(CREATES, deliver=True)
@@ -205,7 +205,8 @@ def enter_all(agents: Iterable[Agent], barriers: List[str]) -> List[Call]:
 
 
 @on_each
-def test_double_barrier(address: Address, zk: KazooClient, path: str) -> None:
+def test_double_barrier_waits_for_all_members(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a, agent(address) as b, agent(address) as c:
         agents = (a, b, c)
         doubles = [x.make('double', path, 3) for x in agents]
@@ -243,9 +244,10 @@ def test_double_barrier_times_out(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_double_barrier_lets_in_all_or_none(address: Address, zk: KazooClient,
-                                            path: str) -> None:
-    """Three whose times run out about when the last comes."""
+def test_double_barrier_admits_all_or_none(address: Address, zk: KazooClient,
+                                           path: str) -> None:
+    """The timeouts of three members expire at about the time when the last
+    member arrives."""
     outcomes = set()
     with agent(address) as a, agent(address) as b, agent(address) as c:
         agents = (a, b, c)
@@ -266,8 +268,8 @@ def test_double_barrier_lets_in_all_or_none(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_double_barrier_with_kazoo(address: Address, zk: KazooClient,
-                                   path: str) -> None:
+def test_double_barrier_works_with_kazoo(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     with agent(address) as a:
         ours = a.make('double', path, 2)
         for kazoo_first in (True, False):
@@ -296,8 +298,8 @@ def test_double_barrier_with_kazoo(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_double_barrier_forgets_a_dead_ready(address: Address, zk: KazooClient,
-                                             path: str) -> None:
+def test_double_barrier_ignores_stale_ready_znode(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/ready')
     with agent(address) as a, agent(address) as b:
         da, db = a.make('double', path, 2), b.make('double', path, 2)
@@ -308,25 +310,29 @@ def test_double_barrier_forgets_a_dead_ready(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_double_barrier_missed_while_away(address: Address, zk: KazooClient,
-                                          path: str) -> None:
-    """`ready` came and went while one had no connection: it was let in."""
+def test_disconnected_member_is_still_admitted(
+        address: Address, zk: KazooClient, path: str) -> None:
+    """A member is admitted even if the `ready` znode was created and deleted
+    while the member was disconnected."""
     with proxied(address, 20000) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 2), b.make('double', path, 2)
         waiting = a.start('enter', da, 20000)
         wait_for(lambda: children(zk, path), 'one to wait')
-        a.ok('barrier', path + '/none', 0)  # it has looked
+        # Wait until the member has read the barrier.
+        a.ok('barrier', path + '/none', 0)
         proxy.refuse()
         equal(b.call('enter', db, 20000)[0], OK)
-        zk.delete(path + '/ready')  # as kazoo does first when it leaves
+        # kazoo deletes this znode first when it leaves.
+        zk.delete(path + '/ready')
         equal(b.call('leave', db, 0)[0], TIMEOUT)
         proxy.allow()
-        equal(waiting.result(10)[0], OK)  # not at the end of its time only
+        # The call must return before its timeout.
+        equal(waiting.result(10)[0], OK)
 
 
 @on_each
-def test_double_barrier_cut_while_entering(address: Address, zk: KazooClient,
-                                           path: str) -> None:
+def test_double_barrier_survives_connection_loss(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as b:
         db = b.make('double', path, 2)
 
@@ -343,8 +349,8 @@ def test_double_barrier_cut_while_entering(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_double_barrier_lost(address: Address, zk: KazooClient,
-                             path: str) -> None:
+def test_enter_fails_when_the_session_is_lost(
+        address: Address, zk: KazooClient, path: str) -> None:
     with proxied(address, TIMEOUT_MS) as (a, proxy):
         double = a.make('double', path, 2)
         waiting = a.start('enter', double, -1)
@@ -361,8 +367,8 @@ def all_succeed(calls: Iterable[Call]) -> None:
 
 
 @on_each
-def test_crashed_round_admits_nobody(address: Address, zk: KazooClient,
-                                     path: str) -> None:
+def test_stale_round_admits_no_new_members(address: Address, zk: KazooClient,
+                                           path: str) -> None:
     """The znodes of the crashed members exist until their sessions expire."""
     stale = [path + '/' + digit * 32 for digit in '0f']
     for name in stale:
@@ -422,8 +428,8 @@ def test_simultaneous_arrivals_form_full_rounds(
 
 
 @on_each
-def test_resent_leave_spares_the_next_round(address: Address, zk: KazooClient,
-                                            path: str) -> None:
+def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
+                                           path: str) -> None:
     with interrupted(address) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
         a.ok('enter', da, -1)
@@ -437,7 +443,7 @@ def test_resent_leave_spares_the_next_round(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_resent_cleanup_spares_the_next_round(
+def test_resent_cleanup_keeps_the_next_round(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/ready')
     with interrupted(address) as (a, proxy), agent(address) as b:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Caches of the C client: they follow a tree through changes and lost
-connections."""
+"""Tests that the caches of the C client track a subtree through changes and
+connection losses."""
 
 import contextlib
 import socket
@@ -20,7 +20,7 @@ from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
 
 
 def tree(zk: Kazoo, path: str) -> Dict[str, str]:
-    """{path: data} of all there is."""
+    """Returns the data of every znode in the subtree, keyed by path."""
     try:
         found = {path: zk.get(path)[0].decode()}
     except kazoo.exceptions.NoNodeError:
@@ -31,7 +31,8 @@ def tree(zk: Kazoo, path: str) -> Dict[str, str]:
 
 
 @on_each
-def test_cache_follows(address: Address, zk: Kazoo, path: str) -> None:
+def test_cache_tracks_subtree_changes(address: Address, zk: Kazoo,
+                                      path: str) -> None:
     zk.create(path + '/a/b', b'1', makepath=True)
     with agent(address) as a:
         cache = a.make('cache', path)
@@ -58,7 +59,8 @@ def test_cache_follows(address: Address, zk: Kazoo, path: str) -> None:
 
 
 @on_each
-def test_cache_of_nothing(address: Address, zk: Kazoo, path: str) -> None:
+def test_cache_detects_creation_of_its_root(address: Address, zk: Kazoo,
+                                            path: str) -> None:
     with agent(address) as a:
         cache = a.make('cache', path + '/deep/er')
         a.ok('cache-wait', cache, 10000)
@@ -68,8 +70,8 @@ def test_cache_of_nothing(address: Address, zk: Kazoo, path: str) -> None:
 
 
 @on_each
-def test_cache_reads_again_after_a_cut(address: Address, zk: Kazoo,
-                                       path: str) -> None:
+def test_cache_resynchronizes_after_a_reconnect(address: Address, zk: Kazoo,
+                                                path: str) -> None:
     for i in range(5):
         for j in range(4):
             zk.create('%s/%d/%d' % (path, i, j), b'x', makepath=True)
@@ -93,9 +95,10 @@ def test_cache_reads_again_after_a_cut(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_cache_under_changes(address: Address, zk: Kazoo, path: str) -> None:
-    """Changes while it reads for the first time, and while the connection is
-    cut again and again."""
+def test_cache_converges_despite_writes_and_disconnections(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """The tree changes during the initial read of each cache, and the
+    connection is broken repeatedly."""
     for i in range(40):
         zk.create_async('%s/%d' % (path, i), b'', makepath=True).get()
     stop = threading.Event()
@@ -139,8 +142,9 @@ def test_cache_under_changes(address: Address, zk: Kazoo, path: str) -> None:
         stop.set()
 
 
-def test_cache_without_add_watch() -> None:
-    """A server before 3.6: it says -6 and closes."""
+def test_cache_fails_if_the_server_lacks_add_watch() -> None:
+    """A server older than ZooKeeper 3.6 replies with UNIMPLEMENTED (-6) and
+    closes the connection."""
     server = OldServer()
     try:
         with Agent('127.0.0.1:%d' % server.port, TIMEOUT_MS) as a:
@@ -153,7 +157,7 @@ def test_cache_without_add_watch() -> None:
 
 
 class OldServer:
-    """Knows sessions and pings, and no other request."""
+    """A mock server that supports only sessions and pings."""
 
     def __init__(self) -> None:
         self.listener = socket.create_server(('127.0.0.1', 0))
@@ -199,12 +203,12 @@ class OldServer:
         client.close()
 
     def close(self) -> None:
-        self.listener.shutdown(socket.SHUT_RDWR)  # ends accept()
+        self.listener.shutdown(socket.SHUT_RDWR)  # Interrupt accept().
         self.listener.close()
 
 
-test_of_what_is_being_written = pressed('busy-cache')
-test_with_few_requests_at_once = pressed('narrow-cache')
+test_cache_loads_during_writes = pressed('busy-cache')
+test_cache_works_with_a_low_request_limit = pressed('narrow-cache')
 
 
 if __name__ == '__main__':

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Counters of the C client in the layouts of kazoo and Curator: each addition
-counts once, whatever is cut."""
+"""Tests the counters of the C client in the layouts of kazoo and Curator. Each
+addition is applied exactly once, wherever the connection breaks."""
 
 import struct
 
@@ -16,8 +16,8 @@ from harness.recipe_servers import (OK, Address, Arm, agent, check, children,
 
 
 @on_each
-def test_counter_with_kazoo(address: Address, zk: KazooClient,
-                            path: str) -> None:
+def test_counter_interoperates_with_kazoo(address: Address, zk: KazooClient,
+                                          path: str) -> None:
     theirs = zk.Counter(path + '/n')
     with agent(address) as a:
         equal(a.ok('add', path + '/n', 'kazoo', 0), ['0'])
@@ -38,14 +38,14 @@ def test_counter_with_kazoo(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_counter_with_curator(address: Address, zk: KazooClient,
-                              path: str) -> None:
+def test_counter_supports_curator_formats(address: Address, zk: KazooClient,
+                                          path: str) -> None:
     theirs = zk.Counter(path + '/four', support_curator=True)
     with agent(address) as a:
         equal(a.ok('add', path + '/n', 'curator', 258), ['258'])
         equal(zk.get(path + '/n')[0], struct.pack('>q', 258))
         equal(a.ok('add', path + '/n', 'curator', -259), ['-1'])
-        theirs += 3  # SharedCount: four bytes
+        theirs += 3  # Curator's SharedCount uses four bytes.
         equal(a.ok('add', path + '/four', 'curator', -7), ['-4'])
         theirs += 1
         equal(theirs.value, -3)
@@ -54,8 +54,8 @@ def test_counter_with_curator(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_counter_adds_once(address: Address, zk: KazooClient,
-                           path: str) -> None:
+def test_concurrent_additions_apply_once(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     with agent(address) as a, agent(address) as b:
         calls = [x.start('add', path, 'kazoo', 1)
                  for _ in range(50) for x in (a, b)]
@@ -64,9 +64,8 @@ def test_counter_adds_once(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_counter_cut_while_adding(address: Address, zk: KazooClient,
-                                  path: str) -> None:
-    """Once, whatever was cut."""
+def test_interrupted_addition_applies_once(address: Address, zk: KazooClient,
+                                           path: str) -> None:
     total = [0]
 
     def do(a: Agent, arm: Arm) -> None:
@@ -80,9 +79,10 @@ def test_counter_cut_while_adding(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_counter_without_children(address: Address, zk: KazooClient,
-                                  path: str) -> None:
-    """Where marks may not be made, once, or it is said that nobody knows."""
+def test_add_applies_at_most_once_without_markers(
+        address: Address, zk: KazooClient, path: str) -> None:
+    """The ACL forbids creating the marker znodes, so an addition either is
+    applied once or reports that its outcome is unknown."""
     zk.create(path, b'', acl=[kazoo.security.make_acl(
         'world', 'anyone', read=True, write=True)])
     total = [0]

@@ -161,7 +161,7 @@ def items(first: int, end: int) -> List[str]:
 
 
 @on_each
-def test_cost_of_a_cycle_does_not_depend_on_the_length(
+def test_put_and_take_cost_is_independent_of_queue_length(
         address: Address, zk: Kazoo, path: str) -> None:
     cycles = 20
     for length in LONG, 20 * LONG:
@@ -194,7 +194,7 @@ def test_no_watch_for_one_take_or_a_short_queue(
 
 
 @on_each
-def test_view_follows_kazoo_inside_a_chroot(
+def test_consumer_in_a_chroot_sees_changes_by_kazoo(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path + '/queue', LONG)
     entries = path + '/queue/entries'
@@ -266,7 +266,7 @@ def test_acls_are_enforced_as_in_a_listing(
 
 
 @on_each
-def test_queue_is_deleted_and_created_again(
+def test_consumer_detects_a_recreated_queue(
         address: Address, zk: Kazoo, path: str) -> None:
     """The new znode reaches the cversion that the consumer expects."""
     def delete_entries() -> None:
@@ -421,7 +421,7 @@ def test_idle_consumers_are_not_all_notified(
 
 
 @on_each
-def test_server_without_persistent_watches(
+def test_queue_works_without_persistent_watches(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
@@ -481,7 +481,7 @@ def test_a_sequence_number_with_eleven_digits_comes_last() -> None:
         equal(c.consume(2), ['9999999999', '10000000000'])
 
 
-def test_listing_that_exceeds_the_reply_size() -> None:
+def test_take_pages_a_listing_that_exceeds_the_reply_size() -> None:
     length, path = 6000, '/queue'
     with claim_servers.Server('corral', ['replySizeMax=65536',
                                          'jute.maxbuffer=32768']) as server:

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Members and watched groups of the C client, beside kazoo's, with connections
-cut in the middle and sessions expired."""
+"""Tests group membership and group watches in the C client, including
+interoperation with kazoo, connection losses during an operation, and session
+expiration."""
 
 import uuid
 
@@ -34,8 +35,8 @@ def test_member_joins_and_leaves(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_member_comes_back(address: Address, zk: KazooClient,
-                           path: str) -> None:
+def test_member_rejoins_after_its_znode_is_deleted(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a:
         one = a.make('join', path, 'one', 'x')
         a.ok('member-wait', one, 10000)
@@ -47,8 +48,8 @@ def test_member_comes_back(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_member_waits_for_a_name(address: Address, zk: KazooClient,
-                                 path: str) -> None:
+def test_member_waits_until_its_name_is_free(address: Address, zk: KazooClient,
+                                             path: str) -> None:
     with agent(address) as a, agent(address) as b:
         one = a.make('join', path, 'one', 'x')
         a.ok('member-wait', one, 10000)
@@ -59,7 +60,7 @@ def test_member_waits_for_a_name(address: Address, zk: KazooClient,
         a.ok('member-leave', one)
         b.ok('member-wait', other, 10000)
         equal(a.ok('members', path), ['one=z'])
-        # One who leaves takes no other's node away.
+        # A member that leaves does not delete the znode of another member.
         third = a.make('join', path, 'one', 'x')
         a.wait_for(lambda: a.told(third) == [['CORRAL_NODE_EXISTS']], 'told')
         a.ok('member-leave', third)
@@ -67,7 +68,8 @@ def test_member_waits_for_a_name(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_member_expires(address: Address, zk: KazooClient, path: str) -> None:
+def test_member_reports_session_expiration(address: Address, zk: KazooClient,
+                                           path: str) -> None:
     with proxied(address, TIMEOUT_MS) as (a, proxy):
         one = a.make('join', path, 'one', 'x')
         a.ok('member-wait', one, 10000)
@@ -82,8 +84,8 @@ def test_member_expires(address: Address, zk: KazooClient, path: str) -> None:
 
 
 @on_each
-def test_member_outlives_being_lost(address: Address, zk: KazooClient,
-                                    path: str) -> None:
+def test_member_recovers_from_the_lost_state(address: Address, zk: KazooClient,
+                                             path: str) -> None:
     with proxied(address, 12000) as (a, proxy):
         one = a.make('join', path, 'one', 'x')
         a.ok('member-wait', one, 10000)
@@ -96,7 +98,7 @@ def test_member_outlives_being_lost(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_a_delayed_leave_spares_the_next_membership(
+def test_a_delayed_leave_does_not_remove_a_rejoined_member(
         address: Address, zk: KazooClient, path: str) -> None:
     with proxied(address) as (a, proxy):
         old = a.make('join', path, 'one', 'x')
@@ -114,8 +116,8 @@ def test_a_delayed_leave_spares_the_next_membership(
 
 
 @on_each
-def test_member_cut_while_joining(address: Address, zk: KazooClient,
-                                  path: str) -> None:
+def test_join_survives_a_connection_loss(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     def do(a: Agent, arm: Arm) -> None:
         arm()
         one = a.make('join', path, 'one', 'x')
@@ -129,8 +131,8 @@ def test_member_cut_while_joining(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_members_with_kazoo(address: Address, zk: KazooClient,
-                            path: str) -> None:
+def test_group_interoperates_with_kazoo(address: Address, zk: KazooClient,
+                                        path: str) -> None:
     party = zk.Party(path, 'k')
     party.join()
     with agent(address) as a:
@@ -143,8 +145,8 @@ def test_members_with_kazoo(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_group_is_told_of_changes(address: Address, zk: KazooClient,
-                                  path: str) -> None:
+def test_group_watch_reports_every_change(address: Address, zk: KazooClient,
+                                          path: str) -> None:
     with proxied(address, 20000) as (a, proxy):
         group = a.make('group', path)
         a.wait_for(lambda: a.told(group) == [['known', '-']], 'an empty group')
@@ -160,9 +162,9 @@ def test_group_is_told_of_changes(address: Address, zk: KazooClient,
             zk.create('%s/%s' % (path, name), b'x')
         a.wait_for(lambda: len(a.told(group)) == 8, 'four')
         proxy.refuse()
-        zk.delete(path + '/a')      # goes
-        zk.set(path + '/b', b'y')   # changes
-        zk.delete(path + '/c')      # is another
+        zk.delete(path + '/a')  # This member leaves.
+        zk.set(path + '/b', b'y')  # This member changes its data.
+        zk.delete(path + '/c')  # This member is replaced.
         zk.create(path + '/c', b'z')
         zk.create(path + '/e', b'w')
         proxy.allow()
@@ -181,8 +183,8 @@ def test_group_is_told_of_changes(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_group_knows_many(address: Address, zk: KazooClient,
-                          path: str) -> None:
+def test_group_watch_reports_300_members(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     zk.ensure_path(path)
     for i in range(300):
         zk.create_async('%s/m%d' % (path, i), b'%d' % i)
@@ -195,13 +197,13 @@ def test_group_knows_many(address: Address, zk: KazooClient,
         equal(len(a.ok('members', path)), 300)
 
 
-test_with_one_request_at_once = pressed('narrow-member')
+test_member_works_with_a_request_limit_of_one = pressed('narrow-member')
 
 
 @on_each
-def test_all_on_an_event_base(address: Address, zk: KazooClient,
-                              path: str) -> None:
-    """Without a thread: a member, and a queue."""
+def test_recipes_run_on_a_libevent_loop(address: Address, zk: KazooClient,
+                                        path: str) -> None:
+    """Uses a group member and a queue without a client thread."""
     out = run_program('client-recipes-base', '%s:%d' % address, path)
     equal(out.split()[-1], 'closed')
     equal(children(zk, path + '/group'), [])

@@ -242,8 +242,8 @@ def test_take_does_not_time_out_while_an_item_is_free(
 
 
 @on_each
-def test_deadline_during_a_reconnection(address: Address, zk: Kazoo,
-                                        path: str) -> None:
+def test_take_times_out_during_a_reconnection(address: Address, zk: Kazoo,
+                                              path: str) -> None:
     """A take with a wait_ms of 0 still waits to make its single attempt."""
     fill(address, path, 1)
     with proxied(address) as (a, proxy):
@@ -260,8 +260,8 @@ def test_deadline_during_a_reconnection(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_deadline_on_a_silent_connection(address: Address, zk: Kazoo,
-                                         path: str) -> None:
+def test_take_times_out_on_a_silent_connection(address: Address, zk: Kazoo,
+                                               path: str) -> None:
     fill(address, path, 1)
     with proxied(address) as (a, proxy):
         queue = a.make('queue', path)
@@ -297,7 +297,7 @@ class SlowProxy(Proxy):
 
 
 @each_server_if_long
-def test_each_listing_after_the_deadline_has_its_own_limit(s: Server) -> None:
+def test_the_grace_period_of_a_take_applies_per_listing(s: Server) -> None:
     """The first listing started before the deadline, so the take needs a
     second one. Together, they take longer than the limit of two seconds."""
     path = s.path()
@@ -313,7 +313,7 @@ def test_each_listing_after_the_deadline_has_its_own_limit(s: Server) -> None:
 
 
 @each_server_if_long
-def test_creating_the_queue_after_the_deadline(s: Server) -> None:
+def test_take_times_out_normally_if_queue_creation_is_slow(s: Server) -> None:
     with contextlib.closing(SlowProxy(s.address)) as proxy, \
             Agent(proxy.hosts, PATIENT_MS) as a:
         queue = a.make('queue', s.path())
@@ -324,7 +324,7 @@ def test_creating_the_queue_after_the_deadline(s: Server) -> None:
 
 
 @each_server_if_long
-def test_programs_whose_deadline_passes_during_an_outage(s: Server) -> None:
+def test_cli_and_example_handle_a_timeout_in_an_outage(s: Server) -> None:
     """The command fails, and the example worker tries again."""
     path = s.path()
     with contextlib.closing(Proxy(s.address)) as proxy:
@@ -370,8 +370,8 @@ def test_duplicate_ticket_does_not_change_the_order(address: Address,
 
 
 @on_each
-def test_connection_is_cut_behind_another_ticket(address: Address, zk: Kazoo,
-                                                 path: str) -> None:
+def test_second_waiter_survives_a_connection_loss(address: Address, zk: Kazoo,
+                                                  path: str) -> None:
     def do(a: Agent, arm: Arm) -> None:
         add_ticket(zk, path)
         other = tickets(zk, path)[0]
@@ -392,7 +392,7 @@ def test_connection_is_cut_behind_another_ticket(address: Address, zk: Kazoo,
     cut_everywhere(address, do, step=23 if os.environ.get('LONG') else 149)
 
 
-def test_session_of_the_first_consumer_expires() -> None:
+def test_next_consumer_gets_the_item_after_a_session_expires() -> None:
     with new_world() as world, Kazoo(world.hosts) as zk, \
             Agent(world.hosts) as first, Agent(world.hosts) as second:
         expired = start_waiting(first, zk, '/t')
@@ -406,8 +406,8 @@ def test_session_of_the_first_consumer_expires() -> None:
 
 
 @on_each
-def test_consumers_without_tickets(address: Address, zk: Kazoo,
-                                   path: str) -> None:
+def test_queue_works_with_ticketless_consumers(address: Address, zk: Kazoo,
+                                               path: str) -> None:
     """kazoo takes items without tickets. Release 0.4.0 does so too, and waits
     with a lock under `waiting`."""
     def use_kazoo() -> List[str]:
@@ -433,8 +433,8 @@ def test_consumers_without_tickets(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_acls_that_restrict_tickets(address: Address, zk: Kazoo,
-                                    path: str) -> None:
+def test_take_works_if_acls_restrict_tickets(address: Address, zk: Kazoo,
+                                             path: str) -> None:
     """A consumer needs no permission outside of `entries` and `taken`."""
     def allow(*names: str) -> List[Any]:
         return [make_acl('world', 'anyone', admin=True,
@@ -464,7 +464,7 @@ def test_acls_that_restrict_tickets(address: Address, zk: Kazoo,
             check(sum(c.proxy.requests.values()) < 100, str(c.proxy.requests))
 
 
-def test_workers_drain_a_queue_without_space() -> None:
+def test_workers_drain_a_queue_despite_a_full_disk_or_quota() -> None:
     """One consumer already has a ticket when the space runs out."""
     for limit in 'fill_quota', 'fill_disk':
         with new_world() as world, Kazoo(world.hosts) as zk, \

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Queues of the C client: their order, beside kazoo's on one path, with
-connections cut in the middle, consumers killed, sessions expired and leaders
-killed."""
+"""Tests the queues of the C client: the order of items, sharing a queue with
+kazoo, connection losses during an operation, consumer crashes, session
+expiration and leader failures."""
 
 import threading
 import time
@@ -18,7 +18,7 @@ from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
 
 
 def take(a: Agent, queue: str, wait_ms: int = 5000) -> Tuple[str, str]:
-    """(item, data)"""
+    """Takes an item, and returns its handle and its data."""
     call = a.start('take', queue, wait_ms)
     code, words = call.result()
     equal(code, OK, 'take')
@@ -26,14 +26,14 @@ def take(a: Agent, queue: str, wait_ms: int = 5000) -> Tuple[str, str]:
 
 
 def contents(zk: KazooClient, path: str) -> List[str]:
-    """Of a queue, in its order."""
+    """Returns the data of the items in queue order."""
     return [zk.get('%s/entries/%s' % (path, name))[0].decode()
             for name in children(zk, path + '/entries')]
 
 
 @on_each
-def test_queue_first_in_first_out(address: Address, zk: KazooClient,
-                                  path: str) -> None:
+def test_queue_orders_by_priority_then_fifo(address: Address, zk: KazooClient,
+                                            path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         equal(a.call('take', queue, 0)[0], TIMEOUT, 'empty')
@@ -56,8 +56,8 @@ def test_queue_first_in_first_out(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_an_item_is_taken_by_one(address: Address, zk: KazooClient,
-                                       path: str) -> None:
+def test_queue_item_has_one_consumer_at_a_time(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a, agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
         a.ok('put', qa, 'one', 100)
@@ -75,8 +75,8 @@ def test_queue_an_item_is_taken_by_one(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_waits_and_times_out(address: Address, zk: KazooClient,
-                                   path: str) -> None:
+def test_queue_take_waits_or_times_out(address: Address, zk: KazooClient,
+                                       path: str) -> None:
     with agent(address) as a, agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
         began = time.monotonic()
@@ -100,8 +100,8 @@ def test_queue_waits_and_times_out(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_with_kazoo(address: Address, zk: KazooClient,
-                          path: str) -> None:
+def test_queue_interoperates_with_kazoo(address: Address, zk: KazooClient,
+                                        path: str) -> None:
     theirs = zk.LockingQueue(path)
     with agent(address) as a:
         ours = a.make('queue', path)
@@ -129,8 +129,8 @@ def test_queue_with_kazoo(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_killed_consumer_loses_nothing(address: Address, zk: KazooClient,
-                                             path: str) -> None:
+def test_item_of_a_killed_consumer_is_redelivered(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         a.ok('put', queue, 'one', 100)
@@ -144,8 +144,8 @@ def test_queue_killed_consumer_loses_nothing(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_lost_item_is_not_finished(address: Address, zk: KazooClient,
-                                         path: str) -> None:
+def test_item_cannot_be_finished_after_expiry(
+        address: Address, zk: KazooClient, path: str) -> None:
     with proxied(address, TIMEOUT_MS) as (a, proxy), agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
         b.ok('put', qb, 'one', 100)
@@ -164,8 +164,8 @@ def test_queue_lost_item_is_not_finished(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_removed_mark_is_lost(address: Address, zk: KazooClient,
-                                    path: str) -> None:
+def test_item_is_lost_if_its_lock_is_deleted(address: Address, zk: KazooClient,
+                                             path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         a.ok('put', queue, 'one', 100)
@@ -179,10 +179,10 @@ def test_queue_removed_mark_is_lost(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_mark_of_another_is_no_mark_of_ours(address: Address,
-                                                  zk: KazooClient,
-                                                  path: str) -> None:
-    """Taken away and taken by another one while nobody could tell us."""
+def test_item_locked_by_another_consumer_is_lost(
+        address: Address, zk: KazooClient, path: str) -> None:
+    """The item's lock is deleted, and another consumer takes the item, while
+    the first consumer is disconnected."""
     with proxied(address, 20000) as (a, proxy), agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
         b.ok('put', qb, 'one', 100)
@@ -200,8 +200,8 @@ def test_queue_mark_of_another_is_no_mark_of_ours(address: Address,
 
 
 @on_each
-def test_queue_cut_while_putting(address: Address, zk: KazooClient,
-                                 path: str) -> None:
+def test_interrupted_put_is_applied_once(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     wanted: List[str] = []
 
     def do(a: Agent, arm: Arm) -> None:
@@ -214,8 +214,8 @@ def test_queue_cut_while_putting(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_cut_while_putting_many(address: Address, zk: KazooClient,
-                                      path: str) -> None:
+def test_interrupted_batch_put_is_applied_once(
+        address: Address, zk: KazooClient, path: str) -> None:
     wanted: List[str] = []
 
     def do(a: Agent, arm: Arm) -> None:
@@ -231,8 +231,8 @@ def test_queue_cut_while_putting_many(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_cut_while_taking(address: Address, zk: KazooClient,
-                                path: str) -> None:
+def test_take_survives_a_connection_loss(address: Address, zk: KazooClient,
+                                         path: str) -> None:
     number = [0]
     zk.ensure_path(path + '/entries')
     zk.ensure_path(path + '/taken')
@@ -253,9 +253,9 @@ def test_queue_cut_while_taking(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_cut_while_waiting(address: Address, zk: KazooClient,
-                                 path: str) -> None:
-    """In line, and at its head when the item comes."""
+def test_waiting_take_survives_connection_loss(
+        address: Address, zk: KazooClient, path: str) -> None:
+    """The consumer is at the head of the wait queue when the item arrives."""
     number = [0]
 
     def do(a: Agent, arm: Arm) -> None:
@@ -276,8 +276,8 @@ def test_queue_cut_while_waiting(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_cut_while_returning(address: Address, zk: KazooClient,
-                                   path: str) -> None:
+def test_item_return_survives_connection_loss(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/taken')
     zk.create(path + '/entries/entry-100-', b'x', sequence=True,
               makepath=True)
@@ -292,8 +292,8 @@ def test_queue_cut_while_returning(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_queue_take_that_ends_leaves_nothing(address: Address, zk: KazooClient,
-                                             path: str) -> None:
+def test_destroying_a_queue_cancels_its_takes(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         a.ok('put', queue, 'one', 100)
@@ -307,11 +307,12 @@ def test_queue_take_that_ends_leaves_nothing(address: Address, zk: KazooClient,
         equal(late.result()[0], 'CORRAL_CLOSING')
         wait_for(lambda: not children(zk, path + '/waiting'), 'no line')
         wait_for(lambda: not children(zk, path + '/puts'), 'no ledger')
-        equal(a.ok('held', item), ['yes'])  # it is the user's
+        # The application still owns the item.
+        equal(a.ok('held', item), ['yes'])
         a.ok('finish', item)
 
 
-test_with_few_requests_at_once = pressed('narrow-queue')
+test_queue_works_with_a_low_request_limit = pressed('narrow-queue')
 
 
 class Worker:
@@ -371,7 +372,8 @@ def wait_for_work(workers: List[Worker]) -> None:
 
 
 def run_through_failovers(kind: str) -> None:
-    """Leaders are killed: what was put is finished once each."""
+    """Kills the leader twice, and checks that every item that was put is
+    finished exactly once."""
     with ensemble.Ensemble(servers=3, kind=kind,
                            config='tickTime=500').running() as servers:
         with Agent(servers.hosts, 10000) as a, \
@@ -401,7 +403,7 @@ def run_through_failovers(kind: str) -> None:
         len(finished), sum(worker.lost for worker in workers)))
 
 
-def test_queue_through_failovers() -> None:
+def test_items_are_finished_exactly_once_across_failovers() -> None:
     for kind in kinds():
         run_through_failovers(kind)
 

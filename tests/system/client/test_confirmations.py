@@ -47,7 +47,7 @@ def shim(e: Ensemble) -> Any:
     return disks
 
 
-def test_slow_disks_cost_no_holder_its_lock() -> None:
+def test_lock_holders_keep_their_locks_on_slow_disks() -> None:
     """A sync would wait for the queued writes for longer than the timeout. The
     low request limit also makes the servers stop reading the pings."""
     config = CONFIG + 'globalOutstandingLimit=2\nleaderTimeoutMs=2000\n'
@@ -74,13 +74,13 @@ def test_slow_disks_cost_no_holder_its_lock() -> None:
                 disk.delay_syncs(0)
 
 
-def test_an_older_leader_confirms_through_sync() -> None:
+def test_an_older_leader_confirms_sessions_through_sync() -> None:
     with Ensemble(config=CONFIG + 'peerProtocolVersion=6').running() as e, \
             Client(e.followers()[0].hosts, timeout_ms=TIMEOUT_MS) as client:
         assert_held_for(3, hold(client, '/lock'))
 
 
-def test_zookeeper_confirms_through_sync() -> None:
+def test_apache_zookeeper_confirms_sessions_through_sync() -> None:
     with ApacheServer(config=CONFIG.split()) as server, \
             Client(server.hosts, timeout_ms=2 * TIMEOUT_MS) as client:
         assert_held_for(5, hold(client, '/lock'))
@@ -102,7 +102,7 @@ def test_the_first_confirmation_does_not_overtake_credentials() -> None:
         equal(codes.get(timeout=30), OK)
 
 
-def test_a_longer_timeout_of_a_resumed_session_is_not_relied_on() -> None:
+def test_a_resumed_session_keeps_its_original_timeout() -> None:
     """A new leader would expire the session after its original timeout."""
     with Ensemble(config=CONFIG).running() as e:
         first = create('connect', e.hosts, TIMEOUT_MS)

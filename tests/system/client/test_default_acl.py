@@ -169,7 +169,7 @@ def test_recipes_report_an_acl_that_the_server_rejects(s: Server) -> None:
 
 
 @each_server_if_long
-def test_the_option_is_copied_and_validated(s: Server) -> None:
+def test_default_acl_is_copied_and_validated(s: Server) -> None:
     scheme, path = ctypes.create_string_buffer(b'auth'), s.path()
     entry = AclEntry(31, ctypes.cast(scheme, ctypes.c_char_p), b'')
     acl = AclList(ctypes.pointer(entry), 1)

@@ -95,7 +95,7 @@ class Interfering(NonAtomic):
 
 
 @each_server_if_long
-def test_wide_and_deep_trees(s: Server) -> None:
+def test_wide_and_deep_trees_are_deleted(s: Server) -> None:
     wide = ['%d' % i for i in range(4500)]  # more than two request windows
     deep = ['/'.join('d' * depth) for depth in range(1, 500)]
     with contextlib.closing(NonAtomic(s.address)) as proxy, \
@@ -110,7 +110,7 @@ def test_wide_and_deep_trees(s: Server) -> None:
 
 
 @each_server_if_long
-def test_system_znodes_and_chroots(s: Server) -> None:
+def test_root_and_system_znodes_cannot_be_deleted(s: Server) -> None:
     top = create_tree(s, ['zookeeper', 'zookeeper/a', 'kept'])
     with Client(s.hosts) as client, Client(s.hosts + top) as chrooted:
         for path in ('/', '/zookeeper', 'relative'):
@@ -121,7 +121,7 @@ def test_system_znodes_and_chroots(s: Server) -> None:
 
 
 @each_server_if_long
-def test_denied_access(s: Server) -> None:
+def test_deletion_reports_the_znode_that_denies_access(s: Server) -> None:
     top = create_tree(s, branches(3))
     with contextlib.closing(NonAtomic(s.address)) as proxy, \
             Client(proxy.hosts) as client:
@@ -134,7 +134,7 @@ def test_denied_access(s: Server) -> None:
 
 
 @each_server_if_long
-def test_client_limits(s: Server) -> None:
+def test_deletion_works_with_a_low_request_limit(s: Server) -> None:
     with contextlib.closing(NonAtomic(s.address)) as proxy:
         for hosts, limit in itertools.product((s.hosts, proxy.hosts), (1, 7)):
             with Client(hosts, outstanding_max=limit) as client:
@@ -143,7 +143,7 @@ def test_client_limits(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_list_that_does_not_fit_in_a_reply(s: Server) -> None:
+def test_deletion_fails_if_a_listing_exceeds_the_limit(s: Server) -> None:
     top = create_tree(s, ['%d%s' % (i, 'x' * 20000) for i in range(120)])
     with Client(s.hosts, reply_size_max=2 << 20) as client:
         equal(delete_tree(client, top), (CONNECTION_LOSS, 0, top))
@@ -153,7 +153,7 @@ def test_a_list_that_does_not_fit_in_a_reply(s: Server) -> None:
 
 
 @each_server_if_long
-def test_concurrent_changes(s: Server) -> None:
+def test_deletion_handles_concurrent_changes(s: Server) -> None:
     top = create_tree(s, branches(3))
     changes = [lambda: (s.zk.create(top + '/1/a/new/x', makepath=True),
                         s.zk.delete(top + '/0/a')),
@@ -199,7 +199,7 @@ def test_deletes_are_not_resent_to_a_new_tree(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_writer_that_never_stops(s: Server) -> None:
+def test_deletion_gives_up_on_a_continuous_writer(s: Server) -> None:
     top = create_tree(s, [])
     proxy = Interfering(s, top, lambda: s.zk.create(top + '/n', sequence=True))
     with contextlib.closing(proxy), Client(proxy.hosts) as client:
@@ -207,7 +207,7 @@ def test_a_writer_that_never_stops(s: Server) -> None:
 
 
 @each_server_if_long
-def test_lost_connections(s: Server) -> None:
+def test_deletion_survives_connection_losses(s: Server) -> None:
     """Cuts the connection at points throughout the listing and deletion."""
     with contextlib.closing(NonAtomic(s.address)) as proxy:
         for way in ('up', 'down'):
@@ -228,7 +228,7 @@ def test_lost_connections(s: Server) -> None:
 
 
 @each_server_if_long
-def test_an_unreachable_server_or_a_closed_client(s: Server) -> None:
+def test_deletion_fails_on_an_outage_or_a_closed_client(s: Server) -> None:
     top = create_tree(s, branches(2))
     outcomes: 'queue.Queue[Outcome]' = queue.Queue()
     done = DoneFn(lambda _, result: outcomes.put(outcome_of(result.contents)))
@@ -268,7 +268,7 @@ def test_atomic_delete_over_http_keeps_a_new_tree() -> None:
     equal(s.children(top), ['new'])
 
 
-def test_atomic_delete_after_a_lost_request_or_reply() -> None:
+def test_atomic_delete_survives_a_lost_request_or_reply() -> None:
     s = servers('corral')
     for way in ('up', 'down'):
         top = create_tree(s, branches(2))

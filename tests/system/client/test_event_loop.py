@@ -100,7 +100,7 @@ def test_timers_make_the_descriptor_readable() -> None:
     call('loop_destroy', loop.handle)
 
 
-def test_an_outage_fails_a_member_but_not_a_barrier_waiter() -> None:
+def test_an_outage_fails_a_double_barrier_but_not_a_barrier() -> None:
     s = servers('corral')
     gate, proxy = s.path(), Proxy(s.address)
     loop, passed, entered = Loop(proxy.hosts, 4000), Codes(), Codes()
@@ -170,7 +170,7 @@ def test_every_way_of_closing_ends_the_session() -> None:
         equal(set(open_descriptors()) - before, set(), close.__name__)
 
 
-def test_example() -> None:
+def test_the_poll_example_acquires_and_releases_a_lock() -> None:
     s = servers('corral')
     path = s.path()
     with subprocess.Popen([os.path.join(BUILD, 'examples/poll'), s.hosts,

@@ -42,7 +42,7 @@ def exists(client: Client, path: str) -> bool:
 
 
 @each_server_if_long
-def test_a_write_needs_the_lock(s: Server) -> None:
+def test_a_guarded_write_requires_the_lock(s: Server) -> None:
     path, data = s.path(), s.path()
     with Client(s.hosts) as client, Client(s.hosts) as other:
         lock = client.claim(path)
@@ -56,7 +56,7 @@ def test_a_write_needs_the_lock(s: Server) -> None:
 
 
 @each_server_if_long
-def test_the_server_rejects_a_holder_that_has_not_noticed(s: Server) -> None:
+def test_the_server_rejects_a_write_by_a_stale_holder(s: Server) -> None:
     path, data = s.path(), s.path()
     codes: 'queue.Queue[int]' = queue.Queue()
     done = ResultFn(lambda _, result: codes.put(result[0].code))
@@ -134,7 +134,7 @@ def test_a_reconnected_worker_leaves_the_item_to_its_successor(
 
 
 @each_server_if_long
-def test_a_watcher_follows_the_leader(s: Server) -> None:
+def test_a_leader_watch_reports_each_change_of_leader(s: Server) -> None:
     path = s.path() + '/election'
     reports: 'queue.Queue[Any]' = queue.Queue()
 

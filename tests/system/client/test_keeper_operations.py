@@ -160,12 +160,12 @@ def check_old_multi_limit(server: Any) -> None:
     equal(cli.json('deleteall', '/many')[0]['deleted'], 5002)
 
 
-def test_corral() -> None:
+def test_tools_list_and_delete_atomically_on_corral() -> None:
     with CorralServer() as server:
         check_tools(server, '/app', True, True)
 
 
-def test_apache_zookeeper() -> None:
+def test_tools_fall_back_to_single_requests_on_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as server:
         check_tools(server, '/app', False, False)
@@ -176,14 +176,14 @@ def test_apache_zookeeper() -> None:
         assert '"/keeper/api_version"' in cli('export', '/keeper')
 
 
-def test_older_peer_protocol() -> None:
+def test_deletion_is_not_atomic_with_an_older_peer_protocol() -> None:
     with Ensemble(config='peerProtocolVersion=5').running() as ensemble:
         follower = ensemble.followers()[0]
         check_tools(follower, '/app', True, False)
         check_old_multi_limit(follower)
 
 
-def test_released_leader() -> None:
+def test_tools_fall_back_with_a_leader_of_an_older_release() -> None:
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
         raise named_tests.Skip('CORRALD_RELEASED is not set')
@@ -201,7 +201,7 @@ def test_released_leader() -> None:
         check_old_multi_limit(upgraded)
 
 
-def test_listing_larger_than_a_reply() -> None:
+def test_a_listing_larger_than_a_reply_is_split() -> None:
     values: Values = {'%02d' % i: b'%02d' % i * 100000 for i in range(30)}
     with server_and_web('replySizeMax=2000000\n') as (server, web), \
             Kazoo(server.hosts) as zk, Client(server.hosts) as client:
@@ -222,7 +222,7 @@ def test_listing_larger_than_a_reply() -> None:
         equal(web('GET', '/v1/children/large?values&at=now').status, 400)
 
 
-def test_multi_read_larger_than_other_replies() -> None:
+def test_a_large_multi_read_is_bounded_by_memory_limits() -> None:
     def read(client: Client, count: int) -> int:
         get = libcorral.Operation(GET, b'/v')
         ops = (libcorral.Operation * count)(*[get] * count)
@@ -245,7 +245,7 @@ def test_multi_read_larger_than_other_replies() -> None:
         equal(server.metrics()['zk_connection_drop_count'], '0')
 
 
-def test_changes_between_individual_reads() -> None:
+def test_non_atomic_listing_handles_deletion_and_disconnection() -> None:
     request = zkwire.request(0, 'getData', path='/large/a', watch=False)[8:]
 
     class Interfering(Proxy):
@@ -310,7 +310,7 @@ def test_denied_deletion_changes_nothing() -> None:
         equal(len(zk.get_children('/tree/open')), len(VALUES))
 
 
-def test_paths_that_exceed_a_transaction() -> None:
+def test_a_tree_too_large_for_one_transaction_is_deleted() -> None:
     values: Values = {'%d%s' % (i, 'x' * 9000): b'' for i in range(30)}
     with server_and_web('jute.maxbuffer=20000\n') as (server, web), \
             Kazoo(server.hosts) as zk:
@@ -339,7 +339,7 @@ def test_concurrent_pages_of_large_values_use_little_memory() -> None:
             equal(list(pool.map(count_children, range(40))), [10] * 40)
 
 
-def test_large_multis() -> None:
+def test_large_multis_are_accepted_up_to_the_limits() -> None:
     config = 'jute.maxbuffer=4000000\nmaxSessionTimeout=30000\n'
     with server_and_web(config) as (server, web), \
             Client(server.hosts, request_size_max=4000000) as client:

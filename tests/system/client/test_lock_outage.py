@@ -48,7 +48,7 @@ def outage(s: Server, proxy: Proxy, client: Client) -> Iterator[None]:
             proxy.allow()
 
 
-def test_calls_return_and_cleanup_continues() -> None:
+def test_calls_return_in_an_outage_and_znodes_are_deleted_later() -> None:
     changes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
     given: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
     on_given = libcorral.CodeFn(lambda _, code: given.put(code))
@@ -93,7 +93,7 @@ def test_calls_return_and_cleanup_continues() -> None:
         proxy.close()
 
 
-def test_a_lost_holder_has_time_to_stop() -> None:
+def test_a_lost_lock_is_released_only_after_a_grace_period() -> None:
     """The session survives, so the library decides when the lock passes on."""
     with Server('corral') as s, \
             contextlib.closing(Proxy(s.address)) as proxy, \

@@ -55,7 +55,7 @@ def test_other_kinds_and_layouts_use_one_znode(s: Server) -> None:
 
 
 @each_server_if_long
-def test_deleting_either_znode_is_a_loss(s: Server) -> None:
+def test_deleting_either_znode_loses_the_lock(s: Server) -> None:
     for path in s.path(), pad(s.zk, s.path()):
         with s.agent() as a:
             for name in 'hwx':
@@ -89,7 +89,7 @@ def test_either_znode_receives_revocations(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_znode_is_deleted_while_the_create_reply_is_lost(s: Server) -> None:
+def test_acquire_fails_if_a_znode_vanishes_in_an_outage(s: Server) -> None:
     for deleted in range(2):
         path = s.path()
         s.zk.create(path)
@@ -108,7 +108,7 @@ def test_a_znode_is_deleted_while_the_create_reply_is_lost(s: Server) -> None:
         proxy.close()
 
 
-def test_data_that_fits_only_once() -> None:
+def test_the_companion_znode_omits_data_that_does_not_fit() -> None:
     """The companion omits data that would exceed the request size limit or a
     byte quota."""
     s = servers('corral')
@@ -126,7 +126,7 @@ def test_data_that_fits_only_once() -> None:
             equal(s.zk.get(path + '/' + companion(main))[0], b'')
 
 
-def test_a_quota_of_one_contender_needs_the_single_layout() -> None:
+def test_a_quota_for_one_znode_requires_the_kazoo_only_layout() -> None:
     s = servers('corral')
     path, cli = s.path(), Cli(s.hosts)
     s.zk.create(path)
@@ -136,7 +136,7 @@ def test_a_quota_of_one_contender_needs_the_single_layout() -> None:
     cli('lock', '--layout', 'kazoo-only', path, '--', 'true')
 
 
-def test_counters_accept_the_single_layout() -> None:
+def test_counters_accept_the_kazoo_only_layout() -> None:
     s = servers('corral')
     path = s.path()
     equal(Cli(s.hosts)('counter', '--layout', 'kazoo-only', path, '7'), '7\n')

@@ -192,7 +192,7 @@ class InterruptedCounter(Proxy):
 
 
 @each_reaping_server
-def test_the_cleanup_does_not_cost_a_counter_an_addition(s: Server) -> None:
+def test_path_cleanup_does_not_lose_a_counter_addition(s: Server) -> None:
     """If the cleanup deletes the path after the counter has read version 1,
     another addition creates the path again and also reaches version 1."""
     for n in 1, 2:
@@ -309,7 +309,7 @@ class LateKazoo(Proxy):
 
 
 @each_reaping_server
-def test_kazoo_arrives_just_before_the_deletion(s: Server) -> None:
+def test_a_path_is_kept_if_kazoo_uses_it_during_cleanup(s: Server) -> None:
     path = s.path()
     proxy = LateKazoo(s, path)
     with Agent(proxy.hosts, PATIENT_MS) as a:

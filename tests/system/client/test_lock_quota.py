@@ -24,7 +24,7 @@ def case_fixture() -> Iterator[None]:
         yield
 
 
-def test_commands_omit_the_description() -> None:
+def test_commands_omit_an_owner_description_that_exceeds_a_quota() -> None:
     for index, words in enumerate((
             ('lock',), ('lock', '-r'), ('lock', '--layout', 'curator'),
             ('elect',), ('semaphore', '-n', '2'))):

@@ -83,7 +83,7 @@ def check_waiting(client: Agent, name: str) -> None:
 
 
 @each_server
-def test_a_waiter_that_leaves_does_not_hand_over(s: Server) -> None:
+def test_a_waiter_that_leaves_does_not_pass_on_the_lock(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         nodes = {name: enqueue(a, name, path) for name in 'hxyzw'}
@@ -104,7 +104,7 @@ def test_a_waiter_that_leaves_does_not_hand_over(s: Server) -> None:
 
 
 @each_server
-def test_a_reader_does_not_hand_over(s: Server) -> None:
+def test_a_writer_waits_for_all_earlier_readers(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         for name in ('r1', 'r2'):
@@ -118,7 +118,7 @@ def test_a_reader_does_not_hand_over(s: Server) -> None:
 
 
 @each_server
-def test_a_holder_that_may_not_write_still_releases(s: Server) -> None:
+def test_a_holder_without_write_permission_can_release(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         node = enqueue(a, 'h', path)
@@ -130,7 +130,7 @@ def test_a_holder_that_may_not_write_still_releases(s: Server) -> None:
 
 
 @each_server
-def test_a_shared_name_that_is_taken(s: Server) -> None:
+def test_a_contender_uses_another_name_after_a_collision(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         enqueue(a, 'h', path)
@@ -151,7 +151,7 @@ def test_locks_and_kazoo_exclude_one_another(s: Server) -> None:
 
 
 @each_server
-def test_semaphores_and_kazoo(s: Server) -> None:
+def test_a_crowded_semaphore_interoperates_with_kazoo(s: Server) -> None:
     contest = Contest(s, leases=2)
     pad(s.zk, contest.path + '-__lock__')
     contest.run([('semaphore', 'kazoo')] * 4,
@@ -188,7 +188,7 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
 
 
 @each_server
-def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
+def test_a_lost_create_reply_keeps_other_handles_znodes(s: Server) -> None:
     """The other handle's znode is created between this handle's stat request
     and its create request, whose reply is lost."""
     path = pad(s.zk, s.path())
@@ -211,7 +211,7 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
 
 @each_server
 def test_an_unreadable_contender_does_not_hide_an_orphan(s: Server) -> None:
-    """The unreadable contender is behind the orphan, so it would never leave
+    """The unreadable contender comes after the orphan, so it would never leave
     the queue if the search stopped there."""
     path = pad(s.zk, s.path())
     proxy = ReplyCutter(s.address)
@@ -237,7 +237,8 @@ def wait_for_events(client: recipe_agent.Agent, group: str,
 
 
 @on_each
-def test_large_group(address: Address, zk: Kazoo, path: str) -> None:
+def test_large_group_watch_reports_every_change(address: Address, zk: Kazoo,
+                                                path: str) -> None:
     pad(zk, path)
     with proxied(address) as (a, proxy):
         group = a.make('group', path)
@@ -264,7 +265,7 @@ def test_large_group(address: Address, zk: Kazoo, path: str) -> None:
 
 
 @on_each
-def test_large_group_is_deleted_and_created_again(
+def test_large_group_watch_survives_recreation_of_the_group(
         address: Address, zk: Kazoo, path: str) -> None:
     pad(zk, path)
     with agent(address) as a:
@@ -278,7 +279,8 @@ def test_large_group_is_deleted_and_created_again(
 
 
 @on_each
-def test_large_job_rebalances(address: Address, zk: Kazoo, path: str) -> None:
+def test_partitions_rebalance_in_a_large_group(address: Address, zk: Kazoo,
+                                               path: str) -> None:
     def wait_for_partitions(count: int) -> None:
         wait_for(lambda: len(children(zk, path + '/shares')) == count,
                  '%d partitions' % count)

@@ -155,11 +155,11 @@ def handoffs(kinds: List[int], leases: int = 0, layout: int = 0,
     return scenario
 
 
-def test_lock_handoff() -> None:
+def test_lock_handoff_cost_is_constant() -> None:
     check_constant('lock handoff', handoffs([LOCK]))
 
 
-def test_lock_shared_with_single_znodes() -> None:
+def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
     """Contenders with a pair of znodes alternate with contenders that have one
     znode, as in release 0.4.0. The latter list the queue only to join it."""
     def scenario(run: Run, count: int) -> Cost:
@@ -185,11 +185,11 @@ def test_lock_shared_with_single_znodes() -> None:
     check_constant('mixed handoff', scenario)
 
 
-def test_election() -> None:
+def test_election_handoff_cost_is_constant() -> None:
     check_constant('election', handoffs([LEADER]))
 
 
-def test_election_in_curators_layout() -> None:
+def test_curator_election_cost_is_constant_after_the_first_term() -> None:
     """A candidate with a unique name receives no handover, because the leader
     cannot distinguish that candidate from Curator's LeaderLatch."""
     _, many = compare('first term', handoffs([LEADER], layout=1))
@@ -198,11 +198,11 @@ def test_election_in_curators_layout() -> None:
                    handoffs([LEADER], layout=1, warm_up=MANY + 1))
 
 
-def test_semaphore_handoff() -> None:
+def test_semaphore_handoff_cost_is_constant() -> None:
     check_constant('semaphore handoff', handoffs([SEMAPHORE], leases=1))
 
 
-def test_semaphore_with_many_holders() -> None:
+def test_semaphore_cost_is_independent_of_the_holder_count() -> None:
     def scenario(run: Run, count: int) -> Cost:
         def cycle() -> None:
             check('claim_release_wait', holder)
@@ -243,7 +243,7 @@ def test_writer_admits_readers_without_a_listing() -> None:
     assert many.listings * MANY < LONG_QUEUE_MIN, many
 
 
-def test_mixed_readers_and_writers() -> None:
+def test_read_write_handoff_needs_fewer_than_two_listings() -> None:
     """A contender next to a reader still lists the queue."""
     _, many = compare('read-write lock', handoffs([READ_LOCK, WRITE_LOCK]))
     assert many.listings < 2, many
@@ -257,7 +257,7 @@ def create_members(run: Run, parent: str, count: int) -> None:
         result.get()
 
 
-def test_group_change() -> None:
+def test_group_change_cost_is_constant() -> None:
     def scenario(run: Run, count: int) -> Cost:
         def join_and_leave() -> None:
             node = run.server.zk.create(run.path + '/new', ephemeral=True)
@@ -277,7 +277,7 @@ def test_group_change() -> None:
     check_constant('group change', scenario)
 
 
-def test_partition_membership_change() -> None:
+def test_partition_membership_change_cost_is_constant() -> None:
     def scenario(run: Run, count: int) -> Cost:
         def join_and_leave() -> None:
             node = run.server.zk.create(members + '/n__lock__', sequence=True)
@@ -296,7 +296,7 @@ def test_partition_membership_change() -> None:
     check_constant('partition membership change', scenario)
 
 
-def test_double_barrier() -> None:
+def test_double_barrier_cost_per_member_is_bounded() -> None:
     leaving = {}
 
     def scenario(run: Run, count: int) -> Cost:

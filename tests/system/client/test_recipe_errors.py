@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Runs every recipe, in libcorral and on the command line, into an ACL, a
-subtree ACL, a hard quota, a full disk and the end of its session. Each must
-report the real cause, and none may hang."""
+"""Tests how every recipe, in libcorral and on the command line, handles an
+ACL, a subtree ACL, a hard quota, a full disk and session expiration. Each
+recipe must report the real cause, and none may hang."""
 
 import concurrent.futures
 import contextlib
@@ -160,7 +160,7 @@ def write_under_lock(client: Client, path: str) -> None:
 
 
 def partition(client: Client, path: str) -> None:
-    """Waits for the only share."""
+    """Waits for the only partition."""
     outcomes: 'queue.Queue[int]' = queue.Queue()
     client.recipe('partition_join', 'partition_leave', path, ctypes.byref(
         libcorral.PartitionOptions(
@@ -184,13 +184,13 @@ def nothing(client: Client, path: str) -> None:
 
 
 class Recipe(NamedTuple):
-    functions: str  # the functions of recipes.h that the row stands for
+    functions: str  # the functions of recipes.h that the row covers
     use: Callable[[Client, str], None]
-    command: str  # the same on the command line, or ''
-    writes: bool  # it creates a znode below a new path
-    # Makes `use` wait. None: it never waits.
+    command: str  # the equivalent command line, or ''
+    writes: bool  # whether the recipe creates a znode below a new path
+    # Makes `use` wait. The value is None if the recipe never waits.
     block: Optional[Callable[[Client, str], None]] = None
-    # Ends the wait, together with the end of the blocking session.
+    # Ends the wait, after the blocking session has been closed.
     unblock: Callable[[Client, str], None] = nothing
 
 
@@ -236,7 +236,7 @@ STATUS = {NO_AUTH: (6, 'permission denied'), QUOTA: (9, 'quota|disk'),
           EXPIRED: (7, 'session')}
 
 
-def test_every_recipe_has_a_row() -> None:
+def test_every_recipe_in_the_header_is_tested() -> None:
     with open(os.path.join(SOURCE, 'client-lib/corral/recipes.h')) as header:
         declared = set(re.findall(
             r'CORRAL_(?:API|SIZED)[^;(]*\bcorral_([a-z]+)\w*\(',
@@ -246,8 +246,8 @@ def test_every_recipe_has_a_row() -> None:
 
 
 class Runs:
-    """Runs recipes at the same time, each by the library below /t/lib and by
-    its command below /t/cli."""
+    """Runs recipes concurrently, each through the library at /t/lib-NAME and
+    through its command at /t/cli-NAME."""
 
     def __init__(self, world: World, rows: Dict[str, Recipe],
                  block: bool = False) -> None:
@@ -293,7 +293,7 @@ def waiting_runs(world: World) -> Runs:
     return runs
 
 
-def test_acl() -> None:
+def test_recipes_report_denial_by_an_acl() -> None:
     with new_world() as world:
         for name in RECIPES:
             for path in '/t/lib-' + name, '/t/cli-' + name:
@@ -301,7 +301,7 @@ def test_acl() -> None:
         Runs(world, RECIPES).expect(NO_AUTH)
 
 
-def test_subtree_acl() -> None:
+def test_recipes_report_denial_by_a_subtree_acl() -> None:
     with new_world() as world:
         world.root('fence', 'set', '/t', CLOSED)
         Runs(world, RECIPES).expect(NO_AUTH)
@@ -311,7 +311,7 @@ def writers() -> Dict[str, Recipe]:
     return {name: row for name, row in RECIPES.items() if row.writes}
 
 
-def test_hard_quota() -> None:
+def test_recipes_report_an_exceeded_hard_quota() -> None:
     with new_world() as world:
         world.fill_quota()
         Runs(world, writers()).expect(QUOTA, 'quota exceeded')
@@ -319,7 +319,7 @@ def test_hard_quota() -> None:
         assert 'quota' in reason(), reason()
 
 
-def test_full_disk() -> None:
+def test_recipes_report_a_full_disk() -> None:
     with new_world() as world:
         check('barrier_raise_wait', world.admin.handle, '/t/up')
         world.fill_disk()
@@ -327,7 +327,7 @@ def test_full_disk() -> None:
         check('barrier_raise_wait', world.admin.handle, '/t/up')
 
 
-def test_expiry_while_waiting() -> None:
+def test_waiting_recipes_report_session_expiry() -> None:
     with new_world() as world:
         runs = waiting_runs(world)
         spared = {world.admin.session} | {
@@ -341,7 +341,7 @@ def test_expiry_while_waiting() -> None:
                    .result(DEADLINE_S)), (name, EXPIRED))
 
 
-def test_subtree_acl_that_stays_while_waiting() -> None:
+def test_waiting_recipes_fail_when_a_subtree_acl_is_set() -> None:
     """The waiters give up. They remove their znodes when they are allowed to,
     although their sessions continue."""
     with new_world() as world:
@@ -354,8 +354,9 @@ def test_subtree_acl_that_stays_while_waiting() -> None:
             wait_for(lambda: world.count('/t/lib-' + path) == count, path)
 
 
-def test_subtree_acl_that_comes_and_goes() -> None:
-    """What the waiters wait for happens while they may not see it."""
+def test_waiting_recipes_return_after_a_temporary_subtree_acl() -> None:
+    """The awaited changes occur while the subtree ACL hides them from the
+    waiters."""
     with new_world() as world:
         runs = waiting_runs(world)
         world.root('fence', 'set', '/t', CLOSED)
@@ -374,8 +375,9 @@ def start_kazoo(world: World) -> Any:
     return kazoo
 
 
-def test_other_clients_get_withheld_events() -> None:
-    """kazoo does not check its watches, so only the server can help it."""
+def test_withheld_events_are_delivered_when_access_is_restored() -> None:
+    """kazoo does not recheck its watches, so it depends on the server to
+    deliver the events."""
     with new_world() as world:
         kazoo = start_kazoo(world)
         events: List[Any] = []
@@ -421,7 +423,7 @@ def test_withheld_event_precedes_the_next_read() -> None:
             world.root('fence', 'remove', '/t')
 
 
-def test_watches_that_are_set_again_behind_a_subtree_acl() -> None:
+def test_watches_restored_under_a_subtree_acl_fire_later() -> None:
     with new_world() as world, zkwire.Conn(world.server.address) as client:
         world.root('fence', 'set', '/t', CLOSED)
         assert client.handshake(timeout=30000)
@@ -453,7 +455,7 @@ def test_cache_catches_up_after_a_subtree_acl() -> None:
         wait_for(lambda: call('cache_count', handle) == 2, 'the new znode')
 
 
-def test_release_that_is_refused_is_repeated() -> None:
+def test_a_denied_release_is_retried() -> None:
     with new_world() as world:
         client = world.client()
         lock, jobs = client.claim('/t/lock'), client.queue('/t/jobs')
@@ -468,7 +470,7 @@ def test_release_that_is_refused_is_repeated() -> None:
         equal(world.root('queue', 'take', '--wait', '30', '/t/jobs'), 'item')
 
 
-def test_member_joins_again_after_a_refused_leave() -> None:
+def test_member_rejoins_after_a_denied_leave() -> None:
     """The repeated deletion must not remove the znode of the new member."""
     with new_world() as world:
         client = world.client()
@@ -482,12 +484,13 @@ def test_member_joins_again_after_a_refused_leave() -> None:
         equal(call('unlock', lock), NO_AUTH)
         join(client, '/t/g')
         world.root('fence', 'remove', '/t')
-        # The lock was refused later, so its deletion is repeated later.
+        # The unlock was denied after the leave, so it is also retried after
+        # the leave.
         wait_for(lambda: world.count('/t/lock') == 0, 'the repeated deletion')
         equal(world.root.json('stat', '/t/g/name')[0]['stat']['czxid'], before)
 
 
-def test_acl_of_a_znode_hides_its_deletion() -> None:
+def test_barrier_wait_returns_if_an_acl_hides_the_deletion() -> None:
     """Apache's servers drop this event, too."""
     with new_world() as world:
         world.root('barrier', 'raise', '/t/b')
@@ -498,8 +501,9 @@ def test_acl_of_a_znode_hides_its_deletion() -> None:
         assert waiter.result(DEADLINE_S) in (OK, NO_AUTH)
 
 
-def test_group_watch_without_error_callback() -> None:
-    """Its callback never gets a kind of change that older programs lack."""
+def test_group_watch_reports_no_errors_to_the_change_callback() -> None:
+    """The callback never receives a kind of change that older programs do not
+    know."""
     with new_world() as world:
         client = world.client()
         changes: List[int] = []
@@ -522,7 +526,7 @@ def test_group_watch_without_error_callback() -> None:
         equal(changes, [3, 0])
 
 
-def test_group_watch_under_a_lock_that_its_callback_needs() -> None:
+def test_group_watch_does_not_deadlock_with_a_blocked_callback() -> None:
     """The client's thread is blocked meanwhile and sends no pings."""
     with new_world() as world, Client(world.hosts, timeout_ms=4000) as client:
         lock = client.claim('/t/lock')
@@ -543,7 +547,7 @@ def test_group_watch_under_a_lock_that_its_callback_needs() -> None:
         check('sync_wait', client.handle, '/')
 
 
-def test_single_try_of_a_semaphore() -> None:
+def test_simultaneous_semaphore_tries_acquire_all_leases() -> None:
     """All clients arrive together, and exactly as many succeed as there are
     leases."""
     with new_world() as world:
@@ -563,7 +567,7 @@ def test_single_try_of_a_semaphore() -> None:
                   [libcorral.TIMEOUT] * (8 - leases) + [OK] * leases)
 
 
-def test_reasons_name_the_cause() -> None:
+def test_error_messages_name_the_cause() -> None:
     with new_world() as world:
         client = world.client()
         lock = create('lock', client.handle, '/t/lock')
@@ -628,7 +632,7 @@ def drain_queues(world: World, kazoo: Any) -> None:
     equal(call('queue_put_wait', world.admin.queue('/t/ours'), 'x', 1, 1),
           QUOTA)
     for path in '/t/ours', '/t/theirs':
-        # Only the mark of an existing item is exempt from the limit.
+        # Only the lock znode of an existing item is exempt from the limit.
         world.root('create', '-e', path + '/taken/entry-100-9', 'x', status=9)
         world.root('create', '-e', path + '/taken/entry-100-0000000000',
                    'x' * 33, status=9)
@@ -655,8 +659,9 @@ def test_queue_drains_on_a_full_disk() -> None:
         drain_queues(world, kazoo)
 
 
-def test_marks_cannot_exceed_a_quota_without_bound() -> None:
-    """A multi that replaces a mark does not grow, so it always passes."""
+def test_item_locks_exceed_a_quota_only_by_a_bounded_amount() -> None:
+    """A multi that replaces an item's lock znode does not increase the usage,
+    so the multi always succeeds."""
     with new_world() as world:
         client = world.client().handle
         for path in '/t/entries/item', '/t/taken':
@@ -676,7 +681,7 @@ def test_marks_cannot_exceed_a_quota_without_bound() -> None:
         equal(world.root('count', '/t'), '1019\n')
 
 
-def test_marks_do_not_reveal_hidden_items() -> None:
+def test_item_locks_do_not_reveal_hidden_items() -> None:
     with new_world() as world:
         put(world.admin, '/t/jobs')
         world.root('fence', 'set', '/t/jobs/entries', CLOSED)
@@ -686,7 +691,7 @@ def test_marks_do_not_reveal_hidden_items() -> None:
                              status=9)
 
 
-def test_key_that_limits_queue_marks() -> None:
+def test_limit_queue_marks_applies_quotas_to_item_locks() -> None:
     with new_world('limitQueueMarks=true\n') as world:
         put(world.admin, '/t/jobs')
         world.fill_quota()

@@ -86,7 +86,7 @@ def test_a_timed_lock_reports_only_its_loss(s: Server) -> None:
 
 
 @each_server_if_long
-def test_connecting_without_a_limit(s: Server) -> None:
+def test_connect_can_wait_without_a_time_limit(s: Server) -> None:
     opened, connected = Handle(), Handle()
     with contextlib.closing(Proxy(s.address)) as proxy:
         proxy.refuse()
@@ -157,7 +157,7 @@ def test_history_options_accept_wait_forever() -> None:
                    ctypes.byref(Handle())), BAD_ARGUMENTS)
 
 
-def test_finished_calls_keep_no_memory() -> None:
+def test_completed_calls_release_their_timer_memory() -> None:
     hour_ms, count = 3600000, 500
     s = servers('corral')
     path = s.path()
