@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""corral backup, its file, and corral restore: on ensembles of one and of
-three, under writes, and with servers that die in the middle."""
+"""Tests corral backup, the backup file and corral restore on ensembles of one
+and three servers, including concurrent writes and servers that crash during a
+restore."""
 
 import os
 import random
@@ -22,7 +23,7 @@ from harness.proxy import Proxy
 Tree = Dict[str, Tuple[bytes, int, int, int, int]]
 OUTSIDE = '/zookeeper'
 DICE = random.Random(18)
-# Of all tests.
+# All tests share these variables.
 ENSEMBLE: Ensemble = named_tests.UNSET
 CLI: Cli = named_tests.UNSET
 DIRECTORY = ARCHIVE = ''
@@ -37,9 +38,10 @@ def client(hosts: str) -> Kazoo:
 
 
 def tree(hosts: str) -> Tree:
-    """Of each znode data, czxid, mzxid, version and cversion."""
+    """Returns the data, czxid, mzxid, version and cversion of each znode."""
     zk = client(hosts)
-    zk.sync('/')  # its server may be behind the one that took a write
+    # This server may lag behind the server that accepted a write.
+    zk.sync('/')
     found: Tree = {}
     todo = ['/']
     while todo:
@@ -55,7 +57,7 @@ def tree(hosts: str) -> Tree:
 
 
 class Writer(Background):
-    """Two counters, always set in one transaction."""
+    """Updates two counters, always in the same transaction."""
 
     def __init__(self, hosts: str) -> None:
         self.zk = client(hosts)
@@ -72,9 +74,9 @@ class Writer(Background):
         transaction.commit()
 
 
-def test_one_moment() -> None:
-    """What was taken under writes is a state that there was, and has all that
-    was written before."""
+def test_a_backup_taken_under_writes_is_consistent() -> None:
+    """The backup contains a state that actually existed, including every write
+    that completed before the backup started."""
     name = os.path.join(DIRECTORY, 'moment')
     writer = Writer(ENSEMBLE.hosts)
     wait_for(lambda: writer.count > 200, 'writes')
@@ -95,11 +97,13 @@ def test_one_moment() -> None:
           True)
 
 
-def test_same_again() -> None:
-    """Every field comes back, but ephemerals and sessions; zxids go on."""
+def test_a_restore_recovers_all_persistent_znodes() -> None:
+    """Every field is restored, but ephemeral znodes and sessions are not. The
+    zxids continue to increase."""
     name = os.path.join(DIRECTORY, 'same')
     zk = client(ENSEMBLE.hosts)
-    reader = client(ENSEMBLE.servers[0].hosts)  # who alone knows its session
+    # Only this server knows the reader's local session.
+    reader = client(ENSEMBLE.servers[0].hosts)
     session = reader.client_id[0]
     zk.create('/kept', b'')
     for _ in range(3):
@@ -113,7 +117,7 @@ def test_same_again() -> None:
     last = zk.create('/later', include_data=True)[1].czxid
     CLI('restore', '--yes', name)
     found = tree(ENSEMBLE.hosts)
-    # The root has had one more child, the ephemeral.
+    # The ephemeral znode has increased the cversion of the root.
     assert found.pop('/')[4] > wanted.pop('/')[4]
     equal(found, wanted)
     wait_for(lambda: zk.client_state != 'CONNECTED' or
@@ -130,8 +134,8 @@ def test_same_again() -> None:
     zk.disconnect()
 
 
-def test_a_subtree_comes_back() -> None:
-    """What a backup has of it is what an export had."""
+def test_a_subtree_can_be_exported_from_a_backup() -> None:
+    """The result equals an export that was taken at the time of the backup."""
     name = os.path.join(DIRECTORY, 'subtree')
     zk = client(ENSEMBLE.hosts)
     for path in ('/lost', '/lost/a', '/lost/a/b', '/lost/a-b', '/lost.not'):
@@ -154,8 +158,8 @@ def test_a_subtree_comes_back() -> None:
     zk.disconnect()
 
 
-def test_two_at_once() -> None:
-    """Both write the same file: it is whole, and nobody else can read it."""
+def test_concurrent_backups_to_one_file_leave_a_valid_file() -> None:
+    """The file is complete, and only its owner can read it."""
     name = os.path.join(DIRECTORY, 'twice')
     zk = client(ENSEMBLE.hosts)
     for i in range(8):
@@ -170,8 +174,8 @@ def test_two_at_once() -> None:
     zk.disconnect()
 
 
-def test_refused() -> None:
-    """A flipped bit and a file that was cut, with their place; who may not."""
+def test_corrupt_backups_and_unauthorized_clients_are_rejected() -> None:
+    """The error for a flipped bit also reports the position in the file."""
     name = os.path.join(DIRECTORY, 'whole')
     wrong = os.path.join(DIRECTORY, 'wrong')
     CLI('backup', name)
@@ -191,7 +195,7 @@ def test_refused() -> None:
                                   error) or re.search(rb'byte ()(\d+)', error)
                 assert found and int(found[1] or 0) <= at <= int(found[2]), \
                     (at, error)
-    CLI('restore', name, status=2)  # without --yes
+    CLI('restore', name, status=2)  # --yes is missing.
     for words in (['backup', wrong], ['restore', '--yes', name]):
         status, _, error = Cli(ENSEMBLE.hosts).result(*words)
         equal((status, b'operator.auth' in error), (6, True))
@@ -201,8 +205,9 @@ def test_refused() -> None:
     equal(found_tree, wanted)
 
 
-def test_deaths() -> None:
-    """Whoever dies in the middle: the one tree or the other, everywhere."""
+def test_a_restore_is_atomic_if_a_server_crashes() -> None:
+    """Whichever server crashes, either all servers have the old tree or all
+    servers have the restored tree."""
     name = os.path.join(DIRECTORY, 'old')
     zk = client(ENSEMBLE.hosts)
     for i in range(40):
@@ -246,8 +251,7 @@ def test_deaths() -> None:
             zk.disconnect()
 
 
-def test_connection_lost() -> None:
-    """Wherever the connection breaks, the command is right about the tree."""
+def test_restore_reports_the_true_outcome_after_a_disconnection() -> None:
     name = os.path.join(DIRECTORY, 'small')
     said = set()
     with Ensemble(servers=1, config=SUPER_CONFIG).running() as e:
@@ -258,9 +262,10 @@ def test_connection_lost() -> None:
         direct('backup', name)
         through('restore', '--yes', name)
         whole = dict(proxy.bytes)
-        # A new connection's first request ends behind 55 bytes.
+        # The first request on a new connection ends after byte 55.
         for way, again in (('up', None), ('down', None), ('up', 55)):
-            for part in range(60, 270, 50):  # where it is decided
+            # The last bytes decide the outcome.
+            for part in range(60, 270, 50):
                 direct('create', '/new')
                 proxy.cut_after(whole[way] - part, way, again)
                 status, _, error = through.result('restore', '--yes', name)
@@ -276,13 +281,13 @@ def test_connection_lost() -> None:
     assert 0 in said and len(said) > 1, said
 
 
-def test_point_in_time() -> None:
-    """Up to a zxid or a time, and not the next; also back over a restore."""
+def test_a_point_in_time_restore_stops_at_the_zxid_or_time() -> None:
+    """The target may also precede an earlier restore."""
     name = os.path.join(DIRECTORY, 'before')
     zk = client(ENSEMBLE.hosts)
     CLI('backup', name)
     first = zk.create('/pit', b'1', include_data=True)[1]
-    time.sleep(0.002)  # so that the next has another ms
+    time.sleep(0.002)  # Give the next write a later timestamp.
     second = zk.set('/pit', b'2')
     zk.create('/pit/gone')
     zk.delete('/pit/gone')
@@ -304,7 +309,8 @@ def test_point_in_time() -> None:
                                   '--at', '0x%x' % restored, name)
     equal((status, b'a backup was restored' in error), (1, True))
     zk.disconnect()
-    # Before the backup, and later than all that there is.
+    # The targets are before the backup, or after the last archived
+    # transaction.
     for at in ('0x1', '2001-01-01T00:00:00Z', '2999-01-01T00:00:00Z'):
         CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name,
             status=2 if at[0] != '2' or at[1] == '0' else 1)
@@ -316,7 +322,8 @@ def stamp(ms: int) -> str:
 
 
 def archived(zk: Kazoo, zxid: int) -> None:
-    """Until the archive has it; segments end by writes."""
+    """Waits until the archive contains the zxid. Keeps writing, because only a
+    write completes a log segment."""
     def has() -> bool:
         zk.set('/', b'')
         return any(int(name.split('-')[1], 16) > zxid
@@ -325,8 +332,8 @@ def archived(zk: Kazoo, zxid: int) -> None:
     wait_for(has, 'the archive', 30.0)
 
 
-def test_disaster() -> None:
-    """All machines are gone: a new ensemble, which has seen fewer epochs."""
+def test_a_backup_can_be_restored_into_a_new_ensemble() -> None:
+    """The new ensemble has seen fewer epochs than the original ensemble."""
     name = os.path.join(DIRECTORY, 'last')
     CLI('backup', name)
     wanted = tree(ENSEMBLE.hosts)

@@ -218,13 +218,14 @@ def damage_case(damage: Damage) -> Callable[[], None]:
 
 
 @damage_case
-def test_emptied_disk(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_a_disk_is_wiped(s: Scenario) -> Iterator[None]:
     yield
     s.victim.wipe()
 
 
 @damage_case
-def test_old_disk(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_an_old_disk_returns(
+        s: Scenario) -> Iterator[None]:
     s.victim.kill()
     s.data.rename(s.saved)
     s.victim.start()
@@ -238,14 +239,14 @@ def test_old_disk(s: Scenario) -> Iterator[None]:
 
 
 @damage_case
-def test_disk_snapshot(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_a_disk_rollback(s: Scenario) -> Iterator[None]:
     s.save(s.victim)
     yield
     s.restore()
 
 
 @damage_case
-def test_older_log(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_a_log_rollback(s: Scenario) -> Iterator[None]:
     yield
     segment, offset = s.find_batch(FIRST_WRITE)
     # Before that batch was written, the rest of the segment was zero.
@@ -255,13 +256,13 @@ def test_older_log(s: Scenario) -> Iterator[None]:
 
 
 @damage_case
-def test_truncated_log(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_log_truncation(s: Scenario) -> Iterator[None]:
     yield
     os.truncate(*s.find_batch(FIRST_WRITE))
 
 
 @damage_case
-def test_zeroed_sector(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_after_a_zeroed_sector(s: Scenario) -> Iterator[None]:
     yield
     segment, offset = s.find_batch(LAST_WRITE)
     with segment.open('r+b') as file:
@@ -270,7 +271,7 @@ def test_zeroed_sector(s: Scenario) -> Iterator[None]:
 
 
 @damage_case
-def test_directory_of_another_server(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_with_a_peers_data_dir(s: Scenario) -> Iterator[None]:
     s.save(s.lagging)
     yield
     s.restore()
@@ -290,13 +291,14 @@ def wrong_config(s: Scenario, removed_lines: str) -> Iterator[None]:
 
 
 @damage_case
-def test_outdated_config(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_with_an_outdated_config(
+        s: Scenario) -> Iterator[None]:
     """The file dates from a time when the victim was the only voter."""
     return wrong_config(s, r'server\.(?!%d=)' % s.victim.id)
 
 
 @damage_case
-def test_config_without_servers(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_without_server_lines(s: Scenario) -> Iterator[None]:
     return wrong_config(s, r'(server\.|standaloneEnabled)')
 
 

@@ -31,8 +31,8 @@ def call(conn: zkwire.Conn, op: str, err: int = 0,
 
 
 def burst(conn: zkwire.Conn) -> int:
-    """Writes that come so close together that the last COMMIT waits. Gives the
-    version that they leave."""
+    """Sends writes in such quick succession that the last COMMIT is delayed.
+    Returns the resulting version."""
     for _ in range(BURST):
         conn.send_request(conn.next_xid(), 'setData', path='/a')
     replies = [conn.read_reply() for _ in range(BURST)]
@@ -57,7 +57,7 @@ def check_reads(writer: zkwire.Conn, reader: zkwire.Conn) -> None:
 
 
 def check_watch(writer: zkwire.Conn, reader: zkwire.Conn) -> None:
-    """The server's first watch is set while a COMMIT may wait."""
+    """Sets the server's first watch while a COMMIT may still be delayed."""
     last = burst(writer)
     if version(reader, watch=True) == last:
         last = burst(writer)
@@ -67,8 +67,9 @@ def check_watch(writer: zkwire.Conn, reader: zkwire.Conn) -> None:
 
 
 def check(e: Ensemble) -> None:
-    """Each server reads what each writes. Watches come last: a server that has
-    had one gets its COMMITs at once."""
+    """Checks that each server reads the writes of every other server. Watches
+    are checked last, because a server that has had a watch receives its
+    COMMITs immediately."""
     before = [m.log_text().count('peer_down') for m in e.servers]
     with contextlib.ExitStack() as stack:
         conns: List[zkwire.Conn] = []
@@ -99,8 +100,8 @@ def set_release(member: Member, older: bool) -> None:
 
 
 def check_mixed(older_leads: bool) -> None:
-    """In the middle of an upgrade: the leader has a follower and an observer
-    of each release."""
+    """Checks an ensemble in the middle of an upgrade, in which the leader has
+    a follower and an observer of each release."""
     with Ensemble(observers=2) as e:
         for member in e.servers:
             set_release(member, older=True)
@@ -121,23 +122,23 @@ def check_mixed(older_leads: bool) -> None:
         check(e)
 
 
-def test_followers_and_observers() -> None:
+def test_reads_are_consistent_on_followers_and_observers() -> None:
     with Ensemble(observers=1) as e:
         serve(e)
         check(e)
 
 
-def test_an_older_release_leads() -> None:
+def test_reads_are_consistent_with_a_leader_of_an_older_release() -> None:
     check_mixed(older_leads=True)
 
 
-def test_an_older_release_follows() -> None:
+def test_reads_are_consistent_with_followers_of_an_older_release() -> None:
     check_mixed(older_leads=False)
 
 
-def test_slow_disks() -> None:
-    """Behind a slow leader the ACKs come before its own disk's result; a slow
-    follower gets COMMITs of what it has not stored."""
+def test_reads_are_consistent_with_slow_disks() -> None:
+    """A slow leader receives ACKs before its own disk write completes. A slow
+    follower receives COMMITs for transactions that it has not stored yet."""
     with contextlib.ExitStack() as stack:
         e = stack.enter_context(Ensemble(observers=1))
         disks = {}

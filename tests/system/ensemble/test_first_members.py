@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Three servers that ran alone, as packages start them, become one ensemble:
-by themselves if nobody made a znode, else by the commands that they name.
+"""Tests that three standalone servers, as packages start them, can form one
+ensemble. They do so automatically if no znode was created, and otherwise
+through the commands that their messages suggest.
 
     ./runtests tests/system/ensemble/test_first_members.py"""
 
@@ -20,7 +21,7 @@ def shell(*command: str) -> str:
 
 
 def alone(member: Member, *commands: List[str]) -> None:
-    """It runs without others, and gets these commands."""
+    """Runs the server standalone, and executes the commands against it."""
     member.write_files()
     with subprocess.Popen(
             [CORRALD, '--data-dir', member.data_dir, '--port',
@@ -33,7 +34,7 @@ def alone(member: Member, *commands: List[str]) -> None:
         assert process.wait(60) == 0
 
 
-def test_who_was_only_looked_at_joins() -> None:
+def test_unmodified_standalone_servers_form_an_ensemble() -> None:
     with Ensemble(servers=3) as e:
         for member in e.servers:
             alone(member, ['ls', '/'], ['status'], ['whoami'])
@@ -52,7 +53,7 @@ def test_who_was_only_looked_at_joins() -> None:
         assert one.log_text().count('event=own_data_left') == 1
 
 
-def test_znodes_stay_until_somebody_says_whose_count() -> None:
+def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
     with Ensemble(servers=3) as e:
         one, two, three = e.servers
         for member in e.servers:
@@ -83,7 +84,7 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
             assert member.corral('ls') == 'of-1\nzookeeper\n'
 
 
-def test_alone_there_is_nobody_to_copy_from() -> None:
+def test_set_aside_is_refused_without_other_servers() -> None:
     with Ensemble(servers=1) as e:
         alone(e.servers[0], ['create', '/a'])
         done = subprocess.run(

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Servers on machines as they are installed: the own name in /etc/hosts, the
-own address 0.0.0.0 in the own line, names that need the search list, name
-servers that fail or are silent. In a network of its own, where each server
-has an address and an /etc/hosts.
+"""Tests servers under common host name configurations: the server's own name
+in /etc/hosts, 0.0.0.0 in its own server line, a DNS search list, and name
+servers that fail or do not reply. The tests run in a separate network
+namespace, in which each server has its own address and /etc/hosts.
 
     test_host_names.py [NAME...]
 
-Exit status 77 where no networks can be made."""
+The exit status is 77 if network namespaces are unavailable."""
 
 import os
 import socket
@@ -46,7 +46,8 @@ class Machines(Ensemble):  # type: ignore[misc]
 
 
 class AnyAddress(Ensemble):  # type: ignore[misc]
-    """Each server calls itself 0.0.0.0, as in compose files."""
+    """Each server lists its own address as 0.0.0.0, as is common in Docker
+    Compose files."""
 
     def config_text(self, member: Any) -> str:
         text: str = super().config_text(member)
@@ -62,8 +63,9 @@ def answers(host: str, port: int) -> bool:
         return False
 
 
-def test_own_name_of_debian() -> None:
-    """The installer's line "127.0.1.1 NAME", while others know the address."""
+def test_a_server_listens_everywhere_if_its_name_is_127_0_1_1() -> None:
+    """Debian's installer adds "127.0.1.1 NAME" to /etc/hosts, whereas the
+    other servers resolve the name to the real address."""
     def hosts(own: int) -> Dict[str, str]:
         found = {address(n): NAME % n for n in (1, 2, 3) if n != own}
         found['127.0.1.1'] = NAME % own
@@ -82,7 +84,7 @@ def test_own_name_of_debian() -> None:
             assert answers(address(member.id), member.quorum_port), member
 
 
-def test_nobody_knows_one_of_them() -> None:
+def test_a_quorum_forms_despite_an_unresolvable_peer() -> None:
     with Machines(lambda _: {'127.0.0.1': '%s %s' % (NAME % 1, NAME % 3)},
                   args=['--bootstrap']) as e:
         there = [e.servers[0], e.servers[2]]
@@ -94,7 +96,7 @@ def test_nobody_knows_one_of_them() -> None:
                           DEADLINE_S)
 
 
-def test_one_machine_stays_on_loopback() -> None:
+def test_a_single_host_ensemble_listens_only_on_loopback() -> None:
     with Machines(lambda _: {'127.0.1.1': ' '.join(
             NAME % n for n in (1, 2, 3))}) as e:
         e.start()
@@ -105,8 +107,9 @@ def test_one_machine_stays_on_loopback() -> None:
             assert 'own_name_local' not in member.log_text(), member
 
 
-def test_loopback_in_the_own_line_is_told() -> None:
-    """Somebody meant it, so it stays; but no other machine gets there."""
+def test_an_explicit_loopback_address_is_kept_and_logged() -> None:
+    """The address is kept because it was configured explicitly, although no
+    other machine can reach it."""
     with Ensemble(kind='corral') as e:
         e.servers[1].host, e.servers[2].host = address(2), address(3)
         e.servers[0].start()
@@ -115,7 +118,7 @@ def test_loopback_in_the_own_line_is_told() -> None:
         assert not answers(address(1), e.servers[0].quorum_port)
 
 
-def test_any_address_never_becomes_the_others() -> None:
+def test_the_wildcard_address_never_enters_the_membership() -> None:
     with AnyAddress(servers=4, kind='corral') as e:
         for member in e.servers:
             member.host = address(member.id)
@@ -137,8 +140,8 @@ def test_any_address_never_becomes_the_others() -> None:
         config = leader.corral('config')
         for member in e.servers:
             assert 'server.%d=%s:' % (member.id, member.host) in config, config
-        # Its ports stay open on all addresses: it may not have the one by
-        # which others know it.
+        # The server keeps listening on all addresses, because the address by
+        # which the other servers know it may not be a local address.
         follower = next(m for m in old if m is not leader)
         follower.wait_log('event=members_written', DEADLINE_S)
         follower.stop()
@@ -149,9 +152,9 @@ def test_any_address_never_becomes_the_others() -> None:
         assert answers('127.0.0.1', follower.quorum_port)
 
 
-def test_addresses_of_ipv4_are_no_others() -> None:
-    """Sockets for both families give them as ::ffff:10.99.0.1, which machines
-    without IPv6 cannot use."""
+def test_ipv4_peer_addresses_are_not_logged_in_ipv6_form() -> None:
+    """Dual-stack sockets report such an address as ::ffff:10.99.0.1, which
+    machines without IPv6 cannot use."""
     with AnyAddress(servers=3, kind='corral') as e:
         e.start()
         e.wait_serving(DEADLINE_S)
@@ -164,7 +167,7 @@ def test_addresses_of_ipv4_are_no_others() -> None:
         stranger.close()
 
 
-def test_one_with_any_address_becomes_two() -> None:
+def test_a_server_on_0_0_0_0_needs_its_real_address_to_add_a_peer() -> None:
     with AnyAddress(servers=2, kind='corral') as e:
         for member in e.servers:
             member.host = address(member.id)
@@ -185,7 +188,8 @@ def test_one_with_any_address_becomes_two() -> None:
 
 
 def test_migrate_runs_commands_on_the_right_machine() -> None:
-    """Each of ours knows the ZooKeeper beside it as 0.0.0.0."""
+    """Each Corral server lists the ZooKeeper server on its own machine as
+    0.0.0.0."""
     with Ensemble(servers=2) as e:
         pages = []
         for member in e.servers:
@@ -211,8 +215,9 @@ def test_migrate_runs_commands_on_the_right_machine() -> None:
 
 
 class Domains(names.NameServer):
-    """The names need no search list, but have fewer dots than ndots; one
-    domain of the list is broken. Nobody answers for z2.example."""
+    """A name server for names that need no search list but have fewer dots
+    than ndots. One domain in the search list fails, and queries for z2.example
+    receive no reply."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -248,8 +253,9 @@ class Domains(names.NameServer):
                 asker)
 
 
-def test_a_search_domain_fails() -> None:
-    """resolv.conf(5): each component is tried until there is a match."""
+def test_names_resolve_although_a_search_domain_fails() -> None:
+    """According to resolv.conf(5), each search domain is tried until one
+    matches."""
     with Domains(), Ensemble(kind='corral', names=NAME,
                              args=['--bootstrap']) as e:
         there = [e.servers[0], e.servers[2]]

@@ -67,7 +67,7 @@ def check_replicated(e: Ensemble, path: str, children: int) -> None:
             equal(len(names), children, member)
 
 
-def test_rolling_upgrade_and_rollback() -> None:
+def test_keeper_flags_track_a_rolling_upgrade_and_rollback() -> None:
     with Ensemble(observers=1) as e:
         for member in e.servers:
             select_release(member, old=True)
@@ -129,7 +129,7 @@ def test_a_restarted_server_learns_of_a_stopped_older_server() -> None:
         keeper_session(follower, WITHOUT_WRITES).close()
 
 
-def test_all_features_immediately_after_a_start_or_an_election() -> None:
+def test_all_features_are_advertised_after_a_start_or_election() -> None:
     # A local session is opened without any message from the leader.
     config = NO_RESTART_WAIT + 'localSessionsEnabled=true'
     with Ensemble(config=config).running() as e:

@@ -120,7 +120,7 @@ def resynchronize(member: Member) -> None:
     expect_acls(member)
 
 
-def test_snapshots_history_and_downgrade() -> None:
+def test_large_acls_survive_snapshots_redaction_and_downgrade() -> None:
     with Ensemble(3, config=CONFIG).running() as ensemble:
         leader, (new, old) = ensemble.leader(), ensemble.followers()
         # Write so much that an emptied server receives a snapshot.
@@ -163,7 +163,7 @@ def test_snapshots_history_and_downgrade() -> None:
         resynchronize(leader)
 
 
-def test_a_rollback_after_a_restore() -> None:
+def test_restored_data_survives_a_rollback_to_an_older_release() -> None:
     """Neither a server that missed the restore nor a server that is rolled
     back may find the restore in a log."""
     with Ensemble(3, config=CONFIG).running() as ensemble:

@@ -1,5 +1,5 @@
-"""What takes work off the leader, as kazoo sees it: sessions that only their
-server knows, a leader without clients, observers behind followers.
+"""Uses kazoo to test the features that reduce the leader's load: local
+sessions, leaderServes=no and observer masters.
 
 Run with ./runtests tests/system/ensemble/test_leader_offload.py"""
 
@@ -20,7 +20,7 @@ CONFIG = 'localSessionsEnabled=true\nadmin.serverPort=0\n'
 
 
 def client(hosts: str) -> Tuple[KazooClient, List[str]]:
-    """A client and the states that it has been in."""
+    """Returns a client and a list that records its state changes."""
     kz = KazooClient(hosts=hosts, timeout=10, randomize_hosts=False)
     states: List[str] = []
     kz.add_listener(states.append)
@@ -29,13 +29,13 @@ def client(hosts: str) -> Tuple[KazooClient, List[str]]:
 
 
 def counts(member: Member) -> Tuple[int, int]:
-    """Local and global sessions."""
+    """Returns the numbers of local and global sessions."""
     numbers = member.metrics()
     return (int(numbers['zk_local_sessions']),
             int(numbers['zk_global_sessions']))
 
 
-def test_sessions_of_one_server() -> None:
+def test_a_local_session_is_upgraded_by_its_first_ephemeral() -> None:
     with Ensemble(config=CONFIG +
                   'localSessionsUpgradingEnabled=true\n').running() as e:
         first = e.followers()[0]
@@ -58,7 +58,7 @@ def test_sessions_of_one_server() -> None:
         reader.sync('/')
         assert counts(first) == (2, 0), counts(first)
 
-        # The first ephemeral makes its session known to all.
+        # The first ephemeral znode upgrades the session to a global session.
         path = owner.create('/e-', ephemeral=True, sequence=True)
         session = owner.client_id[0]
         assert owner.exists(path).owner_session_id == session
@@ -74,7 +74,7 @@ def test_sessions_of_one_server() -> None:
             kz.close()
 
 
-def test_leaders_without_clients() -> None:
+def test_leader_serves_no_keeps_clients_off_the_leader() -> None:
     with Ensemble(config=CONFIG + 'leaderServes=no\n').running() as e:
         leader = e.leader()
         conn = zkwire.Conn(leader.address)
@@ -92,7 +92,8 @@ def test_leaders_without_clients() -> None:
         assert reply.err == EPHEMERAL_ON_LOCAL_SESSION, reply
         conn.close()
 
-        # Who leads next sends its clients away; they find another server.
+        # The next leader disconnects its clients, which then connect to
+        # another server.
         kz, _ = client(e.hosts)
         kz.create('/a', b'')
         assert leader.stop() == 0
@@ -104,7 +105,7 @@ def test_leaders_without_clients() -> None:
 
 
 def feeder_of(observer: Member) -> int:
-    """Whom an observer follows."""
+    """Returns the ID of the server from which an observer replicates."""
     return int(re.findall(r'event=observing leader=(\d+)',
                           observer.log_text())[-1])
 
@@ -113,15 +114,16 @@ def feed_observers(e: Ensemble) -> None:
     with socket.socket() as free:
         free.bind(('127.0.0.1', 0))
         port = free.getsockname()[1]
-    for member in e.servers:  # one port, so each has its own address
+    for member in e.servers:  # The port is shared, so the hosts differ.
         member.config += 'observerMasterPort=%d\n' % port
         member.host = '127.0.0.%d' % (10 + member.id)
     e.start()
     e.wait_serving()
 
 
-def test_members_change_beside_fed_observers() -> None:
-    """Each command is done at once: the leader has no link to them."""
+def test_reconfiguration_works_with_observer_masters() -> None:
+    """Each command completes promptly, although the leader has no direct
+    connection to the observer."""
     with Ensemble(observers=1) as e:
         feed_observers(e)
         observer = e.observers[0]
@@ -132,7 +134,7 @@ def test_members_change_beside_fed_observers() -> None:
         observer.corral('exists', '/')
 
 
-def test_observers_behind_followers() -> None:
+def test_an_observer_fails_over_to_another_observer_master() -> None:
     with Ensemble(observers=2) as e:
         feed_observers(e)
         leader = e.leader()
@@ -148,7 +150,8 @@ def test_observers_behind_followers() -> None:
         fed = [int(m.metrics()['zk_synced_observers']) for m in e.followers()]
         assert sum(fed) == 2, fed
 
-        # Its follower dies; it goes to the other one with its clients.
+        # When its observer master crashes, the observer switches to the other
+        # follower, and its clients keep their sessions.
         member = e.servers[first - 1]
         member.kill()
         wait_for(lambda: feeder_of(observer) not in (first, leader.id),

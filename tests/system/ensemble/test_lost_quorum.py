@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Two of three servers are lost: a new ensemble is made of the third one. When
-the two come back with their data, a quorum of the old ensemble, they serve
-nobody: they stop, take a copy, and get their votes again. A backup and the
-archive still have what was lost.
+"""Two of three servers are lost, and the third server starts a new ensemble.
+When the two servers return with their data, they form a quorum of the old
+ensemble but serve no clients. Instead, they exit, resynchronize from a
+snapshot, and are promoted to voters again. The lost writes can still be
+restored from a backup and the archive.
 
     test_lost_quorum.py"""
 
@@ -22,7 +23,8 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
 def run(member: Member, *words: str, answer: str = '') -> str:
-    """Of the stopped server; gives what it prints, and its exit status."""
+    """Runs corrald --new-ensemble on a stopped server. Returns the output,
+    followed by the exit status."""
     done = capture([CORRALD, '--new-ensemble', *words, member.config_path],
                    input=answer)
     return '%s%s= %d' % (done.stdout, done.stderr, done.returncode)
@@ -34,7 +36,7 @@ def names(member: Member) -> List[str]:
 
 
 def write(e: Union[Ensemble, Member], name: str) -> int:
-    """Gives the zxid."""
+    """Creates a znode, and returns its zxid."""
     with Kazoo(e.hosts) as zk:
         return int(zk.create(name, include_data=True)[1].czxid)
 
@@ -44,7 +46,8 @@ def archive_of(e: Ensemble) -> str:
 
 
 def wait_archived(e: Ensemble, member: Member, zxid: int) -> None:
-    """Segments end by writes."""
+    """Waits until the archive contains the zxid. Keeps writing, because only a
+    write completes a log segment."""
     def has() -> bool:
         member.corral('set', '/', '')
         return any(int(name.split('-')[1], 16) > zxid
@@ -54,7 +57,8 @@ def wait_archived(e: Ensemble, member: Member, zxid: int) -> None:
 
 
 def lose(e: Ensemble) -> int:
-    """Gives the zxid of a write that is lost."""
+    """Starts a new ensemble from server 1, and returns the zxid of a write
+    that is lost as a result."""
     one, two, three = e.servers
     one.write_files()
     assert 'has no data' in run(one)
@@ -64,7 +68,7 @@ def lose(e: Ensemble) -> int:
     one.corral('backup', os.path.join(e.directory, 'backup'))
     wait_for(lambda: 'kept' in names(one), 'it to be everywhere')
     one.stop()
-    for _ in range(2):  # epochs that the first server never hears of
+    for _ in range(2):  # Start epochs that server 1 never learns about.
         two.stop()
         three.stop()
         for member in (two, three):
@@ -75,7 +79,8 @@ def lose(e: Ensemble) -> int:
     wait_archived(e, two, late)
     two.kill()
 
-    # Who must be off is looked for, and nothing happens unasked.
+    # The command checks that the other servers are stopped, and changes
+    # nothing without confirmation.
     said = run(one, '--yes')
     assert 'server 2 (127.0.0.1, voter)\n' in said, said
     assert 'server 3 (127.0.0.1, voter): STILL RUNNING\n' in said, said
@@ -115,14 +120,15 @@ def come_back(e: Ensemble) -> None:
 
 
 def restore_lost(e: Ensemble, zxid: int) -> None:
-    """The archive has files of both ensembles."""
+    """Restores the lost write from an archive that contains files of both
+    ensembles."""
     two = e.servers[1]
     two.corral('restore', '--yes', '--archive', archive_of(e), '--at',
                hex(zxid), os.path.join(e.directory, 'backup'))
     assert names(two) == ['kept', 'late', 'zookeeper']
 
 
-def test_recovery_from_a_lost_quorum() -> None:
+def test_one_survivor_can_rebuild_the_ensemble_after_quorum_loss() -> None:
     with Ensemble(servers=3, config=NO_RESTART_WAIT) as e:
         secret = os.path.join(e.directory, 'secret')
         with open(secret, 'w') as out:

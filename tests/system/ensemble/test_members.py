@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Members that change while servers run, by `corral member` and by ZooKeeper's
-reconfig: nothing written is lost, no session ends, no server restarts.
+"""Tests membership changes on running servers, through `corral member` and
+through ZooKeeper's reconfig. No write is lost, no session expires, and no
+server has to restart.
 
     test_members.py"""
 
@@ -33,7 +34,7 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
 class Writer(Background):
-    """Counts up in one session, which must stay the same."""
+    """Increments a counter in a single session, which must not expire."""
 
     def __init__(self, hosts: str) -> None:
         self.zk = Kazoo(hosts, timeout=20, connection_retry=KazooRetry(
@@ -63,7 +64,8 @@ def one_to_three_and_back(e: Growing) -> None:
     one, two, three, four = e.servers
     one.start()
     one.wait_serving()
-    os.unlink(os.path.join(one.data_dir, 'myid'))  # alone it needs none
+    # A standalone server needs no myid file.
+    os.unlink(os.path.join(one.data_dir, 'myid'))
     writer = Writer(','.join(m.hosts for m in e.servers))
     assert 'its own address' in one.corral(
         'member', 'add', e.line(two), status=1)
@@ -75,14 +77,14 @@ def one_to_three_and_back(e: Growing) -> None:
     writer.wait_progress()
     assert 'server.3=' in one.corral('config')
 
-    # It starts again on the files that it has written itself.
+    # The server restarts from the configuration files that it wrote itself.
     one.stop()
     with mock.patch.object(one, 'write_files'):
         one.start()
     one.wait_serving()
     writer.wait_progress()
 
-    # The leader itself leaves, and says so.
+    # The leader is removed, and logs its removal.
     two.corral('member', 'remove', '1')
     wait_for(lambda: 'leader' in modes(e)[1:3], 'another leader')
     writer.wait_progress()
@@ -90,18 +92,19 @@ def one_to_three_and_back(e: Growing) -> None:
     one.wait_log('this server was removed from the ensemble')
     one.stop()
     links = one.log_text().count('event=peer_up')
-    one.start()  # it is no member, and still starts
+    one.start()  # The server starts although it is no longer a member.
     wait_for(lambda: one.log_text().count('event=peer_up') > links, 'links')
     one.stop()
 
-    # A new machine with its number takes its place.
+    # A new machine with the same server ID replaces the removed server.
     e.alone = False
     one.wipe()
     one.start()
     two.corral('member', 'add', e.line(one))
     writer.wait_progress()
 
-    # So does one with another address, whoever dials whom.
+    # A replacement can also have a different address, regardless of which
+    # server opens the connection.
     for member in (one, three):
         member.stop()
         member.wipe()
@@ -112,16 +115,17 @@ def one_to_three_and_back(e: Growing) -> None:
         wait_for(lambda: member.mode() == 'follower', 'it to follow')
     writer.wait_progress()
 
-    # Leadership goes where it is wanted.
+    # Leadership moves to the requested server.
     for member in (one, two):
         two.corral('leader', 'move', str(member.id))
         wait_for(lambda: member.mode() == 'leader', 'it to lead')
     writer.wait_progress()
 
-    # An observer, promoted and demoted.
+    # An observer is added, promoted and demoted.
     four.start()
     four.wait_log('not a member yet')
-    told = four.corral('status', status=1)  # of all, and of itself
+    # The status covers both the ensemble and this server.
+    told = four.corral('status', status=1)
     assert 'not a member yet: waiting to be added' in told, told
     assert 'leader' in told and "with 'corral server add'" in told, told
     one.corral('member', 'add', e.line(four, ':observer'))
@@ -132,7 +136,8 @@ def one_to_three_and_back(e: Growing) -> None:
     one.corral('member', 'demote', '4')
     wait_for(lambda: four.mode() == 'observer', 'an observer')
 
-    # What the data say counts, also after a restart of all.
+    # The membership that is stored with the data takes precedence over
+    # zoo.cfg, even after all servers restart.
     for member in e.servers:
         member.stop()
     for member in e.servers:
@@ -142,7 +147,8 @@ def one_to_three_and_back(e: Growing) -> None:
         'member', 'remove', '1', '2', '3', '4', status=1)
     one.corral('leader', 'move', '1')
     wait_for(lambda: one.mode() == 'leader', 'it to lead')
-    two.corral('member', 'remove', '4', '2')  # the one that is asked, too
+    # This also removes the server that receives the command.
+    two.corral('member', 'remove', '4', '2')
     assert 'server 3 was removed' in one.corral('member', 'remove', '3')
     wait_for(lambda: one.mode() == 'standalone', 'one that is alone')
     assert 'server 33 is not in the ensemble' in one.corral(
@@ -161,7 +167,8 @@ def code_of(zk: KazooClient, **change: object) -> str:
 
 
 def kazoos_own(hosts: str) -> None:
-    """What kazoo tests of reconfig itself. Of pytest it needs raises()."""
+    """Runs kazoo's own reconfig tests, which need only raises() from
+    pytest."""
     pytest = mock.MagicMock()
     pytest.raises = unittest.TestCase().assertRaises
     sys.modules.setdefault('mock', mock)
@@ -189,7 +196,7 @@ def kazoos_own(hosts: str) -> None:
 
 
 def zkcli(hosts: str) -> None:
-    """Java's ZooKeeperAdmin, as zkCli calls it."""
+    """Tests Java's ZooKeeperAdmin through zkCli."""
     if not apache_server.available():
         return
     done = capture(
@@ -201,8 +208,8 @@ def zkcli(hosts: str) -> None:
     assert 'server.3=' not in done.stdout.rpartition('Committed')[2], done
 
 
-def test_reconfig() -> None:
-    """ZooKeeper's way, with its codes in its order."""
+def test_reconfig_is_compatible_with_zookeeper() -> None:
+    """Errors have the same codes and the same precedence as in ZooKeeper."""
     with Ensemble(servers=3, config='reconfigEnabled=true\n'
                   'DigestAuthenticationProvider.superDigest=%s\n' %
                   hashed(SUPER)).running() as e:
@@ -252,8 +259,9 @@ def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 def first_change(e: Ensemble) -> None:
-    """It needs all who stay: one that is down may be of a release that could
-    not read it. A dead one can be removed, and come back on a new machine."""
+    """The first change requires all remaining servers, because a server that
+    is down may run a release that cannot read the change. A failed server can
+    be removed, and added again on a new machine."""
     last = e.servers[-1]
     last.stop()
     assert 'requires all remaining' in change(e, 'demote', '1').stderr
@@ -293,8 +301,9 @@ def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
 
 
 class Joining(Ensemble):
-    """The last server has the others and itself in its zoo.cfg; they do not
-    know it. So ZooKeeper's guide says."""
+    """The zoo.cfg of the last server lists all servers, but the other servers
+    do not list the last server. ZooKeeper's reconfiguration guide prescribes
+    this setup."""
 
     def config_text(self, member: Member) -> str:
         text = super().config_text(member)
@@ -334,7 +343,8 @@ def add_joiner(present: int) -> None:
 
 
 def slips(e: Ensemble, whole: str) -> None:
-    """The servers answer with a code; the command names what is wrong."""
+    """Checks that the command explains each invalid argument, although the
+    servers reply only with an error code."""
     many = ','.join('server.%d=h%d:1:2;3' % (n, n) for n in range(1, 66))
     for option, value, named in (
             ('--remove', '2,256', "256: invalid server ID"),
@@ -355,8 +365,8 @@ def slips(e: Ensemble, whole: str) -> None:
 
 
 def groups(e: Ensemble, admin: KazooClient, whole: str, new: str) -> None:
-    """Members keep theirs, and nobody votes without one. A new machine has
-    the weight of the old one, too."""
+    """Checks that servers keep their groups, that every voter needs a group,
+    and that a replacement inherits the weight of the old server."""
     def corral(*words: str) -> int:
         return change(e, *words).returncode
 
@@ -370,12 +380,12 @@ def groups(e: Ensemble, admin: KazooClient, whole: str, new: str) -> None:
     assert b'\ngroup.3=3\n' in admin.get('/zookeeper/config')[0]
 
 
-def test_one_to_three_and_back() -> None:
+def test_an_ensemble_grows_and_shrinks_without_losing_sessions() -> None:
     with Growing(servers=4) as e:
         one_to_three_and_back(e)
 
 
-def test_damaged_beside_a_fixed_zoo_cfg() -> None:
+def test_a_server_with_an_unwritable_config_survives_corruption() -> None:
     with Growing(servers=3) as e:
         damaged_beside_a_fixed_zoo_cfg(e)
 
@@ -441,7 +451,7 @@ def test_a_mistyped_id_changes_nothing() -> None:
         one.corral('server', 'add', '--wait', '20s', e.line(four))
 
 
-def test_a_lower_version_replaces_the_files_of_a_lost_ensemble() -> None:
+def test_an_outdated_dynamic_config_with_higher_version_is_replaced() -> None:
     with Growing(servers=2, args=['--bootstrap']) as e:
         one, two = e.servers
         lost = one.config_path + '.dynamic.900000001'
@@ -472,7 +482,7 @@ def test_a_server_joins_three_servers() -> None:
     add_joiner(3)
 
 
-def test_an_emptied_disk_with_two_voters_and_an_oracle() -> None:
+def test_a_wiped_voter_rejoins_a_two_voter_ensemble_with_an_oracle() -> None:
     """The second voter was added, so the record has the ID of that voter's
     old disk."""
     with Growing(servers=2) as e:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Corral follows a running ZooKeeper ensemble and takes its place, while
-clients hold locks and ephemerals, watch and write. Needs Debian's zookeeper.
-"""
+"""Tests a live migration, in which Corral replicates a running ZooKeeper
+ensemble and then replaces it while clients hold locks, own ephemeral znodes,
+watch and write. Requires Debian's zookeeper package."""
 
 import http.server
 import json
@@ -29,7 +29,7 @@ CLIENTS = 6
 
 
 def dump(zk: Any, path: str = '/kinds') -> Dict[str, Any]:
-    """Data and stat of all nodes below."""
+    """Returns the data and the stat of every znode in the subtree."""
     data, stat = zk.get(path)
     found = {path: (data, tuple(stat))}
     for name in zk.get_children(path):
@@ -38,7 +38,7 @@ def dump(zk: Any, path: str = '/kinds') -> Dict[str, Any]:
 
 
 def restarts(m: Migration) -> None:
-    """ZooKeeper's leader changes, and one of ours starts again."""
+    """Replaces ZooKeeper's leader, and restarts one Corral server."""
     leader, ours = m.old.leader(), m.new.servers[0]
     leader.kill()
     assert ours.stop() == 0
@@ -51,7 +51,8 @@ def restarts(m: Migration) -> None:
 
 
 def refuses_without_majority(m: Migration) -> None:
-    """Only one of ZooKeeper's machines is within reach: all stays as it is."""
+    """Checks that nothing changes if only one ZooKeeper machine is
+    reachable."""
     m.write_pids()
     done = m.corral('finish', *m.by_shell('[ {id} = 1 ] && sh'))
     assert done.returncode == 1 and 'nothing was changed' in done.stdout, \
@@ -60,8 +61,8 @@ def refuses_without_majority(m: Migration) -> None:
 
 
 def gives_back(m: Migration, zk: Any) -> None:
-    """All of ZooKeeper's servers stop, but then their logs cannot be read: the
-    operator aborts, and has what there was."""
+    """All ZooKeeper servers stop, but their logs then cannot be read. The
+    operator aborts the migration, which restores the previous state."""
     m.write_pids()
     place = os.path.join(m.old.directory, '{id}')
     broken = os.path.join(m.old.directory, 'broken')
@@ -91,9 +92,10 @@ def gives_back(m: Migration, zk: Any) -> None:
 
 
 def joins_alone(m: Migration, member: Any) -> None:
-    """The others lost their power when they were told to take over. After an
-    abort it follows again. Release 0.2.0 orders without an attempt, also after
-    an abort of this one."""
+    """Simulates a power failure of the other servers just as they were ordered
+    to take over. After an abort, this server replicates ZooKeeper again.
+    Release 0.2.0 sends orders without an attempt number, even after an abort
+    by the current release."""
     order(m, member, b'abort 5')
     wait_for(lambda: m.state(member).get('attempt') == 5, 'another attempt')
     order(m, member, b'join 0 %032x' % 1)
@@ -101,7 +103,8 @@ def joins_alone(m: Migration, member: Any) -> None:
 
 
 def finishes_the_rest(m: Migration, late: Any) -> None:
-    """What was out of reach on either side is told when it is back."""
+    """Checks that the Corral and ZooKeeper servers that were unreachable
+    complete the migration when they return."""
     late.start()
     wait_for(lambda: m.state(late).get('stage') == 'looking', 'it to look')
     m.finish()
@@ -111,8 +114,9 @@ def finishes_the_rest(m: Migration, late: Any) -> None:
 
 
 def needs_its_lines(member: Any) -> None:
-    """A copy of ZooKeeper's data is never served by itself, unless somebody
-    makes an ensemble of it."""
+    """Checks that a copy of ZooKeeper's data is not served without the
+    migrateFrom lines, unless the operator starts a new ensemble from the
+    copy."""
     assert member.stop() == 0
     kept = os.path.join(member.directory, 'kept')
     shutil.copytree(member.data_dir, os.path.join(kept, 'data'))
@@ -148,7 +152,7 @@ def order(m: Migration, member: Any, text: bytes) -> None:
 
 
 def nothing(zxid: int) -> bytes:
-    """An error, which has a zxid, too."""
+    """Returns an error transaction, which changes nothing but has a zxid."""
     return struct.pack('>qiqqii', 1, 1, zxid, 0, -1, -1)
 
 
@@ -159,22 +163,22 @@ def create(zxid: int, path: bytes, data: bytes) -> bytes:
 
 
 def adds_what_was_not_acknowledged(m: Migration, member: Any) -> None:
-    """The end of a log whose server is not among those that start again, in
-    orders that do not wait for the disk."""
+    """Appends the log tail of a ZooKeeper server that will not be restarted.
+    The orders do not wait for the disk."""
     state = m.state(member)
     zxid = int(state['zxid'], 16)
     for _ in range(20):
         zxid += 1
         append(m, member, state['epoch'], nothing(zxid))
-    zxid += 1  # ZooKeeper's jute.maxbuffer can be raised
+    zxid += 1  # ZooKeeper's jute.maxbuffer can be raised to allow this size.
     append(m, member, state['epoch'], create(zxid, b'/big', b'x' * (3 << 20)))
     wait_for(lambda: int(m.state(member)['zxid'], 16) == zxid,
              'it to be there')
 
 
 def confuses(m: Migration, member: Any) -> None:
-    """Orders of two epochs at once: the server may take neither, but must
-    follow ZooKeeper again."""
+    """Sends orders for two epochs at once. The server may reject both, but
+    must replicate ZooKeeper again afterward."""
     state = m.state(member)
     epoch = state['epoch'] + 1
     append(m, member, epoch - 1, nothing(int(state['zxid'], 16) + 1))
@@ -187,9 +191,9 @@ JAAS = """%s {
 """
 
 
-def test_by_hand_with_tls_and_sasl() -> None:
-    """A single server that wants TLS and a password of its learners, stopped
-    by hand."""
+def test_manual_migration_works_with_tls_and_sasl() -> None:
+    """The single ZooKeeper server requires TLS and a password from its
+    learners, and is stopped manually."""
     apache_server.require()
     with tempfile.TemporaryDirectory() as place:
         authority = Authority(place)
@@ -226,8 +230,8 @@ def test_by_hand_with_tls_and_sasl() -> None:
 
 
 def keeps_its_tree(member: Any) -> None:
-    """It did not read the tree again when it took over, and what it writes of
-    that tree is whole."""
+    """Checks that the server did not reload the tree when it took over, and
+    that its checkpoint of that tree is complete."""
     text = member.log_text().rpartition('event=observing')[2]
     assert 'event=leading' in text and 'event=loaded' not in text, text
     wait_for(lambda: member.metrics().get('zk_checkpoints', '0') != '0',
@@ -236,8 +240,9 @@ def keeps_its_tree(member: Any) -> None:
     member.start().wait_serving()
 
 
-def test_is_known_by_any_name() -> None:
-    """A listener refuses names that it does not know, for browsers' sake."""
+def test_migrate_sends_localhost_as_the_host_header() -> None:
+    """An HTTP listener rejects unknown host names in order to protect
+    browsers."""
     hosts = []
 
     class Listener(http.server.BaseHTTPRequestHandler):
@@ -259,7 +264,7 @@ def test_is_known_by_any_name() -> None:
     assert done.returncode != 0 and 'another name' in done.stdout, done.stdout
 
 
-def test_clients_keep_their_sessions() -> None:
+def test_clients_keep_their_sessions_during_a_migration() -> None:
     apache_server.require()
     with Migration() as m:
         m.old.start().wait_serving()
@@ -280,7 +285,7 @@ def test_clients_keep_their_sessions() -> None:
         late = m.new.servers[1]
         late.kill()
         began = time.monotonic()
-        print(m.finish('[ {id} != 3 ] && bash'))  # 3 is out of reach
+        print(m.finish('[ {id} != 3 ] && bash'))  # Server 3 is unreachable.
         print('finish took %.1f s' % (time.monotonic() - began))
         ids = []
         for old in m.old.servers:

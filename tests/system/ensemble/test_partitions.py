@@ -53,7 +53,7 @@ def test_a_read_is_stale_until_a_sync(network: netns.Network) -> None:
             equal(reader.read_reply(DEADLINE_S).body['data'], b'new')
 
 
-def test_failover_on_slow_links(network: netns.Network) -> None:
+def test_failover_succeeds_on_slow_links(network: netns.Network) -> None:
     # A round trip takes longer than the first connect timeout, and a
     # connection takes longer than leaderTimeoutMs.
     for node in range(SERVERS):

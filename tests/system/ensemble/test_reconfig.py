@@ -1,14 +1,17 @@
 #!/usr/bin/python3
-"""ZooKeeper's reconfig by the C client: by difference, as a whole list, of the
-server that the client is connected to, and refused to who may not.
+"""Tests ZooKeeper's reconfig through the C client: incremental changes,
+complete member lists, the removal of the server to which the client is
+connected, and the rejection of unauthorized clients.
 
     test_reconfig.py [--upstream DIRECTORY]
 
---upstream: runs upstream's own TestReconfigServer instead, with corrald in the
-place of its servers. DIRECTORY has that file, as zookeeper-client-c/tests of
-ZooKeeper's source; libcppunit-dev must be installed.
+--upstream runs Apache's TestReconfigServer instead, with corrald in place of
+the ZooKeeper servers. DIRECTORY must contain that test, as
+zookeeper-client-c/tests in ZooKeeper's source does, and libcppunit-dev must be
+installed.
 
-Exit status 77 without a compiler, or what --upstream needs."""
+The exit status is 77 if the compiler or a requirement of --upstream is
+missing."""
 
 import os
 import subprocess
@@ -31,7 +34,7 @@ RECONFIG = 'reconfigEnabled=true\n'
 
 
 class Client:
-    """tests/client/reconfig.c"""
+    """Runs the program tests/client/reconfig.c."""
 
     def __init__(self, program: dropin.Program, servers: List[Member]) -> None:
         self.process = subprocess.Popen(
@@ -69,20 +72,23 @@ def lines(servers: List[Member]) -> List[str]:
 
 
 class Listed(Ensemble):
-    """With the clients' ports in the lines, which the members then show."""
+    """Includes the client ports in the server lines, so that the configuration
+    shows them."""
 
     def server_lines(self) -> str:
         return ''.join(line + '\n' for line in lines(self.servers))
 
 
 def check(config: List[str], servers: List[Member]) -> int:
-    """Exactly these; the version."""
+    """Checks that the configuration lists exactly these servers, and returns
+    its version."""
     assert config[:-1] == lines(servers), (config, lines(servers))
     return int(config[-1].partition('version=')[2], 16)
 
 
 def leave_and_return(client: Client, e: Ensemble) -> None:
-    """By difference, then by the whole list."""
+    """Removes and adds a follower, first incrementally and then with a
+    complete member list."""
     gone = e.followers()[0]
     rest = [m for m in e.servers if m is not gone]
     version = check(client.ok('config'), e.servers)
@@ -97,7 +103,7 @@ def leave_and_return(client: Client, e: Ensemble) -> None:
         wait_for(lambda: gone.mode() == 'follower', 'it to follow again')
 
 
-def test_members_change() -> None:
+def test_the_c_client_removes_and_adds_servers() -> None:
     with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
                         link='ours') as program, \
             Listed(servers=3, config=RECONFIG + SUPER_CONFIG).running() as e:
@@ -105,7 +111,8 @@ def test_members_change() -> None:
             client.ok('auth', 'super:test')
             leave_and_return(client, e)
 
-        # Of the server that the client is connected to, after refusals.
+        # Remove the server to which the client is connected, after two
+        # unauthorized attempts.
         first, second = e.followers()
         with Client(program, [first, second, e.leader()]) as client:
             assert client.ok('server') == [first.hosts]
@@ -116,12 +123,14 @@ def test_members_change() -> None:
             client.ok('auth', 'super:test')
             client.ok(*out)
             code, config = client.ask('config')
-            if code != OK:  # the machine stood still: it is closed by now
+            # After a delay, the removed server has already closed the
+            # connection.
+            if code != OK:
                 config = client.ok('config')
             check(config, [m for m in e.servers if m != first])
 
 
-def test_nobody_is_superuser() -> None:
+def test_reconfig_is_denied_if_no_superuser_is_configured() -> None:
     with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
                         link='ours') as program, \
             Listed(servers=3, config=RECONFIG).running() as e:
@@ -131,7 +140,7 @@ def test_nobody_is_superuser() -> None:
                 assert client.ask('reconfig', '-', '1', '-')[0] == NO_AUTH
 
 
-# ---- upstream's own --------------------------------------------------------
+# ---- Apache's test ---------------------------------------------------------
 
 MAIN = '''
 #include <cppunit/extensions/TestFactoryRegistry.h>
@@ -165,7 +174,8 @@ esac
 
 
 def upstream(source: str) -> int:
-    """Their servers have fixed ports, so it runs in a network of its own."""
+    """Runs Apache's test in a separate network namespace, because its servers
+    use fixed ports."""
     for needed in (source + '/TestReconfigServer.cc', '/usr/include/cppunit'):
         if not os.path.exists(needed):
             print('skipped: %s is not there' % needed)
@@ -178,8 +188,8 @@ def upstream(source: str) -> int:
         os.mkdir(os.path.join(root, 'bin'))
         script = os.path.join(root, 'bin', 'zkServer.sh')
         tests = Path(source, 'TestReconfigServer.cc').read_text()
-        # The version is the zxid of the change. Showing the first members
-        # takes one here, and a change takes two.
+        # The version is the zxid of the change. In Corral, publishing the
+        # initial membership uses one zxid, and a change uses two.
         tests = tests.replace('"100000002"', '"100000004"')
         for path, text in ((script, SERVER), (root + '/main.cc', MAIN),
                            (root + '/tests.cc', tests)):

@@ -70,7 +70,8 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         holder, bystander = session(one), session(three)
         bystander.must('create', path='/kept', flags=1)
         three.corral('backup', os.path.join(e.directory, 'backup'))
-        late = session(three)  # it is in the log, after the checkpoint
+        # This session is in the log, after the checkpoint.
+        late = session(three)
         three.kill()
         e.leader()
         lost = resume(one, holder).must('create', path='/lost', flags=1).zxid
@@ -144,7 +145,7 @@ def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
         server.corral('stat', '/held')
 
 
-def test_an_older_copy_of_a_standalone_server() -> None:
+def test_recovery_from_an_older_copy_keeps_fencing_tokens_rising() -> None:
     with CorralServer() as server:
         holder = session(server)
         copy = copy_data(server)
@@ -168,7 +169,7 @@ def test_an_older_copy_of_a_standalone_server() -> None:
         assert token(server) > first
 
 
-def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
+def test_a_lost_cursor_is_rejected_even_without_new_ensemble() -> None:
     with CorralServer() as server:
         server.corral('create', '/kept')
         server.stop()
@@ -178,7 +179,7 @@ def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
         lost = session(server).must('create', path='/lost', flags=1).zxid
         put_back(server, copy)
         server.start()
-        server.restart()  # the lost epoch stays without transactions
+        server.restart()  # The lost epoch remains without transactions.
         server.corral('create', '/new')
         assert 'no transaction has that zxid' in server.corral(
             'follow', '--once', '--from', hex(lost), '/', status=TOO_OLD)
@@ -205,7 +206,7 @@ def test_a_cursor_is_rejected_if_its_zxid_was_reused() -> None:
                                  '/').count('/new') == 3
 
 
-def test_a_restore_into_another_ensemble() -> None:
+def test_a_restore_elsewhere_keeps_fencing_tokens_rising() -> None:
     with CorralServer() as old, CorralServer() as new, \
             CorralServer() as newer:
         backup = os.path.join(old.directory, 'backup')
@@ -357,7 +358,7 @@ def test_lost_writes_are_quarantined_if_their_zxids_were_reused() -> None:
         check_quarantine(e, witness)
 
 
-def test_a_server_that_missed_a_restore_raises_no_alarm() -> None:
+def test_a_server_that_missed_a_restore_reports_no_lost_writes() -> None:
     with Ensemble().running() as e:
         leader, late = e.leader(), e.followers()[0]
         backup = os.path.join(e.directory, 'backup')
@@ -372,7 +373,7 @@ def test_a_server_that_missed_a_restore_raises_no_alarm() -> None:
             assert server.metrics()['zk_lost_writes'] == '0'
 
 
-def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
+def test_a_log_older_than_the_checkpoint_requires_recovery() -> None:
     with CorralServer(start=False) as server:
         logs = os.path.join(server.directory, 'logs')
         server.config = ('dataLogDir=%s\ncheckpointMs=50\n'
@@ -400,7 +401,7 @@ def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
             server.stop()
 
 
-def test_the_log_of_another_server_is_not_taken_for_an_older_copy() -> None:
+def test_recovery_rejects_the_log_of_another_server() -> None:
     with CorralServer() as one, CorralServer() as two:
         for server in one, two:
             server.corral('create', '/kept')
@@ -417,7 +418,7 @@ def start_error(config: str) -> str:
     return done.stdout + done.stderr
 
 
-def test_the_data_of_a_member_does_not_start_standalone() -> None:
+def test_data_from_an_ensemble_cannot_be_served_standalone() -> None:
     with Ensemble().running() as e:
         member = e.servers[2]
         member.corral('create', '/kept')
@@ -440,7 +441,7 @@ def test_a_deleted_lock_file_does_not_admit_a_second_server() -> None:
         assert 'in use by another server' in start_error(server.command()[-1])
 
 
-def test_refusals_name_the_next_step() -> None:
+def test_recovery_errors_name_the_remedy() -> None:
     with CorralServer() as server:
         assert 'stop that server first' in recover(server, status=1)
         server.stop()
@@ -452,7 +453,7 @@ def test_refusals_name_the_next_step() -> None:
             server, status=1)
 
 
-def test_a_restore_through_a_follower_names_the_next_step() -> None:
+def test_a_failed_restore_through_a_follower_names_the_remedy() -> None:
     with Ensemble().running() as e:
         follower, backup = e.followers()[0], os.path.join(e.directory, 'copy')
         follower.corral('backup', backup)

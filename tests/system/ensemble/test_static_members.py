@@ -114,7 +114,7 @@ def select_release(member: Member, old: bool) -> None:
     member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
 
 
-def test_upgrade_and_rollback() -> None:
+def test_an_old_disk_has_no_vote_after_upgrade_and_rollback() -> None:
     with NamedPorts(servers=3) as e:
         one, two, three = e.servers
         for member in e.servers:
@@ -132,7 +132,7 @@ def test_upgrade_and_rollback() -> None:
         check_not_rewritten(e.servers)
 
 
-def test_editing_the_voters_with_a_rolling_restart() -> None:
+def test_voters_can_be_changed_by_a_rolling_restart() -> None:
     small, large = {1, 2, 3}, {1, 2, 3, 4, 5}
     with Edited(5, small) as e:
         one, two, three, four, five = e.servers
@@ -242,7 +242,7 @@ def test_moving_the_leader_changes_nothing_else() -> None:
         admin.disconnect()
 
 
-def test_growth_needs_a_trace_outside_the_data_directory() -> None:
+def test_adding_voters_requires_updating_an_unwritable_config() -> None:
     with Growing(servers=3) as e:
         one, two, three = e.servers
         # No temporary file can have a longer name, even for root.
@@ -274,7 +274,7 @@ def start_with_rewritable_files(e: Growing) -> None:
     mock.patch.object(e.servers[0], 'write_files').start()
 
 
-def test_a_founder_with_reverted_data_does_not_lead_alone() -> None:
+def test_the_first_server_does_not_lead_alone_with_reverted_data() -> None:
     with Growing(servers=3) as e:
         one, two, three = e.servers
         copy = one.data_dir + '.copy'
@@ -309,7 +309,7 @@ def test_a_founder_with_reverted_data_does_not_lead_alone() -> None:
         equal(one.corral('ls'), 'zookeeper\n')
 
 
-def test_a_recovery_may_end_before_the_version_of_the_files() -> None:
+def test_recovery_accepts_data_older_than_the_dynamic_config() -> None:
     """The recovery of standalone data skips no epochs."""
     with Growing(servers=3) as e:
         one = e.servers[0]
