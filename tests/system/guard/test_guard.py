@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""corral guard: a dead program's sessions end at once, those of a living one
-never. On Corral and on Apache ZooKeeper."""
+"""Tests that corral guard closes the sessions of a terminated program
+immediately, and never closes those of a running program. Runs on both Corral
+and Apache ZooKeeper."""
 
 import os
 import re
@@ -31,10 +32,10 @@ from harness.server_process import free_port
 CPU = min(os.sched_getaffinity(0))
 
 
-# ---- deaths -----------------------------------------------------------------
+# ---- terminated programs ----------------------------------------------------
 
 @each_server
-def test_killed_kazoo(s: Any) -> None:
+def test_the_session_of_a_killed_kazoo_client_is_closed(s: Any) -> None:
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
@@ -46,7 +47,7 @@ def test_killed_kazoo(s: Any) -> None:
 
 
 @each_server
-def test_killed_c_client(s: Any) -> None:
+def test_the_session_of_a_killed_c_client_is_closed(s: Any) -> None:
     path = s.path()
     with state_file() as state, Guard(
             s.hosts, state, CORRAL, '-t', '40s', 'member', 'join', path,
@@ -58,7 +59,7 @@ def test_killed_c_client(s: Any) -> None:
 
 
 def leave_ghost(s: Any, state: str, path: str) -> None:
-    """Of a run of which nobody is left."""
+    """Leaves a stale session behind by killing all processes of a run."""
     with holder(s, state, path) as guard:
         guard.held()
         keeper, _ = process_ids(state)
@@ -69,22 +70,23 @@ def leave_ghost(s: Any, state: str, path: str) -> None:
 
 
 @each_server
-def test_the_next_start_ends_ghosts(s: Any) -> None:
+def test_the_next_start_closes_stale_sessions(s: Any) -> None:
     path = s.path()
     with state_file() as state:
         leave_ghost(s, state, path)
         with holder(s, state, path) as guard:
-            guard.held()  # it would say "exists"
+            # With a stale session, the holder would print "exists".
+            guard.held()
             guard.ask()
 
 
 @each_server
-def test_a_silent_server_does_not_keep_ghosts(s: Any) -> None:
+def test_stale_sessions_are_closed_despite_a_silent_server(s: Any) -> None:
     path = s.path()
     silent = Proxy(s.address)
     silent.hold()
     with state_file() as state:
-        for _ in range(4):  # with which one it begins is random
+        for _ in range(4):  # The guard chooses its first server at random.
             leave_ghost(s, state, path)
             with Guard('%s,%s' % (silent.hosts, s.hosts), state,
                        'echo') as guard:
@@ -94,8 +96,8 @@ def test_a_silent_server_does_not_keep_ghosts(s: Any) -> None:
     silent.close()
 
 
-def test_servers_that_come_back_have_no_ghosts() -> None:
-    """The command starts before them, and its connection waits."""
+def test_stale_sessions_are_closed_when_the_servers_return() -> None:
+    """The command starts before the servers, and its connection waits."""
     with Server('corral') as s, state_file() as state:
         leave_ghost(s, state, '/ghost')
         s.server.kill()
@@ -109,21 +111,24 @@ def test_servers_that_come_back_have_no_ghosts() -> None:
 
 
 @each_server
-def test_killed_container(s: Any) -> None:
-    """All processes of one end with its first, which is the guard."""
+def test_a_restarted_container_closes_its_stale_session(s: Any) -> None:
+    """All processes in a container terminate with its first process, which is
+    the guard."""
     inside = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
     if subprocess.run(inside + ['true'], stderr=subprocess.DEVNULL
                       ).returncode != 0:
         raise named_tests.Skip('no PID namespaces here')
     path = s.path()
     with state_file() as state:
-        for _ in range(2):  # the second time there is a ghost
+        for _ in range(2):  # The second run finds a stale session.
             with holder(s, state, path, prefix=inside) as guard:
                 equal(guard.held() < 10, True)
-                guard.others.clear()  # numbers of the container
+                # These PIDs are valid only inside the container.
+                guard.others.clear()
                 guard.ask()
             assert s.zk.exists(path)
-        # Its first process collects what others leave, and passes signals on.
+        # As the container's first process, the guard reaps orphaned processes
+        # and forwards signals.
         with Guard(s.hosts, state, 'sh', '-c',
                    '(sleep 0.1 & ) ; echo; read end', prefix=inside) as guard:
             guard.line()
@@ -132,8 +137,8 @@ def test_killed_container(s: Any) -> None:
 
 
 @each_server
-def test_killed_keeper(s: Any) -> None:
-    """The guard is the parent then."""
+def test_the_guard_keeps_working_if_its_reaper_is_killed(s: Any) -> None:
+    """The guard then becomes the parent of the command."""
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
@@ -145,8 +150,9 @@ def test_killed_keeper(s: Any) -> None:
         equal(guard.wait(), 128 + signal.SIGKILL)
 
 
-def test_keeper_killed_at_the_start() -> None:
-    """Often before it has said that the command runs."""
+def test_the_guard_exits_if_its_reaper_is_killed_at_startup() -> None:
+    """The reaper is often killed before it reports that the command is
+    running."""
     with state_file() as state:
         for _ in range(30):
             with Guard('127.0.0.1:1', state, 'sh', '-c', 'kill -9 $PPID',
@@ -156,7 +162,7 @@ def test_keeper_killed_at_the_start() -> None:
 
 
 @each_server
-def test_release_delay(s: Any) -> None:
+def test_release_delay_postpones_closing_the_session(s: Any) -> None:
     path = s.path()
     with state_file() as state, holder(
             s, state, path, options=('--release-delay', '1s')) as guard:
@@ -167,7 +173,8 @@ def test_release_delay(s: Any) -> None:
         assert time.monotonic() - began >= 1
 
 
-# Each with an ephemeral node of its own: create "/hang-up-N".
+# Opens and disconnects sessions, each of which creates an ephemeral znode
+# /hang-up-N.
 HANG_UP = """
 import os, sys
 from harness import zkwire
@@ -180,10 +187,10 @@ sys.stdin.readline()
 """
 
 
-# ---- the living -------------------------------------------------------------
+# ---- running programs -------------------------------------------------------
 
 @each_server
-def test_changes_of_servers(s: Any) -> None:
+def test_the_guard_tracks_a_session_across_reconnections(s: Any) -> None:
     path = s.path()
     proxies = [Proxy(s.address) for _ in range(3)]
     hosts = ','.join(proxy.hosts for proxy in proxies)
@@ -202,9 +209,9 @@ def test_changes_of_servers(s: Any) -> None:
 
 
 @each_server
-def test_many_that_hang_up(s: Any) -> None:
-    """Servers take 60 connections from one machine. None of the sessions is
-    ended while their program lives, and all are when it is gone."""
+def test_disconnected_sessions_are_closed_only_on_exit(s: Any) -> None:
+    """The test uses more sessions than the 60 connections that a server
+    accepts from one address."""
     def held() -> int:
         return sum(name.startswith('hang-up-')
                    for name in s.zk.get_children('/'))
@@ -220,7 +227,7 @@ def test_many_that_hang_up(s: Any) -> None:
 
 
 @each_server
-def test_stopped(s: Any) -> None:
+def test_a_suspended_program_keeps_its_session(s: Any) -> None:
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
@@ -231,7 +238,7 @@ def test_stopped(s: Any) -> None:
 
 
 @each_server
-def test_exec_and_daemon(s: Any) -> None:
+def test_a_session_survives_exec_and_daemonization(s: Any) -> None:
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
@@ -250,12 +257,14 @@ def test_exec_and_daemon(s: Any) -> None:
         assert guard.process.poll() is None
         os.kill(daemon, signal.SIGKILL)
         wait_gone(s, path, 'a daemon')
-        equal(guard.wait(), 0)  # as the command ended
+        # The guard returns the exit status of the original command.
+        equal(guard.wait(), 0)
 
 
 @each_server
-def test_killed_guard(s: Any) -> None:
-    """Its command lives on, and another guard relays for that one."""
+def test_a_new_guard_takes_over_from_a_killed_guard(s: Any) -> None:
+    """The command keeps running, and the second guard relays its
+    connections."""
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
@@ -269,14 +278,16 @@ def test_killed_guard(s: Any) -> None:
             os.kill(pid, signal.SIGKILL)
             wait_gone(s, path, 'with another guard')
             equal(second.wait(), 1)
-            # Its command would have said something.
+            # The second guard's command would have printed something if it had
+            # started.
             equal(second.rest(), b'')
             assert 'is still running' in second.errors()
 
 
 @each_server
-def test_taken_over(s: Any) -> None:
-    """By another program, while the first one cannot take it back."""
+def test_a_session_resumed_by_another_client_is_kept(s: Any) -> None:
+    """Another client resumes the session while the guarded program is
+    suspended and cannot take it back."""
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard, \
             zkwire.Conn(s.address) as other:
@@ -293,8 +304,8 @@ def test_taken_over(s: Any) -> None:
         other.must('ping')
 
 
-def test_taken_over_at_another_server() -> None:
-    """ZooKeeper's server leaves the old connection open then."""
+def test_a_session_resumed_on_another_server_is_kept() -> None:
+    """In this case, a ZooKeeper server leaves the old connection open."""
     for kind in KINDS:
         with Ensemble(kind=kind) as e, state_file() as state:
             e.start()
@@ -319,8 +330,8 @@ def test_taken_over_at_another_server() -> None:
 # ---- the relay --------------------------------------------------------------
 
 @each_server
-def test_words(s: Any) -> None:
-    """And the chroot."""
+def test_the_relay_forwards_four_letter_commands(s: Any) -> None:
+    """Also checks that CORRAL_SERVERS keeps the chroot."""
     with state_file() as state, Guard(
             s.hosts + '/' + 'app', state, 'sh', '-c',
             'echo $CORRAL_SERVERS; read end') as guard:
@@ -339,7 +350,7 @@ def test_words(s: Any) -> None:
 
 
 class Deaf:
-    """A server that takes what a client says only when it is told to."""
+    """A mock server that reads from a client only when the test does so."""
 
     def __init__(self) -> None:
         self.listener = socket.create_server(('127.0.0.1', 0))
@@ -357,8 +368,9 @@ class Deaf:
         self.listener.close()
 
 
-def test_stalled_server() -> None:
-    """It stalls the client, too, and nothing is lost. Frames may be large."""
+def test_the_relay_applies_backpressure_if_the_server_stalls() -> None:
+    """The client stalls too, and no data is lost, even in a very large
+    frame."""
     size = 256 << 20
     sent = [0]
     piece = bytes(range(256)) * 4096
@@ -383,7 +395,8 @@ def test_stalled_server() -> None:
             before = -1
             while before != sent[0]:
                 before = sent[0]
-                time.sleep(0.3)  # it stands still if nothing moves for so long
+                # The sender has stalled if it makes no progress in this time.
+                time.sleep(0.3)
             assert sent[0] < size // 2, sent[0]
             stream = server.makefile('rb')
             equal(stream.read(4), b'\0\0\0\x2d')
@@ -399,7 +412,7 @@ def test_stalled_server() -> None:
 
 
 @each_server
-def test_other_users(s: Any) -> None:
+def test_the_relay_accepts_other_users_only_if_allowed(s: Any) -> None:
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
     ask = ('import os, socket, sys; os.setuid(65534); '
@@ -422,8 +435,8 @@ def test_other_users(s: Any) -> None:
             equal(guard.wait(), 0)
 
 
-def test_other_users_that_hang_up() -> None:
-    """Some kernels say root of their sockets."""
+def test_the_relay_drops_closed_connections_of_other_users() -> None:
+    """Some kernels report root as the owner of a closed socket."""
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
     hit = ('import os, socket, sys; os.setuid(65534); '
@@ -434,7 +447,8 @@ def test_other_users_that_hang_up() -> None:
             deaf.hosts, state, 'sh', '-c', 'echo; read end') as guard:
         guard.line()
         port = int(saved(state)['port'][0])
-        # So that it sees the connection only after its end.
+        # Suspend the guard, so that it sees the connection only after the
+        # connection is closed.
         freeze(guard.process.pid)
         subprocess.run([sys.executable, '-c', hit, str(port)], check=True)
         guard.process.send_signal(signal.SIGCONT)
@@ -459,7 +473,7 @@ while True:
 """
 
 
-def test_statuses_and_signals() -> None:
+def test_the_guard_forwards_exit_statuses_and_signals() -> None:
     nobody = '127.0.0.1:1'
     with state_file() as state:
         for command, wanted in ((('sh', '-c', 'exit 7'), 7),
@@ -478,8 +492,9 @@ def test_statuses_and_signals() -> None:
             equal(guard.wait(), 5)
 
 
-def test_standard_descriptors() -> None:
-    """Notices that nobody reads end nothing, and go to no socket."""
+def test_the_guard_tolerates_closed_standard_descriptors() -> None:
+    """A notice that cannot be delivered neither terminates the guard nor is
+    written to a socket."""
     s = servers('corral')
     path = s.path()
     with state_file() as state:
@@ -502,8 +517,9 @@ def test_standard_descriptors() -> None:
             equal(guard.wait(), 128 + signal.SIGTERM)
 
 
-def test_processes_of_another_boot() -> None:
-    """One with the same number and start lives: the test itself."""
+def test_processes_recorded_in_another_boot_are_ignored() -> None:
+    """A process with the recorded PID and start time is running, namely the
+    test itself."""
     with open('/proc/self/stat') as stat, \
             open('/proc/sys/kernel/random/boot_id') as boot:
         start = stat.read().rpartition(')')[2].split()[19]
@@ -517,8 +533,8 @@ def test_processes_of_another_boot() -> None:
                 equal(guard.wait(), wanted)
 
 
-def test_servers_that_cannot_be_reached() -> None:
-    """The guard says why, once. 127.1 is another way to write its address."""
+def test_the_guard_reports_unreachable_servers_once() -> None:
+    """127.1 is another spelling of the guard's own address."""
     port = free_port()
     for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
                           ('no..name:1', 'cannot resolve the host name'),
@@ -537,7 +553,7 @@ def test_servers_that_cannot_be_reached() -> None:
                   'server (%s: %s)\n' % (hosts, wanted))
 
 
-def test_the_proc_of_another_namespace() -> None:
+def test_the_guard_starts_with_the_proc_of_another_pid_namespace() -> None:
     inside = ('unshare', '--pid', '--fork')
     if subprocess.run(inside + ('true',), capture_output=True).returncode != 0:
         raise named_tests.Skip('no PID namespaces here')
@@ -548,7 +564,7 @@ def test_the_proc_of_another_namespace() -> None:
                 equal((guard.line(), guard.wait()), ('started', 0))
 
 
-def test_the_default_file() -> None:
+def test_errors_with_the_default_state_file_name_the_cause() -> None:
     with tempfile.TemporaryDirectory() as home:
         for env, command, status, wanted in (
                 (home, '', 127, b'No such file'),
@@ -560,8 +576,7 @@ def test_the_default_file() -> None:
             equal((code, wanted in err), (status, True))
 
 
-def test_refusals() -> None:
-    """Before the command starts."""
+def test_invalid_options_and_conflicts_prevent_the_start() -> None:
     taken = socket.create_server(('127.0.0.1', 0))
     port = '127.0.0.1:%d' % taken.getsockname()[1]
     with state_file() as state:

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""TLS and logins: corral guard adds them for a program that has none, and
-whoever ends a dead program's session uses them. On servers of both kinds that
-want a client certificate and a login."""
+"""Tests TLS and authentication. corral guard adds both for a program that has
+neither, and both are used to close the session of a terminated program. Runs
+on Corral and ZooKeeper servers that require a client certificate and
+authentication."""
 
 import contextlib
 import functools
@@ -33,13 +34,13 @@ WHOAMI = (CORRAL, '--quiet', 'whoami')
 
 
 class Place:
-    """Certificates and passwords."""
+    """Creates the certificates and password files."""
 
     def __init__(self) -> None:
         self.dir = STACK.enter_context(tempfile.TemporaryDirectory())
         self.authority = Authority(self.dir)
         self.server = self.authority.issue('server', san='IP:127.0.0.1')
-        # ZooKeeper knows the kind of a file by its name.
+        # ZooKeeper infers the format of a file from its name.
         self.trusted = shutil.copy(self.authority.file, self.dir + '/ca.pem')
         self.cert = self.authority.issue('me')
         self.tls = ('--tls-ca', self.authority.file, '--tls-cert', self.cert)
@@ -58,8 +59,9 @@ def place() -> Place:
 
 
 class Strict:
-    """A server that closes no session without a login. Its shortest time-out
-    is the longest, so that only a close ends one in time."""
+    """A server on which closing a session requires authentication. The minimum
+    session timeout equals the maximum, so no session expires within a test's
+    deadline."""
 
     def __init__(self, kind: str) -> None:
         self.kind = kind
@@ -105,7 +107,8 @@ def both() -> Iterator[Strict]:
 
 
 def ids(hosts: str, options: Any = (), **more: Any) -> List[str]:
-    """Who a command without TLS and login is under the guard."""
+    """Returns the identities that a command without TLS or credentials has
+    under the guard."""
     with state_file() as state, Guard(hosts, state, *WHOAMI, options=options,
                                       **more) as guard:
         equal((guard.wait(), guard.errors()), (0, ''))
@@ -114,7 +117,7 @@ def ids(hosts: str, options: Any = (), **more: Any) -> List[str]:
 
 # ---- the relay --------------------------------------------------------------
 
-def test_the_relay_adds_them() -> None:
+def test_the_relay_adds_tls_and_authentication() -> None:
     for s in both():
         equal(ids(s.hosts, place().tls + place().sasl + AUTH + (
             '--auth', 'digest:carol:hers')),
@@ -123,8 +126,8 @@ def test_the_relay_adds_them() -> None:
         equal(ids(s.plain, place().sasl), ['ip:127.0.0.1', 'sasl:bob'])
 
 
-def test_by_the_environment() -> None:
-    """The command gets none of it."""
+def test_the_guard_reads_credentials_from_the_environment() -> None:
+    """The command inherits none of these variables."""
     env = {'CORRAL_TLS': 'on', 'CORRAL_TLS_CA': place().authority.file,
            'CORRAL_TLS_CERT': place().cert, 'CORRAL_SASL': 'DIGEST-MD5:bob',
            'CORRAL_SASL_PASSWORD': 'secret', 'CORRAL_AUTH': 'digest:alice:x'}
@@ -137,7 +140,7 @@ def test_by_the_environment() -> None:
                not line.startswith('CORRAL_CONFIG=')], ['CORRAL_SERVERS'])
 
 
-def test_deaths_and_ghosts() -> None:
+def test_sessions_are_closed_over_tls_and_sasl() -> None:
     options = place().tls + place().sasl
     for s in both():
         path = s.path()
@@ -148,8 +151,9 @@ def test_deaths_and_ghosts() -> None:
                 for pid in (guard.process.pid, *process_ids(state)):
                     os.kill(pid, signal.SIGKILL)
             with holder(s, state, path, proxy.hosts, options=options) as guard:
-                pid = guard.held()  # it would say "exists"
-                for _ in range(3):  # each connection logs in
+                # With a stale session, the holder would print "exists".
+                pid = guard.held()
+                for _ in range(3):  # Each new connection authenticates again.
                     proxy.cut()
                     guard.ask()
                 os.kill(pid, signal.SIGKILL)
@@ -169,9 +173,9 @@ def relay(hosts: str, options: Any) -> Iterator[Tuple[Guard, int]]:
         equal(guard.wait(), 0)
 
 
-def test_what_passes() -> None:
-    """Large frames to a reader that is late, words, and requests that come
-    with the handshake."""
+def test_the_tls_relay_forwards_all_kinds_of_traffic() -> None:
+    """Covers large frames to a slow reader, four-letter commands, and requests
+    that are sent together with the handshake."""
     data = os.urandom(1000000)
     for s in both():
         path = s.path()
@@ -197,8 +201,9 @@ def test_what_passes() -> None:
                 assert b'Mode: ' in one.makefile('rb').read()
 
 
-def test_failures_are_named() -> None:
-    """Once, however often the program tries; and it gets no session."""
+def test_tls_and_authentication_failures_are_reported() -> None:
+    """Each failure is reported once, however often the program retries, and
+    the program receives no session."""
     here = place()
     os.mkdir(os.path.join(here.dir, 'other'))
     other = Authority(os.path.join(here.dir, 'other'))
@@ -222,7 +227,7 @@ def test_failures_are_named() -> None:
             assert line not in guard.errors()
 
 
-def test_past_a_server_with_a_wrong_certificate() -> None:
+def test_the_relay_skips_a_server_with_a_wrong_certificate() -> None:
     hosts = strict('corral').hosts
     with relay(hosts.replace('127.0.0.1', 'localhost') + ',' + hosts,
                place().tls + AUTH) as (_, port):
@@ -231,8 +236,8 @@ def test_past_a_server_with_a_wrong_certificate() -> None:
                 assert client.handshake(timeout=10000)
 
 
-def test_past_a_server_that_is_silent_in_tls() -> None:
-    """The client gives it up long before the relay would."""
+def test_the_relay_skips_a_server_that_hangs_in_the_tls_handshake() -> None:
+    """The client gives up on that server long before the relay would."""
     s = strict('corral')
     proxies = [Proxy(('127.0.0.1', s.port)) for _ in range(3)]
     with relay(','.join(proxy.hosts for proxy in proxies),
@@ -255,7 +260,7 @@ def test_past_a_server_that_is_silent_in_tls() -> None:
         proxy.close()
 
 
-def test_only_for_its_users() -> None:
+def test_the_authenticating_relay_serves_only_allowed_users() -> None:
     if os.getuid() != 0:
         raise named_tests.Skip('only root can be two users')
     ask = ('import os, socket, sys; os.setuid(65534); '
@@ -270,7 +275,7 @@ def test_only_for_its_users() -> None:
             equal(done.stdout == b'4\n', served)
 
 
-def test_kerberos() -> None:
+def test_the_relay_authenticates_with_kerberos() -> None:
     if not kerberos.available():
         raise named_tests.Skip('no KDC here')
     with kerberos.Realm() as realm:
@@ -287,9 +292,9 @@ def test_kerberos() -> None:
             assert any(one.startswith('sasl:app') for one in found), found
 
 
-# ---- helpers ----------------------------------------------------------------
+# ---- helper processes -------------------------------------------------------
 
-def test_a_killed_lock() -> None:
+def test_a_killed_lock_command_is_released_over_tls() -> None:
     for s in both():
         for login in (place().sasl, AUTH):
             path = s.path()
@@ -302,7 +307,7 @@ def test_a_killed_lock() -> None:
                 wait_gone(s, node, 'corral lock ' + login[0])
 
 
-def test_a_killed_program_in_c() -> None:
+def test_sessions_of_a_killed_c_program_are_closed_over_tls() -> None:
     logins: List[Dict[str, str]] = [
         {'sasl': 'DIGEST-MD5', 'sasl_user': 'bob', 'sasl_password': 'secret'},
         {'auth': 'alice:hers'}]
@@ -315,7 +320,8 @@ def test_a_killed_program_in_c() -> None:
                 with Client(s.hosts, path, helper='', **options) as client:
                     client.held()
                 with Client(s.hosts, path, **options) as client:
-                    client.held()  # it would say "exists"
+                    # With a stale session, the client would print "exists".
+                    client.held()
                 wait_gone(s, path, 'C with ' + next(iter(login)))
 
 

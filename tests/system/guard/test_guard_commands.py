@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""corral lock and its like, killed: all that the command has started is gone,
-and then the session, at once. On Corral and on Apache ZooKeeper."""
+"""Tests that when corral lock or a similar command is killed, every process
+that it started terminates, and the session is closed immediately afterward.
+Runs on both Corral and Apache ZooKeeper."""
 
 import ctypes
 import os
@@ -35,7 +36,7 @@ class Holder(Program):
         super().__init__(CORRAL, '-s', s.hosts, '-t', '40s', *words, **more)
 
     def started(self) -> List[int]:
-        """The pids of a line."""
+        """Reads a line of PIDs from the output, and returns them."""
         pids = [int(word) for word in self.line().split()]
         self.others += pids
         return pids
@@ -66,7 +67,7 @@ def wait_free(s: Any, path: str, pids: List[int], what: str) -> None:
 
 
 @each_server
-def test_each_command(s: Any) -> None:
+def test_killing_a_wrapper_kills_its_jobs_and_session(s: Any) -> None:
     for words in ('lock %s', 'semaphore -n 2 %s', 'elect %s',
                   'member join %s alpha', 'partition %s 3', 'queue take %s',
                   'barrier enter %s 1'):
@@ -82,9 +83,10 @@ def test_each_command(s: Any) -> None:
             wait_free(s, path, holder.others, words.split()[0])
 
 
-def test_no_end_before_the_last_process() -> None:
-    """A keeper that stands still has not killed its command yet. It is held as
-    by a debugger: after a SIGSTOP the kernel would continue the orphan."""
+def test_the_session_stays_open_until_the_last_process_exits() -> None:
+    """A suspended reaper process has not killed its command yet. The test
+    suspends the reaper with ptrace, because the kernel would continue an
+    orphan that was stopped with SIGSTOP."""
     s = servers('corral')
     path = s.path()
     ptrace = ctypes.CDLL(None).ptrace
@@ -100,7 +102,8 @@ def test_no_end_before_the_last_process() -> None:
             holder.process.kill()
             wait_for(lambda: not lives(quick), 'the other keeper')
             equal(sum(map(lives, pids)), 2)
-            # It would have ended the session before this one has begun.
+            # Run a whole session, which takes longer than a premature close
+            # would.
             Cli(s.hosts)('lock', s.path(), '--', 'true')
             assert lives(helper) and ephemerals(s, path)
         finally:
@@ -108,8 +111,9 @@ def test_no_end_before_the_last_process() -> None:
         wait_free(s, path, pids, 'after the last keeper')
 
 
-def test_a_killed_keeper_proves_nothing() -> None:
-    """Its command's job lives on, so the session waits for its time-out."""
+def test_the_session_stays_open_if_the_reaper_is_killed_too() -> None:
+    """The command's job keeps running, so the session must last until it
+    expires."""
     s = servers('corral')
     path = s.path()
     with Holder(s, 'lock', path, '--', *ESCAPES) as holder:
@@ -122,9 +126,10 @@ def test_a_killed_keeper_proves_nothing() -> None:
         assert lives(job) and ephemerals(s, path)
 
 
-def test_a_keeper_that_is_killed_alone() -> None:
-    """corral kills what it leaves, and nothing else: no daemon of an earlier
-    command, and no job of a shell that has executed corral."""
+def test_corral_kills_the_command_if_only_the_reaper_is_killed() -> None:
+    """corral kills only the processes that the reaper leaves behind. It spares
+    a daemon of an earlier command, and a job of the shell that executed
+    corral."""
     s = servers('corral')
     path = s.path()
     with Holder(s) as shell:
@@ -142,8 +147,8 @@ def test_a_keeper_that_is_killed_alone() -> None:
         assert holder.wait() != 0 and lives(holder.others[0])
 
 
-def test_killed_with_its_process_group() -> None:
-    """As timeout(1) and a shell's kill %1 do it."""
+def test_killing_the_process_group_releases_the_lock() -> None:
+    """timeout(1) and a shell's "kill %1" signal the whole group."""
     s = servers('corral')
     path = s.path()
     with Holder(s, 'lock', path, '--', *ESCAPES,
@@ -153,7 +158,7 @@ def test_killed_with_its_process_group() -> None:
         wait_free(s, path, pids, 'its group')
 
 
-def test_killed_in_the_line() -> None:
+def test_a_killed_waiter_leaves_the_wait_queue() -> None:
     s = servers('corral')
     path = s.path()
     with Holder(s, 'lock', path, '--', *ESCAPES) as holder:
@@ -164,7 +169,7 @@ def test_killed_in_the_line() -> None:
         assert all(map(lives, holder.others))
 
 
-def test_a_lock_in_a_lock() -> None:
+def test_killing_the_outer_lock_command_releases_nested_locks() -> None:
     s = servers('corral')
     path = s.path()
     with Holder(s, 'lock', path + '/outer', '--', CORRAL, '-s', s.hosts, '-t',
@@ -175,8 +180,8 @@ def test_a_lock_in_a_lock() -> None:
         wait_free(s, path, pids, 'both')
 
 
-def test_in_the_shell() -> None:
-    """Its session is older than the command."""
+def test_killing_the_interactive_shell_releases_its_lock() -> None:
+    """The shell's session was created before the command started."""
     s = servers('corral')
     path = s.path()
     with Holder(s) as shell:
@@ -189,7 +194,7 @@ def test_in_the_shell() -> None:
         wait_free(s, path, pids, 'the shell')
 
 
-def test_release_delay() -> None:
+def test_release_delay_postpones_the_release() -> None:
     s = servers('corral')
     path = s.path()
     with Holder(s, 'lock', '--release-delay', '1s', path, '--',
@@ -202,8 +207,9 @@ def test_release_delay() -> None:
     Cli(s.hosts)('lock', '--release-delay', '1s', path, status=2)
 
 
-def test_what_outlives_the_command() -> None:
-    """Nothing after a loss or a KILL; a daemon after the command's own end."""
+def test_background_jobs_are_killed_on_lock_loss_or_sigkill() -> None:
+    """A daemon survives only if the command exits for another reason, such as
+    SIGTERM."""
     s = servers('corral')
     for event, status in (('loss', 120), ('kill', 137), ('term', 143)):
         path = s.path()
@@ -221,8 +227,9 @@ def test_what_outlives_the_command() -> None:
                   [])
 
 
-def test_the_command_sees_no_keeper() -> None:
-    """No descriptor of ours, and its parent passes signals on to corral."""
+def test_the_reaper_is_transparent_to_the_command() -> None:
+    """The command inherits no descriptor from corral, and its parent forwards
+    signals to corral."""
     cli = Cli(servers('corral').hosts)
     # The shell itself blocks signals while it starts a program.
     look = ('sh', '-c', 'ls /proc/$$/fd; exec grep SigBlk /proc/self/status')
@@ -231,13 +238,13 @@ def test_the_command_sees_no_keeper() -> None:
                          check=True).stdout)
     equal(cli.result('lock', '/plain', '--', 'sh', '-c',
                      'kill $PPID; exec sleep 1000')[0], 128 + signal.SIGTERM)
-    # Nor does the keeper mind what corral would.
+    # The reaper also ignores environment variables that corral would reject.
     equal(cli('-s', cli.env['CORRAL_SERVERS'], 'lock', '/plain', '--', 'echo',
               env={'CORRAL_SERVERS': '', 'CORRAL_SERVER': 'other'}), '\n')
 
 
-def test_corral_finds_itself() -> None:
-    """When it was started by the dynamic loader, and after an upgrade."""
+def test_lock_works_via_the_loader_and_after_an_upgrade() -> None:
+    """corral must find its own executable in both cases."""
     s = servers('corral')
     with open(CORRAL, 'rb') as program:
         loader = re.search(rb'/[\w/-]*/ld-[\w.-]+', program.read(4096))
@@ -254,7 +261,7 @@ def test_corral_finds_itself() -> None:
             equal(shell.line(), 'started')
 
 
-def test_without_proc() -> None:
+def test_a_killed_lock_command_is_released_without_proc() -> None:
     s = servers('corral')
     bare = ('unshare', '--mount', 'sh', '-c',
             'mount -t tmpfs none /proc && exec "$@"', 'sh')

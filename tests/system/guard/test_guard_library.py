@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""libcorral's state_file and helper: the sessions of a dead C program end at
-once or at its next start, those of a living one never. On Corral and on Apache
+"""Tests libcorral's state_file and helper options. The sessions of a
+terminated C program are closed immediately or at its next start, and those of
+a running program are never closed. Runs on both Corral and Apache
 ZooKeeper."""
 
 import os
@@ -19,7 +20,8 @@ from harness.proxy import Proxy
 
 
 def helpers(client: Client) -> List[int]:
-    """They are not its children, but have its environment."""
+    """Returns the PIDs of the client's helpers, which are not its children but
+    inherit its environment."""
     def environment(pid: Any) -> bytes:
         return Path('/proc/%s/environ' % pid).read_bytes()
 
@@ -50,8 +52,8 @@ def leave_ghosts(s: Any, state: str, *paths: str) -> None:
 
 
 @each_server
-def test_killed(s: Any) -> None:
-    """With two clients in one file."""
+def test_the_sessions_of_a_killed_program_are_closed(s: Any) -> None:
+    """The program has two clients that share a state file."""
     path, other = s.path(), s.path()
     with state_file() as state, \
             Client(s.hosts, path, state_file=state) as client:
@@ -69,8 +71,9 @@ def test_killed(s: Any) -> None:
         equal(client.errors(), '')
 
 
-def test_a_helper_without_a_file() -> None:
-    """And a program that just exits, after it was given other servers."""
+def test_the_helper_closes_a_session_without_a_state_file() -> None:
+    """The program exits without closing its client, after it has changed the
+    server list."""
     s = servers('corral')
     path = s.path()
     proxy = Proxy(s.address)
@@ -85,7 +88,7 @@ def test_a_helper_without_a_file() -> None:
 
 
 @each_server
-def test_the_next_start_ends_ghosts(s: Any) -> None:
+def test_the_next_start_closes_stale_sessions(s: Any) -> None:
     path, other = s.path(), s.path()
     refusing = Proxy(s.address)
     refusing.refuse()
@@ -93,18 +96,20 @@ def test_the_next_start_ends_ghosts(s: Any) -> None:
         leave_ghosts(s, state, other, path)
         with Client(refusing.hosts + ',' + s.hosts, path,
                     state_file=state) as client:
-            client.held()  # it would say "exists"
+            # With a stale session, the client would print "exists".
+            client.held()
             equal(s.zk.exists(other), None)
             equal(len(saved(state)['session']), 1)
-        # At once, while the helper does the same.
+        # Restart immediately, while the helper is closing the same session.
         for _ in range(5):
             with Client(s.hosts, path, state_file=state) as client:
                 client.held()
     refusing.close()
 
 
-def test_servers_that_come_back_have_no_ghosts() -> None:
-    """Also those of a client that was closed while they were away."""
+def test_stale_sessions_are_closed_when_the_servers_return() -> None:
+    """The stale session belongs to a client that was closed while the servers
+    were down."""
     with Server('corral') as s, state_file() as state:
         with Client(s.hosts, '/ghost', state_file=state) as client:
             client.held()
@@ -115,7 +120,7 @@ def test_servers_that_come_back_have_no_ghosts() -> None:
             client.held()
 
 
-def test_the_guard_reads_the_same_file() -> None:
+def test_the_guard_reads_the_state_file_of_the_library() -> None:
     s = servers('corral')
     path = s.path()
     with state_file() as state:
@@ -125,8 +130,8 @@ def test_the_guard_reads_the_same_file() -> None:
         equal(s.zk.exists(path), None)
 
 
-def test_children_count() -> None:
-    """And they do not keep the next run from starting."""
+def test_a_child_process_keeps_the_session_open() -> None:
+    """The child does not prevent the next run from starting."""
     s = servers('corral')
     path = s.path()
     with state_file() as state, \
@@ -144,8 +149,8 @@ def test_children_count() -> None:
         wait_gone(s, path, 'after its child')
 
 
-def test_closed_clients_leave_nothing() -> None:
-    """Even if children have the descriptors."""
+def test_closing_a_client_stops_its_helper_and_clears_its_state() -> None:
+    """This holds even if child processes have inherited the descriptors."""
     s = servers('corral')
     path = s.path()
     with state_file() as state, \
@@ -161,8 +166,9 @@ def test_closed_clients_leave_nothing() -> None:
         equal(len(saved(state)['session']), 1)
 
 
-def test_a_session_that_is_left_is_not_ended() -> None:
-    """Also after an exec in place, whose first helper does not hear of it."""
+def test_a_session_detached_with_corral_leave_is_not_closed() -> None:
+    """This also holds after an exec, although the first helper is not notified
+    in that case."""
     s = servers('corral')
     for execs in (False, True):
         path = s.path()
@@ -185,7 +191,7 @@ def test_a_session_that_is_left_is_not_ended() -> None:
             equal(other.session, session)
 
 
-def test_killed_after_an_exec() -> None:
+def test_the_session_is_closed_if_the_program_dies_after_exec() -> None:
     s = servers('corral')
     path = s.path()
     with state_file() as state, \
@@ -197,7 +203,7 @@ def test_killed_after_an_exec() -> None:
         wait_gone(s, path, 'after an exec')
 
 
-def test_refusals() -> None:
+def test_an_invalid_state_file_or_helper_is_rejected() -> None:
     s = servers('corral')
     with state_file() as state:
         other = state + '-other'

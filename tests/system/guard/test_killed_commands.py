@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Six `corral lock PATH -- COMMAND` wait for one lock, and are killed at any
-moment: while they connect, wait, start their commands and hold. No command may
-start while a process of another one lives.
+"""Six `corral lock PATH -- COMMAND` processes contend for one lock, and are
+killed at random times: while they connect, wait, start their commands or hold
+the lock. No command may start while a process of another command is running.
 
     [LONG=yes] test_killed_commands.py
 
-40 kills on each kind of server, with LONG 1,000."""
+The test kills 40 processes on each kind of server, or 1,000 with LONG=yes."""
 
 import os
 import random
@@ -23,8 +23,8 @@ from harness.seeds import SEED
 
 KILLS = 1000 if os.environ.get('LONG') else 40
 RNG = random.Random(SEED)
-# All of its processes share a lock of the kernel, which is free only when the
-# last of them is gone. The jobs end with the test at the latest.
+# All processes of a command share a file lock, which becomes free only when
+# the last process has exited. The jobs exit with the test at the latest.
 COMMAND = """exec 9>"$0/witness"
 flock -n 9 && echo alone >>"$0/starts" || echo beside >>"$0/starts"
 for job in 1 2 3; do (setsid tail --pid=%d -f /dev/null &); done
@@ -32,7 +32,7 @@ exec tail --pid=%d -f /dev/null""" % (os.getpid(), os.getpid())
 
 
 @each_server
-def test_never_two_commands(s: Any) -> None:
+def test_commands_never_overlap_under_random_kills(s: Any) -> None:
     def start() -> 'subprocess.Popen[bytes]':
         return subprocess.Popen(
             [CORRAL, '-s', s.hosts, '-t', '40s', '--quiet', 'lock', path, '--',
@@ -48,8 +48,8 @@ def test_never_two_commands(s: Any) -> None:
         line = [start() for _ in range(6)]
         try:
             for _ in range(KILLS):
-                time.sleep(RNG.uniform(0, 0.06))  # the moment is drawn
-                # The oldest one holds, most likely.
+                time.sleep(RNG.uniform(0, 0.06))
+                # The oldest process most likely holds the lock.
                 victim = line.pop(RNG.choice((0, 0, -1, 2)))
                 RNG.choice((os.kill, os.killpg))(victim.pid, signal.SIGKILL)
                 victim.wait()
@@ -59,7 +59,7 @@ def test_never_two_commands(s: Any) -> None:
             for process in line:
                 process.kill()
                 process.wait()
-        # Long before the time-out.
+        # The queue must be empty long before the sessions would expire.
         wait_for(lambda: not s.children(path), 'an empty line')
         equal(set(starts()), {'alone'})
         print('        %s: %d kills, %d commands' % (s.kind, KILLS,

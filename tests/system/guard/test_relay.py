@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Through the relay of corral guard, clients meet the servers as they do
-without it. test_guard.py has the stalled server and other users.
+"""Tests that servers behave the same through the relay of corral guard as over
+a direct connection. test_guard.py covers stalled servers and other users.
 
     [LONG=yes] test_relay.py [NAME...]"""
 
@@ -29,7 +29,8 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
 class Relay(Guard):
-    """hosts is what its command was given."""
+    """A guard whose hosts attribute is the server list that its command
+    received."""
 
     def __init__(self, servers: str, state: str, **more: Any) -> None:
         super().__init__(servers, state, 'sh', '-c',
@@ -53,7 +54,8 @@ def relay_to(servers: str, **more: Any) -> Iterator[Relay]:
 
 
 def answer(address: Address, sent: bytes) -> bytes:
-    """All that comes until the connection ends."""
+    """Sends bytes, and returns everything received until the connection
+    closes."""
     with socket.create_connection(address, 20) as conn:
         conn.sendall(sent)
         with contextlib.suppress(ConnectionResetError):
@@ -62,9 +64,9 @@ def answer(address: Address, sent: bytes) -> bytes:
 
 
 @each_server
-def test_words(s: Any) -> None:
-    """Whole where they do not change, else their first word. What is no word
-    ends the connection."""
+def test_four_letter_commands_pass_through_unchanged(s: Any) -> None:
+    """Compares constant replies completely, and other replies by their first
+    word. Anything other than a four-letter command closes the connection."""
     with relay_to(s.hosts) as relay:
         for sent in (b'ruok', b'isro', b'conf', b'gtmk', b'what',
                      b'GET / HTTP/1.0\r\n\r\n', b'\xff\xff\xff\xff', bytes(4)):
@@ -76,7 +78,7 @@ def test_words(s: Any) -> None:
 
 
 @each_server
-def test_chroot(s: Any) -> None:
+def test_a_chroot_works_through_the_relay(s: Any) -> None:
     root = s.path()
     s.zk.create(root)
     with relay_to(s.hosts + root) as relay, \
@@ -91,10 +93,12 @@ def test_chroot(s: Any) -> None:
 
 
 @each_server
-def test_large_frames(s: Any) -> None:
-    """Many at once in both directions, and one that the server refuses."""
+def test_large_frames_pass_through_unchanged(s: Any) -> None:
+    """Pipelines many frames in both directions, and sends one frame that the
+    server rejects."""
     def refusal(address: Address) -> Any:
-        """Its code; None if the server hangs up."""
+        """Returns the error code, or None if the server closes the
+        connection."""
         with contextlib.closing(zkwire.Conn(address)) as conn:
             assert conn.handshake()
             with contextlib.suppress(ConnectionError):
@@ -115,8 +119,9 @@ def test_large_frames(s: Any) -> None:
         equal(refusal(relay.address), refusal(s.address))
 
 
-def test_read_only_servers() -> None:
-    """A client that allows it reads there, and writes again with a quorum."""
+def test_read_only_mode_works_through_the_relay() -> None:
+    """A client that allows read-only mode can read without a quorum, and can
+    write again when the quorum returns."""
     for kind in KINDS if LONG else ['corral']:
         how: Any = {'config': NO_RESTART_WAIT + 'readonlymode.enabled=true'} \
             if kind == 'corral' else {
@@ -145,10 +150,11 @@ def test_read_only_servers() -> None:
                 zk.retry(zk.set, '/kept', b'changed')
 
 
-def test_crowd() -> None:
-    """A program may have as many sessions as its limit of descriptors allows,
-    although the relay needs two for each. They end with it; what the guard has
-    no time for, at its next starts."""
+def test_the_relay_supports_hundreds_of_sessions() -> None:
+    """A program may have as many sessions as its descriptor limit allows,
+    although the relay needs two descriptors for each. The guard closes the
+    sessions when the program exits. If the guard runs out of time, its next
+    runs close the rest."""
     count = 2000 if LONG else 500
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""Under corral guard a living client never loses its session: the cases that
-need an ensemble or many rounds. test_guard.py has the others.
+"""Tests that a running client never loses its session under corral guard. This
+file has the cases that need an ensemble or many rounds, and test_guard.py has
+the rest.
 
     [LONG=yes] test_session_survival.py [NAME...]
 
-Clients change servers 12 times, with LONG 1,000 times and on Apache's
-ensembles, too."""
+Clients switch servers 12 times. With LONG=yes, they switch 1,000 times, and
+the tests also run on Apache ZooKeeper ensembles."""
 
 import contextlib
 import logging
@@ -28,13 +29,13 @@ LONG = bool(os.environ.get('LONG'))
 CHANGES = 1000 if LONG else 12
 EPHEMERAL = 1
 WAITS = ('sh', '-c', 'echo; read end')
-# kazoo's line for each lost connection would fill the pipe of its errors.
+# kazoo logs a line for each lost connection, which would fill its stderr pipe.
 QUIET = ('sh', '-c', 'exec "$@" 2>/dev/null', 'quiet')
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
 def ensembles() -> Iterator[Tuple[Ensemble, Kazoo]]:
-    """Each with a client to look with, at its leader."""
+    """Yields each ensemble with a client that is connected to its leader."""
     for kind in KINDS if LONG else ['corral']:
         with Ensemble(kind=kind, config='tickTime=2000').running() as e:
             zk = Kazoo(e.leader().hosts, timeout=40)
@@ -68,8 +69,8 @@ def resumed(address: Tuple[str, int], old: Any) -> Any:
     return conn
 
 
-def test_servers_hang_up() -> None:
-    """On kazoo, which connects again by itself."""
+def test_a_session_survives_disconnections_by_servers() -> None:
+    """The client is kazoo, which reconnects automatically."""
     def in_use() -> List[Proxy]:
         busy = [proxy for proxy in proxies if proxy.pairs]
         return busy if len(busy) == 1 else []
@@ -95,8 +96,9 @@ def test_servers_hang_up() -> None:
         print('        %s: %d changes' % (e.kind, changes))
 
 
-def test_clients_hang_up() -> None:
-    """Before they connect again, afterwards, and within a request."""
+def test_a_session_survives_disconnections_by_the_client() -> None:
+    """The client closes its old connection before reconnecting, after
+    reconnecting, or in the middle of a request."""
     for e, zk in ensembles():
         with state_file() as state, Guard(e.hosts, state, *WAITS) as guard:
             guard.line()
@@ -118,8 +120,8 @@ def test_clients_hang_up() -> None:
         print('        %s: %d changes' % (e.kind, CHANGES))
 
 
-def test_servers_are_killed() -> None:
-    """Each in turn, and then all at once."""
+def test_a_session_survives_server_crashes() -> None:
+    """Kills each server in turn, and then all servers at once."""
     for e, zk in ensembles():
         with state_file() as state, holder(e, state, '/held') as guard:
             pid = guard.held()
@@ -136,10 +138,11 @@ def test_servers_are_killed() -> None:
             equal(owner(zk, '/held'), 0)
 
 
-def test_stalled_server_is_left() -> None:
-    """A client gives a silent server up after two thirds of its time-out, and
-    has no time for a second try there. Its next connection must lead to
-    another one, however many connections its program has made meanwhile."""
+def test_a_reconnection_avoids_the_stalled_server() -> None:
+    """A client abandons a silent server after two thirds of its session
+    timeout, and has no time for a second attempt on that server. Its next
+    connection must reach a different server, however many connections its
+    program has made in the meantime."""
     for e, _ in ensembles():
         proxies = [Proxy(member.address) for member in e.servers]
         hosts = ','.join(proxy.hosts for proxy in proxies)
@@ -162,9 +165,10 @@ def test_stalled_server_is_left() -> None:
 
 
 @each_server
-def test_stopped_for_long(s: Any) -> None:
-    """The program, and then its guard and keeper, too: each time for as long
-    as the shortest session takes to expire."""
+def test_a_session_survives_a_long_suspension(s: Any) -> None:
+    """Suspends the program, and then the program together with its guard and
+    reaper. Each suspension lasts until a session with the minimum timeout has
+    expired."""
     def outlast_a_session() -> None:
         path = s.path()
         with_node(s.address, path, timeout_ms=1).close()
@@ -183,8 +187,8 @@ def test_stopped_for_long(s: Any) -> None:
         equal(owner(s.zk, path), guard.session)
 
 
-# Three workers with sessions of their own, and one that goes on with the
-# connection of its parent, which exits.
+# Forks three workers with their own sessions, and a fourth that keeps using
+# the connection of the parent, which exits.
 FORKS = """
 import os, signal, sys
 from harness import zkwire
@@ -209,7 +213,7 @@ if os.fork() == 0:
 
 
 @each_server
-def test_forked_workers(s: Any) -> None:
+def test_sessions_stay_open_until_the_last_worker_exits(s: Any) -> None:
     path = s.path()
     s.zk.create(path)
     with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
@@ -228,14 +232,16 @@ def test_forked_workers(s: Any) -> None:
         equal(s.children(path), [])
 
 
-# As daemons do. The lock on the file of sessions is among them.
+# Closes all descriptors, as daemons do, including the one that locks the state
+# file.
 CLOSES_ALL = ('import os, sys; os.closerange(3, 65536); '
               'os.execv(sys.executable, [sys.executable] + sys.argv[1:])')
 
 
 @each_server
-def test_guards_are_killed_again_and_again(s: Any) -> None:
-    """Then the keeper, too, so that nobody has the lock on the file."""
+def test_a_session_survives_repeated_guard_crashes(s: Any) -> None:
+    """The reaper is also killed, so that no process holds the lock on the
+    state file."""
     path = s.path()
     command = sys.executable, '-c', CLOSES_ALL, HOLDER, path
     with state_file() as state, contextlib.ExitStack() as stack:

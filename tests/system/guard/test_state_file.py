@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The guard's file of sessions as other people write, copy and mistake it, and
-after a black-out."""
+"""Tests the guard's state file when other programs write it, when it is copied
+or malformed, and after a power failure."""
 
 import os
 import shutil
@@ -17,7 +17,7 @@ from harness.proxy import Proxy
 
 CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
 HEAD = 'corral sessions 1\n'
-# Of the id and the password, each in hexadecimal digits.
+# Each function receives the session ID and the password in hexadecimal.
 WRITERS: Dict[str, Callable[[str, str], str]] = {
     'the least': lambda n, p: HEAD + 'session 0x%s %s 40000\n' % (n, p),
     'CR LF': lambda n, p: (HEAD + 'session 0x%s %s 40000\nend\n' % (
@@ -43,7 +43,8 @@ MISTAKES: Dict[str, Callable[[str, str], str]] = {
 
 
 def start_with(s: Any, write: Callable[[str, str], str]) -> Tuple[bool, str]:
-    """Whether the session in such a file is ended, and the guard's errors."""
+    """Starts a guard with a state file from write(). Returns whether the
+    session was closed, and the guard's error output."""
     path = s.path()
     conn = zkwire.open_session(s.address, timeout=40000)
     equal(conn.ask('create', path=path, flags=1).err, 0)
@@ -59,20 +60,21 @@ def start_with(s: Any, write: Callable[[str, str], str]) -> Tuple[bool, str]:
     return s.zk.exists(path) is None, errors
 
 
-def test_other_writers() -> None:
+def test_formatting_variants_of_the_state_file_are_accepted() -> None:
     equal([name for name, write in WRITERS.items()
            if not start_with(servers('corral'), write)[0]], [])
 
 
-def test_mistakes_are_named() -> None:
-    """A session is ended all the same, or the guard names its line."""
+def test_a_malformed_line_is_accepted_or_reported() -> None:
+    """The guard either closes the session anyway or reports the line
+    number."""
     results = {name: start_with(servers('corral'), write)
                for name, write in MISTAKES.items()}
     equal([name for name, (ended, errors) in results.items()
            if not ended and 'line 2' not in errors], [])
 
 
-def test_other_files_stay_as_they_are() -> None:
+def test_a_file_that_is_not_a_state_file_is_not_modified() -> None:
     with state_file() as state:
         for content in b'precious\n', HEAD.encode('utf-16'), b'\x7fELF\2':
             Path(state).write_bytes(content)
@@ -85,9 +87,10 @@ def test_other_files_stay_as_they_are() -> None:
             equal(oct(os.stat(state).st_mode & 0o777), '0o644')
 
 
-def test_copy() -> None:
-    """It has no lock, and in another container the processes are not seen.
-    The sessions are those of a living program all the same."""
+def test_a_copied_state_file_does_not_close_live_sessions() -> None:
+    """The copy is not locked, and the recorded processes are invisible in
+    another container. Nevertheless, the sessions belong to a running
+    program."""
     if subprocess.run(CONTAINER + ['true'],
                       stderr=subprocess.DEVNULL).returncode != 0:
         raise named_tests.Skip('no PID namespaces here')
@@ -103,9 +106,10 @@ def test_copy() -> None:
         guard.ask()
 
 
-def test_black_out() -> None:
-    """The servers hang up, as ZooKeeper's do without a quorum. The program
-    asks for its session in vain, until its own machine goes down."""
+def test_a_stale_session_is_closed_after_an_outage_and_a_crash() -> None:
+    """The servers close connections, as ZooKeeper servers do without a quorum.
+    The program tries in vain to resume its session until its own machine
+    fails."""
     s = servers('corral')
     path = s.path()
     proxy = Proxy(s.address)
@@ -121,7 +125,8 @@ def test_black_out() -> None:
                 os.kill(pid, signal.SIGKILL)
         proxy.close()
         with holder(s, state, path) as guard:
-            guard.held()  # it would say "exists"
+            # With a stale session, the holder would print "exists".
+            guard.held()
 
 
 if __name__ == '__main__':

@@ -63,7 +63,7 @@ def check_signal(case: Case, wrapper: str, number: int, source: str,
     assert not case.is_held()
 
 
-def test_each_wrapper_with_each_signal() -> None:
+def test_every_wrapper_forwards_every_signal() -> None:
     sources = ('kill', 'kill with a terminal')
     rare = WRAPPERS if os.environ.get('LONG') else ('lock', 'guard')
     run_table(check_signal, itertools.chain(
@@ -72,7 +72,7 @@ def test_each_wrapper_with_each_signal() -> None:
         itertools.product(WRAPPERS, (SIGHUP, *KEYS), ['terminal'], BOTH)))
 
 
-def test_a_handled_signal_stops_nothing() -> None:
+def test_a_handled_signal_does_not_stop_the_command() -> None:
     """A command that then exits by itself may leave a daemon behind."""
     def check(case: Case, wrapper: str, number: int) -> None:
         corral = case.start(
@@ -101,7 +101,7 @@ def test_a_handled_signal_stops_nothing() -> None:
         ('lock', 'member', 'barrier', 'guard'), (SIGUSR1, signal.SIGWINCH))])
 
 
-def test_processes_that_the_signal_does_not_reach() -> None:
+def test_processes_that_miss_the_signal_receive_sigterm() -> None:
     """Processes in other groups, and background jobs that ignore SIGINT,
     receive SIGTERM when the command has exited."""
     def check(case: Case, wrapper: str, script: str, number: int) -> None:
@@ -141,7 +141,7 @@ def test_a_guarded_daemon_stops_its_own_children() -> None:
     run_table(check, [()])
 
 
-def test_revocation_and_rebalancing() -> None:
+def test_revocation_and_rebalancing_wait_for_the_command_to_exit() -> None:
     def check(case: Case, wrapper: str) -> None:
         if wrapper == 'partition':
             words: Sequence[str] = (CORRAL, 'partition', case.path, '2', '--')
@@ -164,7 +164,7 @@ def test_revocation_and_rebalancing() -> None:
     run_table(check, [('lock',), ('elect',), ('partition',)])
 
 
-def test_nested_wrappers() -> None:
+def test_sigterm_passes_through_nested_wrappers() -> None:
     def check(case: Case, outer: str, inner: Sequence[str]) -> None:
         if inner[0] in WRAPPERS:
             inner = case.wrap(inner[0], suffix='-inner')
@@ -214,7 +214,7 @@ def test_ignored_signals_stay_ignored() -> None:
     run_table(check, itertools.product(WRAPPERS))
 
 
-def test_nohup_without_a_running_command() -> None:
+def test_nohup_also_ignores_sighup_while_corral_waits() -> None:
     """SIGHUP would be read before SIGTERM and determine the exit status."""
     def check(case: Case, words: str) -> None:
         case.site.zk.create(case.path + '/a__lock__', sequence=True,

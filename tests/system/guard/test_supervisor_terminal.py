@@ -25,7 +25,7 @@ def check_reads(case: Case, worker: Worker) -> None:
     worker.expect('answer')
 
 
-def test_prompts_below_other_wrappers() -> None:
+def test_a_command_under_nested_wrappers_can_read_the_terminal() -> None:
     def check(case: Case, wrapper: str, inner: Sequence[str]) -> None:
         if inner[0] in WRAPPERS:
             inner = (*case.wrap(inner[0], suffix='-inner'), *inner[1:])
@@ -42,7 +42,7 @@ def test_prompts_below_other_wrappers() -> None:
     run_table(check, itertools.product(WRAPPERS, inner))
 
 
-def test_a_prompt_in_a_command_substitution() -> None:
+def test_a_command_substitution_can_read_the_terminal() -> None:
     """An interactive shell runs these with SIGTTIN ignored."""
     def check(case: Case, wrapper: str) -> None:
         case.start_shell()
@@ -52,7 +52,7 @@ def test_a_prompt_in_a_command_substitution() -> None:
     run_table(check, itertools.product(MAIN))
 
 
-def test_ctrl_c_while_the_command_has_the_terminal() -> None:
+def test_ctrl_c_in_the_command_also_terminates_its_jobs() -> None:
     """The signal does not reach corral, and the command exits at once."""
     def check(case: Case, wrapper: str) -> None:
         corral = case.start(
@@ -82,7 +82,7 @@ def check_foreground(case: Case, worker: Worker) -> None:
     worker.expect('answer')
 
 
-def test_ctrl_z_bg_and_fg() -> None:
+def test_ctrl_z_bg_and_fg_control_the_command() -> None:
     def check(case: Case, wrapper: str, script: bool, reads: bool) -> None:
         case.start_shell()
         case.enter((*SHELL * script, *case.wrap(wrapper), *SHELL * script,
@@ -134,7 +134,7 @@ def test_ctrl_c_reaches_what_remains_of_a_stopped_command() -> None:
     run_table(check, itertools.product(('lock', 'guard')))
 
 
-def test_job_control_of_nested_wrappers() -> None:
+def test_job_control_works_through_nested_wrappers() -> None:
     def check(case: Case, outer: str, inner: str) -> None:
         case.start_shell()
         case.enter((*case.wrap(outer), *case.wrap(inner, suffix='-inner'),
@@ -151,7 +151,7 @@ def test_job_control_of_nested_wrappers() -> None:
     run_table(check, itertools.product(MAIN, MAIN))
 
 
-def test_a_command_that_suspends_itself() -> None:
+def test_a_command_that_suspends_itself_can_be_resumed() -> None:
     def check(case: Case, wrapper: str, number: int) -> None:
         case.start_shell()
         case.enter(case.wrap(wrapper) + case.worker)
@@ -202,7 +202,7 @@ def test_ignoring_sigtstp_disables_ctrl_z() -> None:
     run_table(check, itertools.product(MAIN))
 
 
-def test_an_interactive_shell_as_the_command() -> None:
+def test_job_control_works_in_a_wrapped_interactive_shell() -> None:
     def check(case: Case, wrapper: str) -> None:
         case.start_shell()
         case.enter((*case.wrap(wrapper), 'env', 'PS1=inner\\076', 'bash',
