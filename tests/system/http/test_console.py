@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""The console as a person uses it, on an ensemble of Corral's and on one of
-Apache's: looks around, changes things, meets somebody else who does."""
+"""Tests the console as a user would, on a Corral ensemble and on an Apache
+ZooKeeper ensemble: browsing, editing, and concurrent changes by another
+user."""
 
 import atexit
 import json
@@ -26,12 +27,14 @@ from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 MANY = 10000
-# Progress may be gone before anybody looks: the page keeps what it showed.
+# Records the text of dialogs, because a progress message may disappear before
+# the test sees it.
 RECORD = """window.shown = [];
 new MutationObserver(() => window.shown.push(
     document.querySelector("dialog")?.textContent ?? ""))
     .observe(document.body, { childList: true, subtree: true });"""
-# Whether a text is still selected, for a copy, when the page has asked again.
+# Returns whether text stays selected, so that it can be copied, after the page
+# has refreshed the health status.
 SELECT = """const [selector, done] = arguments;
 import("./health.js").then(async ({ health }) => {
     const text = document.querySelector(selector);
@@ -44,8 +47,8 @@ ODD = '<img src=x onerror=alert(1)>"\u202e\u0007'
 
 
 class Desk:
-    """An ensemble, its console, a browser behind a proxy, and somebody else
-    with curl."""
+    """An ensemble with its console, a browser that connects through a proxy,
+    and a second user who calls the HTTP API directly."""
 
     def __init__(self, kind: str) -> None:
         self.ensemble: Any = Ensemble(3, kind=kind,
@@ -78,7 +81,8 @@ def fill(desk: Desk) -> None:
 def look_around(desk: Desk) -> None:
     page = desk.browser
     desk.other('POST', '/node/app', b'{"limit": 100}')
-    page.click('.tree .row', 'app')  # it was not there when the page came
+    # This znode did not exist when the page was loaded.
+    page.click('.tree .row', 'app')
     page.see(r'"limit": 100', 'pre')
     page.click('button', 'Hex')
     page.see(r'000000 +7b 22 6c 69', '.hex')
@@ -155,7 +159,8 @@ def text_stays_text(desk: Desk) -> None:
     page = desk.browser
     desk.other('POST', '/node/app/' + quote('<b>x\u202egnp'), ODD.encode())
     page.click('.tree .row', '<b>x\\u202egnp')
-    page.see(r'3c 69 6d 67 20 73 72 63', '.hex')  # a control character
+    # The control character makes the page use the hex view.
+    page.see(r'3c 69 6d 67 20 73 72 63', '.hex')
     desk.other('PUT', '/node/app/first', ODD[:-1].encode())
     page.go('/app/first')
     page.see('<img src=x onerror=alert', 'pre')
@@ -218,7 +223,8 @@ def kill_a_server(desk: Desk) -> None:
 
 
 def know_one_server(desk: Desk) -> None:
-    """Where the others are is not known: nor whether they are well."""
+    """With the address of only one server, the console cannot determine the
+    health of the other servers."""
     with Web('--servers', desk.ensemble.leader().hosts) as web:
         desk.browser.driver.get(web.url)
         desk.browser.go('ensemble')
@@ -280,18 +286,19 @@ def use(kind: str) -> None:
         assert complaints == [], (part.__name__, complaints)
 
 
-def test_with_corral() -> None:
+def test_the_main_console_workflows_work_on_corral() -> None:
     use('corral')
 
 
-def test_with_apache() -> None:
+def test_the_main_console_workflows_work_on_apache_zookeeper() -> None:
     assert apache_server.available()
     use('apache')
 
 
-def test_without_a_quorum() -> None:
-    """The page opens, says what is wrong and what helps, and begins when it
-    can; what somebody types meanwhile stays."""
+def test_the_console_explains_and_recovers_from_a_lost_quorum() -> None:
+    """The page opens, shows the problem and the remedy, and loads the tree
+    when the quorum returns. Text that the user types during an outage is
+    kept."""
     config = NO_RESTART_WAIT + '4lw.commands.whitelist=*'
     with Ensemble(3, config=config).running() as ensemble:
         for member in ensemble.servers[1:]:
@@ -328,7 +335,7 @@ def test_without_a_quorum() -> None:
                 page.close()
 
 
-def test_full_disks_are_said_on_each_page() -> None:
+def test_a_full_disk_raises_an_alert_on_the_znode_page() -> None:
     with tempfile.TemporaryDirectory() as directory:
         disk = ShimDisk(SHIM, os.path.join(directory, 'data'), power=False)
         with CorralServer('4lw.commands.whitelist=*\n', directory=directory,
@@ -353,7 +360,7 @@ def test_full_disks_are_said_on_each_page() -> None:
                 page.close()
 
 
-def test_servers_that_want_a_login() -> None:
+def test_the_console_asks_for_credentials_if_they_are_required() -> None:
     with CorralServer('java.security.auth.login.config=%s\n'
                       'sessionRequireClientSASLAuth=true\n' %
                       jaas_file('bobs')) as server, \

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What the console copies, moves, deletes and imports is whole, or the page
-says what is left out."""
+"""Tests that the console copies, moves, deletes and imports subtrees
+completely, or reports what it has omitted."""
 
 import base64
 import json
@@ -31,8 +31,8 @@ def script_fixture() -> Iterator[None]:
 LATIN = base64.b64encode(b'M\xfcller:' + b'A' * 27 + b'=').decode()
 ACL = [{'scheme': 'digest', 'id_base64': LATIN, 'perms': 'r'},
        {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}]
-LONG = 'ä"\x01' * 160000  # three times as long in JSON
-# By the function that the page itself uses.
+LONG = 'ä"\x01' * 160000  # This value is three times as long in JSON.
+# Parses a file with the function that the page itself uses.
 PARSE = """const [file, done] = arguments;
 import("/copies.js")
     .then((module) => module.parseExport(new Uint8Array(file)))
@@ -57,12 +57,13 @@ Promise.all([import("/copies.js"), import("/api.js")]).then((modules) => {
 
 # ---- access ----------------------------------------------------------------
 
-def test_an_id_that_is_not_utf8() -> None:
+def test_editing_an_acl_preserves_an_id_that_is_not_utf8() -> None:
     equal(web('POST', '/v1/node/latin').status, 201)
     equal(web('PUT', '/v1/acl/latin', json.dumps(ACL)).status, 200)
     page.open_node('/latin')
     page.click('.tabs button', 'ACL')
-    page.click('.access tbody tr:first-child input[type=checkbox]')  # read
+    # This checkbox is the read permission.
+    page.click('.access tbody tr:first-child input[type=checkbox]')
     page.click('.access button', 'Save')
     page.see('ACL saved')
     equal(web('GET', '/v1/acl/latin').json['acl'],
@@ -73,7 +74,7 @@ def test_an_id_that_is_not_utf8() -> None:
 # ---- copies ----------------------------------------------------------------
 
 def fill(root: str, many: int) -> None:
-    """A subtree with whatever a node can have."""
+    """Creates a subtree with every kind of znode, data and ACL."""
     for path in ('', '/queue', '/null', '/bytes', '/long', '/acl'):
         equal(web('POST', '/v1/node' + root + path).status, 201)
     for path in ('/box?container', '/box/a', '/ttl?ttl=3600000'):
@@ -95,7 +96,7 @@ def fill(root: str, many: int) -> None:
 
 
 def nodes(root: str) -> List[Dict[str, Any]]:
-    """All that an export has, without the place where it was."""
+    """Returns the exported znodes, with paths relative to root."""
     lines = web('GET', '/v1/export' + root).lines()
     assert 'nodes' in lines[-1], lines[-1]
     return [dict(line, path=line['path'][len(root):]) for line in lines[1:-1]]
@@ -108,12 +109,13 @@ def act(button: str, path: str, target: str) -> None:
     page.click('dialog button.primary')
 
 
-def test_copies_and_moves_are_whole() -> None:
-    for i, many in enumerate((0, 450)):  # with a multi, and with /v1/tree
+def test_copy_and_move_preserve_the_whole_subtree() -> None:
+    # The small tree uses a multi, and the large tree uses /v1/tree.
+    for i, many in enumerate((0, 450)):
         root = '/whole%d' % i
         fill(root, many)
         before = nodes(root)
-        # Of its next child, that is: what was made and deleted counts.
+        # The next sequence number also accounts for deleted children.
         equal([node.get('sequence') for node in before
                if node['path'] == '/queue'], [5])
         equal([(node['kind'], node.get('ttl_ms')) for node in before
@@ -127,7 +129,7 @@ def test_copies_and_moves_are_whole() -> None:
         equal(web('GET', '/v1/node%s-copy' % root).status, 404)
 
 
-def test_znodes_that_disappear_between_batches() -> None:
+def test_a_copy_handles_znodes_that_expire_between_batches() -> None:
     def create(victim: str, *lines: Dict[str, Any]) -> Any:
         return page.driver.execute_async_script(CREATE, lines, victim)
 
@@ -143,12 +145,12 @@ def test_znodes_that_disappear_between_batches() -> None:
         '/gone', {'path': '/gone', 'sequence': 5})
 
 
-def test_ephemeral_nodes_are_spoken_of() -> None:
+def test_ephemeral_znodes_block_a_move_and_are_skipped_by_a_copy() -> None:
     session = web('POST', '/v1/session?raw').body.decode()
     equal(web('POST', '/v1/node/live').status, 201)
     equal(web('POST', '/v1/node/live/me?ephemeral',
               Corral_Session=session).status, 201)
-    # As long as somebody watches, the session does not end.
+    # The session does not expire while a watch stream is open.
     events = web.events('/v1/watch?path=/live', Corral_Session=session)
     next(events)
     act('Move', '/live', '/dead')
@@ -161,12 +163,13 @@ def test_ephemeral_nodes_are_spoken_of() -> None:
     events.close()
 
 
-# What the page may not read is named, and nothing is half done.
+# The page names a znode that it may not read, and leaves no operation half
+# done.
 CLOSED = [{'scheme': 'digest', 'id': 'ann:' + 'A' * 27 + '=',
            'perms': 'cdrwa'}]
 
 
-def test_what_cannot_be_read_is_named() -> None:
+def test_subtree_operations_report_an_unreadable_znode() -> None:
     fill('/closed', 0)
     equal(web('POST', '/v1/node/closed/queue/secret', 'x').status, 201)
     equal(web('PUT', '/v1/acl/closed/queue/secret',
@@ -187,8 +190,9 @@ def test_what_cannot_be_read_is_named() -> None:
 
 # ---- deletions -------------------------------------------------------------
 
-def test_a_deletion_is_taken_back() -> None:
-    for i, many in enumerate((0, 450)):  # at once, and in pieces
+def test_a_deletion_can_be_undone() -> None:
+    # The small tree is deleted atomically, and the large tree in batches.
+    for i, many in enumerate((0, 450)):
         root = '/gone%d' % i
         fill(root, many)
         before = nodes(root)
@@ -206,7 +210,7 @@ def test_a_deletion_is_taken_back() -> None:
         equal(nodes(root), before)
 
 
-def test_undo_after_the_reply_to_a_deletion_is_lost() -> None:
+def test_undo_works_after_the_reply_to_a_deletion_is_lost() -> None:
     fill('/unsure', 450)
     before = nodes('/unsure')
     page.open_node('/unsure')
@@ -234,7 +238,7 @@ def test_undo_after_the_reply_to_a_deletion_is_lost() -> None:
     equal(nodes('/unsure'), before)
 
 
-def test_whose_ephemerals_go() -> None:
+def test_the_delete_dialog_lists_the_owners_of_ephemeral_znodes() -> None:
     session = web('POST', '/v1/session').json
     equal(web('POST', '/v1/node/locks').status, 201)
     equal(web('POST', '/v1/node/locks/held?ephemeral',
@@ -296,7 +300,7 @@ REFUSED = (
 )
 
 
-def test_files_as_people_save_them() -> None:
+def test_import_accepts_common_encodings_and_rejects_bad_files() -> None:
     for file in TAKEN:
         copy, error = page.driver.execute_async_script(PARSE, list(file))
         equal((file, error), (file, None))
@@ -308,7 +312,7 @@ def test_files_as_people_save_them() -> None:
         assert error is not None and why in error, (file, why, error)
 
 
-def test_an_import_is_whole() -> None:
+def test_an_import_restores_the_whole_subtree() -> None:
     fill('/file', 0)
     before = nodes('/file')
     equal(web('POST', '/v1/node/into').status, 201)
@@ -324,7 +328,7 @@ def test_an_import_is_whole() -> None:
     equal(nodes('/into/file'), before)
 
 
-def test_no_complaints() -> None:
+def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
 
 

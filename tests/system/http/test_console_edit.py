@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What the console saves is what was there and the edit, byte for byte, and
-what somebody types is not lost. LONG=yes edits a thousand drawn values."""
+"""Tests that the console's editor changes only the bytes that the user edited,
+and never loses typed text. LONG=yes edits about a thousand random values."""
 
 import base64
 import json
@@ -51,7 +51,7 @@ def save() -> None:
 
 # ---- one character ---------------------------------------------------------
 
-# Each value has one "@", which becomes a "P": typed, as by a person.
+# Replaces the single "@" in each value with "P" by simulating typing.
 EDIT = """const [edits, done] = arguments;
 const until = (look) => new Promise((resolve) => {
     const again = () => look() ? resolve(look()) : setTimeout(again, 5);
@@ -123,8 +123,9 @@ def draw_bytes(rnd: random.Random) -> bytes:
     return before[:at] + b'@\0' + before[at:]
 
 
-def test_one_character_differs() -> None:
-    """In a narrow window, which draws no tree: that takes most of the time."""
+def test_editing_one_character_preserves_all_other_bytes() -> None:
+    """Uses a narrow window, which hides the tree, because rendering the tree
+    would take most of the time."""
     rnd = random.Random(SEED)
     kinds: List[Callable[[random.Random], bytes]] = [
         draw_text, draw_json, draw_bytes]
@@ -141,7 +142,8 @@ def test_one_character_differs() -> None:
              'data_base64': base64.b64encode(value).decode()}
             for path, value in zip(paths, values)])).status, 200)
         page.driver.execute_async_script(EDIT % TYPE, [
-            (path, value.index(b'@') * 3, '5')  # 40 becomes 50
+            # In the hex view, 40 becomes 50.
+            (path, value.index(b'@') * 3, '5')
             if kinds[i % 3] == draw_bytes else (path, -1, 'P')
             for i, (path, value) in enumerate(zip(paths, values))])
         for path, value in zip(paths, values):
@@ -151,20 +153,20 @@ def test_one_character_differs() -> None:
     page.driver.set_window_size(wide['width'], wide['height'])
 
 
-def test_line_ends_that_somebody_types() -> None:
+def test_editing_preserves_crlf_line_endings() -> None:
     make('/ends', b'one\r\ntwo\r\nthree')
     edit('/ends')
     page.driver.execute_script(TYPE, 5, 'W\n')
     save()
     equal(data('/ends'), b'one\r\ntW\r\no\r\nthree')
     edit('/ends')
-    page.driver.execute_script(TYPE, 3, '')  # a line end goes
+    page.driver.execute_script(TYPE, 3, '')  # Delete a line ending.
     page.driver.execute_script('document.execCommand("delete")')
     save()
     equal(data('/ends'), b'ontW\r\no\r\nthree')
 
 
-def test_all_that_was_undone_is_as_before() -> None:
+def test_undo_restores_the_original_line_endings() -> None:
     before = b'a\r\nb\nc\r@'
     make('/undone', before)
     edit('/undone')
@@ -182,7 +184,7 @@ JSON = (b'{"id":9007199254740993,"rate":1.0,"a":1,"a":2,"x":"\\u00e4\\/",'
         b'"n":"a"}')
 
 
-def test_json_is_shown_as_it_is() -> None:
+def test_formatting_json_preserves_its_literals() -> None:
     make('/json', JSON)
     page.open_node('/json')
     lines = page.see(r'\{\n[^}]*\}', '.data pre').split('\n')
@@ -193,15 +195,15 @@ def test_json_is_shown_as_it_is() -> None:
     page.click('.data button', 'Format…')
     page.see(r'\+ *"id": 9007199254740993', 'dialog .difference')
     page.click('dialog button.primary')
-    equal(data('/json'), JSON)  # not saved yet
+    equal(data('/json'), JSON)  # The formatted text is not saved yet.
     save()
     equal(data('/json').decode(), '\n'.join(lines))
 
 
-def test_the_place_of_an_error() -> None:
+def test_the_editor_shows_the_position_of_a_json_error() -> None:
     make('/error', b'{\n  "a": 1,\n  "b": [1, 2]\n}\n')
     edit('/error')
-    page.driver.execute_script(TYPE, 10, ' ')  # the comma behind 1
+    page.driver.execute_script(TYPE, 10, ' ')  # Replace the comma after the 1.
     page.see('Line 3, column 3: Expected a comma or }', '.place')
     equal(page.driver.execute_script(
         'return document.querySelector(".data .wrong").dataset.line'), '3')
@@ -214,7 +216,7 @@ def test_the_place_of_an_error() -> None:
     page.find('#edit')
 
 
-# ---- text that is not saved ------------------------------------------------
+# ---- unsaved text ----------------------------------------------------------
 
 LEAVE = """const event = new Event("beforeunload", { cancelable: true });
 window.dispatchEvent(event);
@@ -232,7 +234,7 @@ def typed() -> str:
     return text
 
 
-def test_unsaved_text_stays() -> None:
+def test_unsaved_text_survives_navigation_and_remote_changes() -> None:
     make('/left', b'before')
     make('/other', b'other')
     edit('/left')
@@ -246,7 +248,7 @@ def test_unsaved_text_stays() -> None:
     page.click('.unsaved', '1 unsaved')
     page.see('^left$', '.node h1')
     equal(typed(), 'typed')
-    # Others write, delete it, and the servers are away for a while.
+    # Another client modifies the znode, and then deletes it.
     equal(web('PUT', '/v1/node/left', 'theirs').status, 200)
     page.see('Another client modified', '.data .notice')
     equal(typed(), 'typed')
@@ -260,7 +262,7 @@ def test_unsaved_text_stays() -> None:
     assert not asks_before_it_leaves()
 
 
-def test_giving_up_asks() -> None:
+def test_discarding_an_edit_requires_confirmation() -> None:
     make('/up', b'before')
     edit('/up')
     page.type('.data textarea', 'typed')
@@ -274,7 +276,7 @@ def test_giving_up_asks() -> None:
     assert not asks_before_it_leaves()
 
 
-def test_access_that_is_not_saved_stays() -> None:
+def test_an_unsaved_acl_survives_navigation() -> None:
     make('/acl', b'')
     make('/elsewhere', b'')
     page.open_node('/acl')
@@ -291,10 +293,11 @@ def test_access_that_is_not_saved_stays() -> None:
     page.click('.tabs button', 'Data')
 
 
-def test_a_file_is_shown_before_it_is_written() -> None:
+def test_an_upload_shows_a_diff_before_it_is_saved() -> None:
     make('/file', b'one\ntwo\nthree\n')
     page.open_node('/file')
-    # The field of a file is no part of the page: it is caught here.
+    # The file input is not attached to the page, so intercept its click() and
+    # attach it.
     page.driver.execute_script("""HTMLInputElement.prototype.click =
         function () { this.id = "file"; document.body.append(this); };""")
     for answer, wanted in (('Cancel', b'one\ntwo\nthree\n'),
@@ -311,7 +314,7 @@ def test_a_file_is_shown_before_it_is_written() -> None:
     page.driver.refresh()
 
 
-def test_keys_act_on_what_is_seen() -> None:
+def test_keyboard_shortcuts_apply_only_in_their_context() -> None:
     make('/keys', b'x')
     page.open_node('/keys')
     page.go('ensemble')
@@ -322,7 +325,8 @@ def test_keys_act_on_what_is_seen() -> None:
         'return document.querySelectorAll("dialog, textarea").length'), 0)
     page.open_node('/keys')
     page.click('.data pre')
-    page.press(Keys.DELETE)  # would be for the text
+    # Here, the key refers to the text and not to the znode.
+    page.press(Keys.DELETE)
     equal(page.driver.execute_script(
         'return document.querySelectorAll("dialog").length'), 0)
     page.click('.tree .row', 'keys')
@@ -331,7 +335,7 @@ def test_keys_act_on_what_is_seen() -> None:
     page.click('dialog button', 'Cancel')
 
 
-def test_somebody_made_the_node_anew() -> None:
+def test_saving_detects_a_recreated_znode() -> None:
     make('/anew', b'one')
     edit('/anew')
     page.type('.data textarea', 'mine')
@@ -345,7 +349,7 @@ def test_somebody_made_the_node_anew() -> None:
     page.click('dialog button', 'Discard')
 
 
-def test_no_complaints() -> None:
+def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
     json.loads(web('GET', '/v1').body)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Fences in the console: the superuser tries, enforces, changes and removes
-one, and others are told that they have no permission."""
+"""Tests subtree ACLs in the console. The superuser creates one in dry-run
+mode, and then enforces, edits and removes it. Other users are told that they
+lack permission."""
 
 import json
 import tempfile
@@ -44,7 +45,7 @@ def status_for(login: str) -> int:
     return web('GET', '/v1/node/shop/cart', **basic(login)).status
 
 
-def test_the_superuser_tries_a_fence_and_enforces_it() -> None:
+def test_the_superuser_enforces_a_subtree_acl_after_a_dry_run() -> None:
     page.click('.pages a', 'Subtree ACLs')
     page.see('Only a superuser can.*operator.auth')
     log_in(SUPER)
@@ -135,7 +136,7 @@ def import_lines(*lines: Dict[str, Any]) -> None:
         page.find('dialog .error:not(:empty), .toast.error')
 
 
-def test_imports_that_set_no_fences() -> None:
+def test_failed_and_unprivileged_imports_set_no_subtree_acls() -> None:
     root('fence', 'set', '/other', SHOP_ACL)
     root('quota', 'set', '/shop', '-B', '10')
     page.log_in(SUPER)
@@ -151,7 +152,7 @@ def test_imports_that_set_no_fences() -> None:
     equal(fenced_paths(), ['/other'])
 
 
-def test_others_have_no_permission() -> None:
+def test_other_users_see_a_permission_error() -> None:
     root('fence', 'set', '/shop', SHOP_ACL)
     for path in ('/shop', '/shop/cart', '/shop/nothing', '/zookeeper/fences'):
         page.go(path)
@@ -159,7 +160,7 @@ def test_others_have_no_permission() -> None:
         page.see('You do not have permission to read', '.node')
     page.go('/shop/cart')
     root('create', '/new')
-    page.find('.tree .row', 'new')  # the page still follows changes
+    page.find('.tree .row', 'new')  # The page still receives changes.
     equal(page.driver.find_elements('css selector', '.toast.error'), [])
     log_in(SHOP)
     page.see('apples', 'pre')
@@ -173,7 +174,7 @@ def test_others_have_no_permission() -> None:
     log_out()
 
 
-def test_a_fence_at_the_root() -> None:
+def test_a_user_can_log_in_despite_a_subtree_acl_at_the_root() -> None:
     root('fence', 'set', '/shop', SHOP_ACL)
     page.go('/shop/cart')
     root('fence', 'set', '/', SHOP_ACL)
@@ -185,7 +186,7 @@ def test_a_fence_at_the_root() -> None:
     root('fence', 'remove', '/')
 
 
-def test_a_fence_is_changed_and_removed() -> None:
+def test_a_subtree_acl_can_be_edited_and_removed() -> None:
     root('fence', 'set', '/shop', SHOP_ACL)
     page.go('fences')
     log_in(SUPER)
@@ -223,7 +224,7 @@ def test_password_hashes_are_hidden() -> None:
     equal((status_for('shop:new'), status_for(SHOP)), (200, 403))
 
 
-def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
+def test_a_misspelled_path_and_an_empty_password_are_reported() -> None:
     page.go('fences')
     log_in(SUPER)
     page.click('.page button', 'New subtree ACL')
@@ -236,7 +237,7 @@ def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
     page.see('/shpo does not exist', '.toast.error')
 
 
-def test_no_complaints() -> None:
+def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""The history in the console: a node's time line, the deleted nodes, the ways
-back, and what is said where the history has no answer."""
+"""Tests the history in the console: the timeline of a znode, the list of
+deleted znodes, undo and restore, and the messages that appear when the history
+cannot answer a query."""
 
 import tempfile
 from typing import Iterator, List
@@ -54,7 +55,7 @@ def show_changed_config() -> None:
     show_history('/config')
 
 
-def test_a_time_line_with_differences_and_authors() -> None:
+def test_the_timeline_shows_diffs_and_authors() -> None:
     show_changed_config()
     page.see(r'- port=1↵\s+\+ port=2↵', '.is-set')
     page.see(r'- world:anyone:cdrwa↵\s+\+ world:anyone:cdrw↵', '.is-acl-set')
@@ -65,7 +66,7 @@ def test_a_time_line_with_differences_and_authors() -> None:
     page.see('by digest:anna from 127.0.0.1', '.is-set')
 
 
-def test_an_old_value_comes_back_only_by_the_plan_that_was_seen() -> None:
+def test_a_restore_applies_only_the_plan_that_was_reviewed() -> None:
     show_changed_config()
     page.log_in(SUPER)
     page.see('by digest:anna', '.is-set')
@@ -110,7 +111,7 @@ def test_a_partly_applied_plan_is_reported() -> None:
     equal((len(data('/pair/a')), data('/pair/b')), (600000, b'newer'))
 
 
-def test_older_pages_and_nodes_below() -> None:
+def test_the_timeline_includes_descendants_and_loads_older_pages() -> None:
     web('POST', '/v1/node/long/child?parents', 'v0')
     for i in range(1, 25):
         web('PUT', '/v1/node/long/child', 'v%d' % i)
@@ -121,7 +122,7 @@ def test_older_pages_and_nodes_below() -> None:
     page.find('.timeline li:nth-child(26).is-created')
 
 
-def test_a_deleted_subtree_comes_back() -> None:
+def test_a_deleted_subtree_can_be_found_and_restored() -> None:
     page.log_in(SUPER)
     root('create', '/stray')
     root('delete', '/stray')
@@ -163,7 +164,7 @@ def test_a_deleted_subtree_comes_back() -> None:
     page.see('^old$', '.node h1')
 
 
-def test_forgotten_values() -> None:
+def test_redacted_values_are_not_shown() -> None:
     anna('create', '/token', 'hunter2')
     anna('set', '/token', 'harmless')
     equal(web('POST', '/v1/forget/token', **basic(SUPER)).status, 200)
@@ -174,7 +175,7 @@ def test_forgotten_values() -> None:
     equal(texts('.is-created button'), ['Undo…'])
 
 
-def test_a_gap() -> None:
+def test_the_timeline_shows_a_gap_after_a_restore() -> None:
     anna('create', '/config', 'typo')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root('backup', directory + '/backup')
@@ -199,7 +200,7 @@ def test_a_waiting_page_shows_the_reason_and_then_the_result() -> None:
     page.see('/config', '.deletions')
 
 
-def test_a_server_without_history() -> None:
+def test_the_console_explains_that_history_is_disabled() -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as bare, \
             Web('--servers', bare.hosts) as other:
         other('POST', '/v1/node/a')

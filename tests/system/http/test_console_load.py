@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Why it is slow and what takes the room, in the console: the load that the
-servers remember, the sizes of children, and nodes found by a form."""
+"""Tests the console's diagnostic views: the load that the servers have
+recorded, the sizes of subtrees, and the search form."""
 
 import json
 from typing import Iterator
@@ -32,7 +32,7 @@ def make(path: str, size: int = 0) -> None:
         [{'op': 'create', 'path': path, 'data': 'x' * size}])).status, 200)
 
 
-def test_others_see_totals() -> None:
+def test_non_administrators_see_only_aggregate_load() -> None:
     page.go('ensemble')
     page.see(r'\d\d:\d\d', '.load .times')
     page.see('Only administrators can see the top.*operator.auth', '.load')
@@ -51,7 +51,7 @@ def test_others_see_totals() -> None:
     assert 'Addresses' not in page.text(page.find('.ranks'))
 
 
-def test_a_wrong_password_is_no_login() -> None:
+def test_a_wrong_password_is_shown_as_unverified() -> None:
     page.go('sessions')
     page.click('#login')
     page.type('dialog input[name=user]', 'super')
@@ -61,7 +61,8 @@ def test_a_wrong_password_is_no_login() -> None:
     page.see('super does not have permission, or the password is', '.page')
     page.click('.page button', 'Log in again')
     page.type('dialog input[name=user]', 'digest:super:test')
-    page.press(Keys.CONTROL, 'a', 'x', 'v')  # as the line of operator.auth
+    # Paste the text, like a line that was copied from operator.auth.
+    page.press(Keys.CONTROL, 'a', 'x', 'v')
     page.press(Keys.ENTER)
     page.see(r'127.0.0.1:\d+\s+super', '.sessions')
     page.see('^super$', '#login')
@@ -69,10 +70,10 @@ def test_a_wrong_password_is_no_login() -> None:
     page.see('Log in', '#login')
 
 
-def test_the_loudest_lead_on() -> None:
+def test_top_subtrees_and_addresses_link_to_their_pages() -> None:
     make('/' + ODD)
     make('/%s/jobs' % ODD)
-    for _ in range(200):  # some of which the server takes as samples
+    for _ in range(200):  # The server samples some of these requests.
         equal(web('GET', '/v1/node/%s/jobs' % quote(ODD, '')).status, 200)
     page.go('ensemble')
     page.log_in(SUPER)
@@ -93,18 +94,18 @@ def show_sizes() -> None:
     page.click('#side-sizes')
 
 
-def test_sizes_lead_to_the_largest() -> None:
+def test_the_sizes_tab_lists_the_largest_children_first() -> None:
     show_sizes()
     page.see('5 znodes with 59.0 kB', '.sizes')
     page.see(r'Znodes\s+large\s+\S+ kB\s+59.0 kB\s+3\s+small', '.sizes table')
     page.click('.sizes a', 'large')
     page.see('^large$', '.node h1')
     page.see(r'Znodes\s+b\s+\S+ kB\s+50.0 kB\s+1\s+a\s', '.sizes table')
-    page.click('.sizes a', 'b')  # which has no children, but data
+    page.click('.sizes a', 'b')  # This znode has data but no children.
     page.see('xxx', 'pre')
 
 
-def test_a_form_finds_nodes() -> None:
+def test_the_search_form_finds_znodes_by_size_and_name() -> None:
     show_sizes()
     page.click('.sizes select[name=size]')
     page.click('.sizes option', '10 kB or more')
@@ -118,7 +119,7 @@ def test_a_form_finds_nodes() -> None:
     page.find('.sizes a', 'small')
 
 
-def test_servers_without_figures_are_named() -> None:
+def test_the_console_reports_that_zookeeper_has_no_past_metrics() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as apache:
         with Web('--servers', apache.hosts) as other:
@@ -131,7 +132,7 @@ def test_servers_without_figures_are_named() -> None:
             page.see('znodes with', '.sizes')
 
 
-def test_no_complaints() -> None:
+def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""How one finds and chooses nodes in the console: lists of children, search,
-paths that are completed, on a wide screen and on a phone."""
+"""Tests how users find and select znodes in the console, on a wide screen and
+on a phone: lists of children, search and path completion."""
 
 import json
 from typing import Iterator, List
@@ -57,7 +57,7 @@ def test_the_root_says_how_to_restore() -> None:
     page.click('dialog button', 'Close')
 
 
-def test_children_are_sorted_filtered_and_chosen() -> None:
+def test_children_can_be_sorted_filtered_and_selected() -> None:
     make('/list', *('/list/n%02d' % i for i in range(1, 16)))
     page.open_node('/list')
     page.find(ROWS, 'n01')
@@ -82,7 +82,7 @@ def test_children_are_sorted_filtered_and_chosen() -> None:
                == 15, 'all again')
 
 
-def test_chosen_nodes_move_and_are_exported() -> None:
+def test_selected_znodes_can_be_moved_and_exported() -> None:
     make('/from', '/from/a', '/from/a/b', '/from/c', '/from/stays', '/to')
     page.open_node('/from')
     choose('a', 'c')
@@ -107,7 +107,7 @@ def test_chosen_nodes_move_and_are_exported() -> None:
     equal(cli('get', '/from/a/b'), '/from/a/b' * 2)
 
 
-def test_paths_are_completed() -> None:
+def test_the_search_box_completes_paths() -> None:
     make('/paths', '/paths/billing-api', '/paths/billing-web', '/paths/zoo')
     page.type('#search', '/paths/bil')
     page.find('.found button', '/paths/billing-web')
@@ -119,7 +119,7 @@ def test_paths_are_completed() -> None:
     page.see('^billing-api$', '.node h1')
 
 
-def test_search_looks_into_data() -> None:
+def test_search_matches_znode_data() -> None:
     make('/search', '/search/needle')
     equal(web('PUT', '/v1/node/search', 'a Needle, a needle').status, 200)
     page.type('#search', 'needle')
@@ -127,7 +127,7 @@ def test_search_looks_into_data() -> None:
     page.press(Keys.ESCAPE)
 
 
-def test_a_session_unfolds_and_ends() -> None:
+def test_a_session_can_be_expanded_and_closed() -> None:
     session = web('POST', '/v1/session?timeout=4000').json
     token, name = session['session'], session['id']
     make('/held')
@@ -154,7 +154,7 @@ def test_a_session_unfolds_and_ends() -> None:
     page.go('/')
 
 
-def test_who_holds_a_lock() -> None:
+def test_a_lock_shows_its_holder_and_waiters() -> None:
     cli = Cli(server.hosts)
     anna = Follower(cli, 'lock', '/deploy', '--data', 'anna')
     assert anna.line().startswith('held')
@@ -163,7 +163,7 @@ def test_who_holds_a_lock() -> None:
     page.open_node('/deploy')
     page.see(r'Holding\s+anna\s.*\s%s\s+127.0.0.1\s+Waiting\s+bob' % session,
              '.line')
-    # A narrow column cuts a name in front of its number.
+    # A narrow column truncates a name before its sequence number.
     page.see('^0000000000$', ROWS + ':has([title$="000"]) .end')
     page.click(ROWS + ' a')
     page.see('ephemeral', '.node .badge')
@@ -180,7 +180,7 @@ def test_who_holds_a_lock() -> None:
     page.go('/')
 
 
-def test_sessions_are_found_by_a_part() -> None:
+def test_sessions_can_be_filtered_by_partial_text() -> None:
     page.driver.execute_async_script('''const [done] = arguments;
         import("/text.js").then((module) => { window.text = module; done(); });
     ''')
@@ -200,7 +200,7 @@ def test_sessions_are_found_by_a_part() -> None:
             all_of_them, typed)), (typed, found))
 
 
-def test_dialogs_end_with_their_page() -> None:
+def test_navigation_closes_a_dialog_and_keeps_its_text() -> None:
     make('/dialog')
     page.open_node('/dialog')
     page.click('#new')
@@ -210,7 +210,7 @@ def test_dialogs_end_with_their_page() -> None:
         'return document.querySelector("dialog")'), 'its end')
     page.driver.forward()
     page.see('^dialog$', '.node h1')
-    page.click('#new')  # and what was typed is not lost
+    page.click('#new')
     equal(page.find('dialog textarea').get_attribute('value'), 'typed')
     page.click('dialog button', 'Cancel')
 
@@ -230,9 +230,10 @@ def test_the_tree_shows_a_revealed_znode_once() -> None:
         });"""), ['/revealed/a'])
 
 
-def test_a_tap_opens_a_folder() -> None:
+def test_a_tap_opens_a_znode_on_a_narrow_screen() -> None:
     make('/phone', '/phone/a', '/phone/a/b')
-    page.driver.set_window_size(500, 800)  # the narrowest without a phone
+    # This is the narrowest window that a desktop browser allows.
+    page.driver.set_window_size(500, 800)
     page.go('/')
     page.driver.refresh()
     page.click(ROWS + ' a', 'phone')
@@ -244,7 +245,7 @@ def test_a_tap_opens_a_folder() -> None:
     page.find(ROWS, 'a')
 
 
-def test_no_complaints() -> None:
+def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
 
 

@@ -181,7 +181,7 @@ def test_usage_shows_a_dash_for_an_unavailable_quota() -> None:
         page.see(row, '.usage')
 
 
-def test_usage_with_a_chroot() -> None:
+def test_the_usage_page_shows_request_rates_in_a_chroot() -> None:
     root('create', '-p', '/app/shop')
     with Web('--servers', root.env['CORRAL_SERVERS'] + '/app') as inside:
         for _ in range(200):  # The server samples some of these requests.
@@ -192,7 +192,7 @@ def test_usage_with_a_chroot() -> None:
         page.driver.get('about:blank')
 
 
-def test_usage_with_apache_zookeeper() -> None:
+def test_the_usage_page_works_on_apache_zookeeper() -> None:
     named_tests.require_long()
     apache_server.require()
     with apache_server.ApacheServer() as server, \
@@ -206,7 +206,7 @@ def test_usage_with_apache_zookeeper() -> None:
         page.driver.get('about:blank')
 
 
-def test_usage_of_many_children() -> None:
+def test_the_usage_page_sorts_and_truncates_many_children() -> None:
     creates = [('/wide', '')] + [('/wide/n%04d' % i, 'x' * (i == 700))
                                  for i in range(2100)]
     equal(web('POST', '/v1/multi', json.dumps(
@@ -228,7 +228,7 @@ def test_usage_of_many_children() -> None:
     page.find('.subtrees tr:nth-child(2)', '/wide/n0700')
 
 
-def test_usage_by_subtree_and_identity() -> None:
+def test_the_usage_page_lists_subtrees_and_identities() -> None:
     root('create', '-p', '/teams/shop/cart', 'apples')
     root('create', '/teams/' + MARKUP, 'x' * 2000)
     root('quota', 'set', '/teams/shop', '-N', '8')

@@ -37,7 +37,7 @@ def case_fixture() -> Iterator[None]:
         yield
 
 
-# Refusals fail the call; an endless one ends after a second.
+# Makes curl fail on an error response, and stops a stream after one second.
 CURL = r"""
 curl() {
     case " $* " in
@@ -50,11 +50,13 @@ set -e
 
 
 def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
-    """Inline ones, and indented blocks that begin with a command; but not
-    those that need the operator's file of an installed server."""
+    """Returns the page's inline commands, and its indented blocks that begin
+    with a command. Omits those that need the operator credentials of an
+    installed server."""
     path = os.path.join(SOURCE, 'docs/reference/http-api.md')
     with open(path, encoding='utf-8') as page:
-        text = page.read().replace('at=10m', 'at=0s')  # the server is younger
+        # The server has been running for less than ten minutes.
+        text = page.read().replace('at=10m', 'at=0s')
     if not has_history:
         text = re.sub(r'(?s)\n## (History|Change feed)\n.*?(?=\n## )', '',
                       text)
@@ -77,11 +79,11 @@ def make_every_call_of_the_page(of: Api, has_history: bool = True) -> None:
             call, done.stdout.decode(errors='replace'))
 
 
-def test_every_call_of_the_page() -> None:
+def test_every_documented_example_succeeds() -> None:
     make_every_call_of_the_page(web)
 
 
-def test_every_call_of_the_page_on_apache() -> None:
+def test_documented_examples_succeed_on_apache_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer(
             properties=['zookeeper.extendedTypesEnabled=true']) as apache, \
@@ -93,7 +95,7 @@ def test_every_call_of_the_page_on_apache() -> None:
                   (501, 'UNIMPLEMENTED'))
 
 
-def test_data_stay_as_they_are() -> None:
+def test_data_round_trips_unchanged() -> None:
     for data in (b'', b'plain', '<script>ä\u202e'.encode(), b'\0\xff"\\',
                  bytes(range(256)) * 4000):
         equal(web('POST', '/v1/node/data', data).status, 201)
@@ -104,7 +106,7 @@ def test_data_stay_as_they_are() -> None:
         equal(web('DELETE', '/v1/node/data').status, 204)
 
 
-def test_errors_are_zookeepers() -> None:
+def test_errors_have_http_statuses_and_zookeeper_codes() -> None:
     equal(web('POST', '/v1/node/e', 'x').status, 201)
     for status, name, code, call in (
             (404, 'NO_NODE', -101, ('GET', '/v1/node/nowhere')),
@@ -128,7 +130,7 @@ def test_errors_are_zookeepers() -> None:
         [{'op': 'set', 'path': '/e', 'data': 'x' * 600000}] * 2)).status, 413)
 
 
-def test_a_multi_answers_what_each_call_would() -> None:
+def test_a_multi_returns_the_result_of_each_operation() -> None:
     def results(*operations: Any) -> Any:
         return web('POST', '/v1/multi', json.dumps(operations)).json['results']
 
@@ -147,8 +149,8 @@ def test_a_multi_answers_what_each_call_would() -> None:
     equal((read['data'], children['children']), ('b', []))
 
 
-def test_conditions() -> None:
-    """RFC 9110, 13, on each method."""
+def test_conditional_requests_follow_rfc_9110() -> None:
+    """Checks section 13 of the RFC for each method."""
     def status(method: str, body: str = '', **headers: str) -> int:
         return web(method, '/v1/node/if', body, **headers).status
 
@@ -159,7 +161,7 @@ def test_conditions() -> None:
     equal(status('POST', 'y'), 409)
     first = web('GET', '/v1/node/if').headers['ETag']
     equal(status('DELETE'), 204)
-    equal(status('POST', 'others'), 201)  # its version is 0 again
+    equal(status('POST', 'others'), 201)  # The version is 0 again.
     tag = web('GET', '/v1/node/if').headers['ETag']
     for refused in ({'If_Match': '"7"'}, {'If_Match': first},
                     {'If_Match': '"7", "x,y", ' + first},
@@ -169,7 +171,7 @@ def test_conditions() -> None:
                     {'If_Match': tag, 'If_None_Match': tag}):
         equal((refused, status('PUT', 'mine', **refused)), (refused, 412))
         equal((refused, status('DELETE', **refused)), (refused, 412))
-    equal(status('PUT', 'x', If_Match='0'), 400)  # without quotes
+    equal(status('PUT', 'x', If_Match='0'), 400)  # The quotes are missing.
     equal(status('PUT', 'x', If_Match='"0" x'), 400)
     equal(web('GET', '/v1/node/if').json['data'], 'others')
 
@@ -177,12 +179,13 @@ def test_conditions() -> None:
     equal(status('HEAD', If_None_Match='"7", W/' + tag), 304)
     equal(status('GET', If_None_Match=first), 200)
     equal(status('GET', If_Match=first), 412)
-    cli('create', '/if/child')  # the stat in the answer is another one now
+    cli('create', '/if/child')  # This changes the stat in the response.
     equal(status('GET', If_None_Match=tag), 200)
     equal(web('GET', '/v1/node/if?raw', If_None_Match=tag).status, 304)
-    # Proxies that compress answers make tags weak.
+    # Proxies that compress responses make ETags weak.
     equal(status('PUT', 'a', If_Match='"7", W/' + tag), 200)
-    equal(status('PUT', 'b', If_Match='"1"'), 200)  # as in release 0.2.0
+    # This is the ETag format of release 0.2.0.
+    equal(status('PUT', 'b', If_Match='"1"'), 200)
     equal(status('PUT', 'c', If_None_Match=tag), 200)
     equal(web('PUT', '/v1/node/if?version=3', 'd', If_Match='"2"').status, 412)
     tag = web('PUT', '/v1/node/if?version=3', 'd', If_Match='"3"').headers[
@@ -195,8 +198,8 @@ def test_conditions() -> None:
     equal(web('PUT', '/v1/acl/if', everybody, If_Match=tag).status, 412)
 
 
-def test_ids_that_are_not_utf8() -> None:
-    """They come back as they went out, also by an export."""
+def test_acl_ids_that_are_not_utf8_round_trip() -> None:
+    """The IDs also survive an export and an import."""
     acl = [{'scheme': 'digest', 'perms': '-', 'id_base64': base64.b64encode(
         b'M\xfcller:' + b'A' * 27 + b'=').decode()},
            {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}]
@@ -210,7 +213,7 @@ def test_ids_that_are_not_utf8() -> None:
     equal(web('GET', '/v1/acl/latin2').json['acl'], acl)
 
 
-def test_an_export_with_hidden_passwords() -> None:
+def test_an_export_fails_if_password_hashes_are_hidden() -> None:
     acl = [{'scheme': 'digest', 'id': 'bob:' + 'A' * 27 + '=',
             'perms': 'cdrwa'},
            {'scheme': 'world', 'id': 'anyone', 'perms': 'r'}]
@@ -222,7 +225,7 @@ def test_an_export_with_hidden_passwords() -> None:
     assert '/hidden/child' in last['message'], last
 
 
-def test_pages_of_a_long_list() -> None:
+def test_a_long_list_of_children_is_paginated() -> None:
     equal(web('POST', '/v1/node/list').status, 201)
     creates = ','.join('{"op":"create","path":"/list/n%04d"}' % n
                        for n in range(2500))
@@ -237,13 +240,14 @@ def test_pages_of_a_long_list() -> None:
             break
         after = '&after=' + names[-1]
     equal(names, ['n%04d' % n for n in range(2500)])
-    cli('create', '/list/a')  # by somebody else: the next page knows
+    # The next page reflects a change by another client.
+    cli('create', '/list/a')
     equal(web('GET', '/v1/children/list?limit=1').json['children'], ['a'])
     page = web('GET', '/v1/children/list?limit=2&stat&after=n2497').json
     equal([child['stat']['children'] for child in page['children']], [0, 0])
 
 
-def test_subtrees() -> None:
+def test_a_large_subtree_can_be_searched_exported_and_deleted() -> None:
     creates = ','.join('{"op":"create","path":"/big/%d/%d"}' % (n, m)
                        for n in range(10) for m in range(999))
     parents = ','.join('{"op":"create","path":"/big/%d"}' % n
@@ -269,7 +273,7 @@ def test_deleting_the_system_subtree_keeps_the_quotas() -> None:
         equal(reply.status, 400, path)
 
 
-def test_an_export_of_long_nodes_to_a_slow_client() -> None:
+def test_an_export_of_large_znodes_reaches_a_slow_client() -> None:
     equal(web('POST', '/v1/node/long').status, 201)
     for n in range(8):
         equal(web('POST', '/v1/node/long/%d' % n, b'x' * 700000).status, 201)
@@ -277,13 +281,14 @@ def test_an_export_of_long_nodes_to_a_slow_client() -> None:
         link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
         link.connect((web.host, web.port))
         link.sendall(b'GET /v1/export/long HTTP/1.0\r\nHost: a\r\n\r\n')
-        for _ in range(3):  # they are answered behind the nodes
+        # The server answers these reads after those of the export.
+        for _ in range(3):
             equal(web('GET', '/v1/node/long').status, 200)
         got = link.makefile('rb').read()
     equal(json.loads(got.splitlines()[-1]), {'nodes': 9})
 
 
-def test_a_session_and_what_stands_on_it() -> None:
+def test_a_session_owns_ephemerals_and_locks_until_it_is_closed() -> None:
     made = web('POST', '/v1/session?timeout=30000')
     equal(made.status, 201)
     token = made.json['session']
@@ -313,14 +318,15 @@ def test_a_session_and_what_stands_on_it() -> None:
     equal(web('DELETE', '/v1/session', Corral_Session=token).status, 204)
     thread.join(90)
     assert waiting, 'the other one got no answer'
-    equal(waiting[0].status, 200)  # the other one's turn
+    equal(waiting[0].status, 200)  # The waiter acquires the lock.
     equal(web('HEAD', '/v1/node/mine').status, 404)
     gone = web('GET', '/v1/session', Corral_Session=token)
     equal((gone.status, gone.json['error']), (410, 'SESSION_EXPIRED'))
 
 
-def test_who_has_left_gets_no_lock() -> None:
-    """As clients do, and proxies, whose time-out is shorter than the wait."""
+def test_a_disconnected_waiter_leaves_the_lock_queue() -> None:
+    """Clients and proxies disconnect if their timeout is shorter than the
+    wait."""
     first, second = [
         {'Corral_Session': web('POST', '/v1/session?raw').body.decode()}
         for _ in range(2)]
@@ -340,7 +346,7 @@ def test_who_has_left_gets_no_lock() -> None:
              'the lock')
 
 
-def test_watches() -> None:
+def test_a_watch_streams_znode_and_subtree_events() -> None:
     web('POST', '/v1/node/w')
     events = web.events('/v1/watch?path=/w&tree=/w/deep')
     equal(next(events), ('ready', {}))
@@ -353,8 +359,8 @@ def test_watches() -> None:
     events.close()
 
 
-def test_a_watch_by_head_ends() -> None:
-    """A connection whose answer has no end serves nobody else."""
+def test_a_head_request_for_a_watch_completes() -> None:
+    """An endless response would block later requests on the connection."""
     link = http.client.HTTPConnection(web.host, web.port, timeout=60)
     for method, path in ('HEAD', '/v1/watch?path=/'), ('GET', '/v1/whoami'):
         link.request(method, path)
@@ -371,7 +377,7 @@ scgi_temp_path scgi; server { listen 127.0.0.1:%d;
 location / { proxy_pass %s; } } }"""
 
 
-def test_events_come_through_nginx_as_it_is_installed() -> None:
+def test_event_streams_pass_through_nginx_with_default_settings() -> None:
     nginx = shutil.which('nginx', path=os.environ['PATH'] + ':/usr/sbin')
     if nginx is None:
         raise named_tests.Skip('no nginx')
@@ -404,14 +410,15 @@ def watches_of(word: str) -> int:
     return int(found[1])
 
 
-def test_a_watch_whose_client_leaves_while_it_is_added() -> None:
+def test_a_watch_is_removed_if_its_client_leaves_during_setup() -> None:
     with CorralServer('4lw.commands.whitelist=*\n') as own, \
             Web('--servers', own.hosts) as api:
         equal(api('POST', '/v1/node/w').status, 201)
         os.kill(own.pid, signal.SIGSTOP)
         link = socket.create_connection((api.host, api.port))
         link.sendall(b'GET /v1/watch?path=/w HTTP/1.1\r\nHost: a\r\n\r\n')
-        equal(api('GET', '/v1').status, 200)  # so the first was taken, too
+        # This reply shows that the first request was also received.
+        equal(api('GET', '/v1').status, 200)
         link.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
                         struct.pack('ii', 1, 0))
         link.close()  # resets the connection
@@ -423,7 +430,7 @@ def test_a_watch_whose_client_leaves_while_it_is_added() -> None:
         wait_for(lambda: watches_of(own.word('wchs')) == 0, 'no watch')
 
 
-def test_identities() -> None:
+def test_requests_and_sessions_use_basic_authentication() -> None:
     bob = 'Basic ' + base64.b64encode(b'bob:secret').decode()
     equal(web('POST', '/v1/node/own?acl=creator', 'x',
               Authorization=bob).status, 201)
@@ -434,7 +441,7 @@ def test_identities() -> None:
     equal(web('GET', '/v1/node/own', Corral_Session=token).status, 200)
 
 
-def test_clients_that_wait_to_be_asked_for_a_password() -> None:
+def test_a_401_challenge_lets_clients_send_their_password() -> None:
     port = free_port()
     with CorralServer('admin.serverPort=%d\n'
                       'java.security.auth.login.config=%s\n'
@@ -450,7 +457,8 @@ def test_clients_that_wait_to_be_asked_for_a_password() -> None:
         with opener.open(api.url + '/v1/whoami', timeout=30) as answer:
             assert {'scheme': 'sasl', 'id': 'bob'} in json.loads(
                 answer.read())['ids']
-        # A browser must not ask beside the console's own form.
+        # A browser must not show its own prompt in addition to the console's
+        # form.
         page = api('GET', '/v1/whoami', Corral_Token='')
         equal((page.status, page.headers['WWW-Authenticate']),
               (401, 'Corral realm="Corral"'))
@@ -459,7 +467,7 @@ def test_clients_that_wait_to_be_asked_for_a_password() -> None:
             equal(json.loads(answer.read())['connections_shed'], 0)
 
 
-def test_a_wrong_method_is_told_the_right_ones() -> None:
+def test_a_wrong_method_receives_an_allow_header() -> None:
     equal([web(method, path).headers.get('Allow') for method, path in
            (('PATCH', '/v1/node/'), ('PUT', '/v1/watch'), ('POST', '/'))],
           ['GET, HEAD, POST, PUT, DELETE', 'GET, HEAD', 'GET, HEAD'])
@@ -471,18 +479,18 @@ def test_a_wrong_method_is_told_the_right_ones() -> None:
               ['GET, HEAD, POST', 'POST'])
 
 
-def test_options() -> None:
-    """HAProxy's "option httpchk" asks so whether a server is there."""
+def test_options_returns_the_allowed_methods() -> None:
+    """HAProxy's "option httpchk" uses OPTIONS for its health checks."""
     for path, allowed in (('/', 'GET, HEAD'), ('/v1/sync/', 'POST')):
         answer = web('OPTIONS', path)
         equal((answer.status, answer.headers['Allow'], answer.body),
               (204, allowed, b''))
-        # Pages of other sites learn that they may not.
+        # The absence of CORS headers denies access to other origins.
         assert not [name for name in answer.headers
                     if name.startswith('Access-Control')]
 
 
-def test_pages_of_other_sites() -> None:
+def test_cross_site_requests_are_rejected() -> None:
     own = web.url
     token = web('GET', '/v1').json['token']
     equal(web('POST', '/v1/node/s', Origin='http://evil.example').status, 403)
@@ -494,16 +502,17 @@ def test_pages_of_other_sites() -> None:
     equal(web('GET', '/v1/node/s', Host='evil.example').status, 421)
 
 
-def test_names_of_the_listener() -> None:
+def test_only_the_configured_host_names_are_accepted() -> None:
     with Web('--names', 'a.example,b.example', '--servers',
              server.hosts) as named:
         equal([named('GET', '/v1', Host=name).status for name in
                ('b.example:80', 'c.example')], [200, 421])
 
 
-def test_several_ensembles_and_none_that_answers() -> None:
+def test_the_gateway_serves_several_ensembles_while_one_is_down() -> None:
     with socket.socket() as closed:
-        closed.bind(('127.0.0.1', 0))  # and does not listen
+        # The socket does not listen, so it refuses connections.
+        closed.bind(('127.0.0.1', 0))
         ask_several('127.0.0.1:%d' % closed.getsockname()[1])
 
 
@@ -523,7 +532,7 @@ def ask_several(none: str) -> None:
         equal(several.stop(), 0)
 
 
-def test_inside_corrald() -> None:
+def test_the_api_works_when_embedded_in_corrald() -> None:
     port = free_port()
     config = 'admin.serverPort=%d\nmaxClientCnxns=3\n' % port
     with CorralServer(config) as own:
@@ -532,7 +541,7 @@ def test_inside_corrald() -> None:
         equal(Cli(own.hosts)('get', '/a'), 'x')
         equal(api('GET', '/v1/whoami').json['ids'],
               [{'scheme': 'ip', 'id': '127.0.0.1'}])
-        # Each session is a connection of its caller's address.
+        # Each session counts as a connection from the caller's address.
         tokens = [api('POST', '/v1/session?raw') for _ in range(2)]
         equal([made.status for made in tokens], [201, 201])
         events = api.events('/v1/watch?path=/a')
@@ -542,14 +551,15 @@ def test_inside_corrald() -> None:
         equal(next(events)[1]['type'], 'children')
         assert api('POST', '/v1/session').status == 503
         assert b'Corral' in api('GET', '/').body
-        equal(own.stop(), 0)  # with a stream and sessions open
+        equal(own.stop(), 0)  # A stream and two sessions are still open.
         events.close()
-        # They are closed with the server, and their nodes are gone.
+        # The shutdown has closed the sessions and deleted their ephemeral
+        # znodes.
         own.start()
         equal(Cli(own.hosts)('ls', '/a'), '')
 
 
-def test_the_console() -> None:
+def test_the_console_page_is_served_with_an_etag() -> None:
     page = web('GET', '/')
     equal(page.headers['Content-Type'], 'text/html; charset=utf-8')
     assert b'Corral' in page.body

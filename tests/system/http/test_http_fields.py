@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""The HTTP API and slips in its requests: each call with every parameter, key
-and header misspelt, twice, of another type, missing. All are refused by name
-and change nothing. The calls and their fields are read from the source: a new
-one fails here until it has a row."""
+"""Sends every HTTP API call with each parameter, key and header misspelled,
+duplicated, of the wrong type or missing. Each such request must be rejected
+with a message that names the field, and must change nothing. The calls and
+their fields are read from the source code, so a new one fails here until it
+has a row."""
 
 import json
 import os
@@ -32,11 +33,12 @@ def case_fixture() -> Iterator[None]:
 
 
 class Row(NamedTuple):
-    """A call that works. Each parameter and body is one for itself."""
+    """Describes a valid call. Each parameter and each body is tested
+    separately."""
     path: str
     parameters: Dict[str, str] = {}
     bodies: Tuple[Any, ...] = ()
-    needs: Tuple[str, ...] = ()  # parameters that it does not work without
+    needs: Tuple[str, ...] = ()  # the required parameters
 
 
 EVERYBODY = {'scheme': 'world', 'id': 'anyone', 'perms': 'cdrwa'}
@@ -54,7 +56,7 @@ CONDITIONS = {
     'name': 'n*', 'text': 'keep', 'kind': 'ttl,sequential', 'owner': '0x7',
     'larger': '5', 'smaller': '5', 'children': '5', 'older': '5',
     'newer': '5', 'unchanged': '5', 'changed_within': '5'}
-UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real one
+UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real cursor.
 AT = {'at': 'now'}
 ZXID = 'PAST'  # World.call() substitutes the zxid that created /past.
 PLAN = {'at': ZXID, 'nodata': ''}
@@ -121,12 +123,13 @@ CALLS = {
 OPTIONAL = {'version', 'sequential', 'acl', 'count', 'bytes', 'hard_count',
             'hard_bytes', 'path', 'tree', 'used_count', 'used_bytes'}
 OPTIONAL_DATA = ('create',)
-# Only lines of exports have them, which no call takes.
+# These keys occur only in exports, which no call accepts as input.
 EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat', 'fence',
             'trial'}
-# Parameters.
+# These sets classify the query parameters.
 ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
-NOT_EMPTY = {'name', 'text', 'user'}  # an unset variable must not choose all
+# An unset shell variable must not select everything.
+NOT_EMPTY = {'name', 'text', 'user'}
 HEX = {'owner', 'at', 'to', 'since', 'zxid', 'base', 'from'}
 SEVERAL = {'path', 'tree'}
 
@@ -137,7 +140,7 @@ def source(name: str) -> str:
         return file.read()
 
 
-def test_there_is_a_row_for_each_call() -> None:
+def test_every_route_and_field_has_a_test_row() -> None:
     rows = re.findall(
         r'\{"(\w*)", HTTP_(\w+),[\w\s|]+,\s*\w+,\s*"([^"]*)"\}',
         re.sub(r' "\s+"', ' ', source('gateway.c')))
@@ -159,10 +162,10 @@ def all_keys(value: Any) -> Generator[str, None, None]:
             yield from all_keys(item)
 
 
-# ---- what people get wrong -------------------------------------------------
+# ---- invalid variants ------------------------------------------------------
 
 class Pairs(List[Tuple[str, Any]]):
-    """An object whose keys may be there twice."""
+    """A JSON object that may contain duplicate keys."""
 
 
 def dump(value: Any) -> str:
@@ -177,14 +180,14 @@ def dump(value: Any) -> str:
 
 
 def slips_of_value(value: Any) -> Generator[Any, None, None]:
-    """Values of each other type."""
+    """Yields values of every other JSON type."""
     for other in ('x', '5', 5, 1.5, True, None, [], {}, [5], {'a': 1}):
         if type(other) is not type(value):
             yield other
 
 
 def slips(value: Any) -> Generator[Tuple[str, Any], None, None]:
-    """(the key that is wrong, the whole with it)"""
+    """Yields pairs of an invalid key and the whole value that contains it."""
     if isinstance(value, list):
         for i, item in enumerate(value):
             for key, wrong in slips(item):
@@ -194,7 +197,7 @@ def slips(value: Any) -> Generator[Tuple[str, Any], None, None]:
     for key, item in value.items():
         rest = [pair for pair in value.items() if pair[0] != key]
         for name in (key + 's', key.upper(), key + '_', ' ' + key):
-            # Without "op" it is not known which others there may be.
+            # Without "op", the server cannot tell which other keys are valid.
             yield key if key == 'op' else name, Pairs(rest + [(name, item)])
             yield name, Pairs(rest + [(name, item), (key, item)])
         yield key, Pairs([(key, item)] + rest + [(key, item)])
@@ -211,7 +214,7 @@ def slips(value: Any) -> Generator[Tuple[str, Any], None, None]:
 
 def slips_of_parameter(name: str, value: str) -> Generator[
         Tuple[str, str], None, None]:
-    """(the parameter that is wrong, the query)"""
+    """Yields pairs of an invalid parameter and the query that contains it."""
     sound = '%s=%s' % (name, quote(value)) if value else name
     for other in (name + 's', name.upper(), name + ' ', ''):
         yield other, sound + '&' + quote(other) + '=' + quote(value)
@@ -232,7 +235,7 @@ def slips_of_parameter(name: str, value: str) -> Generator[
 # ---- the calls -------------------------------------------------------------
 
 class World:
-    """Nodes for the calls to work on, and whether any of them changed."""
+    """Creates the znodes that the calls use, and detects changes to them."""
 
     def __init__(self) -> None:
         self.zxid = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
@@ -269,7 +272,7 @@ def refused(answer: Answer, word: str, what: Any) -> None:
 
 
 def query_of(row: Row, name: str, query: str) -> str:
-    """With the other parameters that the call needs."""
+    """Completes a query with the other parameters that the call requires."""
     return '?' + '&'.join([query] + [
         '%s=%s' % (other, row.parameters[other])
         for other in row.needs if other != name])
@@ -277,7 +280,7 @@ def query_of(row: Row, name: str, query: str) -> str:
 
 def requests(name: str, row: Row) -> Generator[
         Tuple[str, str, bytes], None, None]:
-    """(the word that the refusal has, the URL, the body)"""
+    """Yields the word that the error must contain, the URL and the body."""
     url = '/v1/' + name + row.path
     for parameter, value in row.parameters.items():
         for word, query in slips_of_parameter(parameter, value):
@@ -301,17 +304,17 @@ def requests(name: str, row: Row) -> Generator[
             yield key, url, dump(wrong).encode()
 
 
-def test_slips_are_refused_by_name_and_change_nothing() -> None:
+def test_invalid_fields_are_reported_and_change_nothing() -> None:
     count = 0
     for (method, name), row in CALLS.items():
         before = world.state()
         for word, url, body in requests(name, row):
             if word == 'path' and url == '/v1/' + name and (
                     method == 'GET' or name == 'sync'):
-                continue  # the root is meant
+                continue  # An omitted path means the root.
             refused(world.call(method, url, body), word, (method, url, body))
             count += 1
-        if method != 'GET':  # a condition that does not hold, or is not known
+        if method != 'GET':  # The condition is either false or unsupported.
             url = '/v1/' + name + row.path
             answer = world.call(method, url, b'', If_Match='"7"')
             assert answer.status in (400, 412), (method, url, answer)
@@ -319,9 +322,9 @@ def test_slips_are_refused_by_name_and_change_nothing() -> None:
     assert count > 900, count
 
 
-def test_what_programs_of_release_0_2_0_send() -> None:
-    """An empty object where nothing is to be said, and an answer that was
-    changed."""
+def test_requests_written_for_release_0_2_0_are_accepted() -> None:
+    """Such programs send an empty object where no body is needed, and send a
+    modified response back as a request."""
     web('POST', '/v1/node/rest', b'x')
     web('PUT', '/v1/quota/rest', '{"count":9}')
     quota = dict(web('GET', '/v1/quota/rest').json, count=8)
@@ -334,14 +337,14 @@ def test_what_programs_of_release_0_2_0_send() -> None:
         assert answer.status < 300, (path, answer)
 
 
-def test_a_condition_is_the_reason() -> None:
-    """Not what was wrong with the call before."""
+def test_a_failed_precondition_reports_its_own_error() -> None:
+    """The message must not be left over from the previous request."""
     web('GET', '/v1/node//n')
     answer = world.call('GET', '/v1/node/n', If_Match='"7"')
     equal(answer.json['message'], 'bad version: /n')
 
 
-def test_two_callers_in_one_request() -> None:
+def test_duplicate_authentication_headers_are_rejected() -> None:
     for name in ('Authorization', 'Corral-Login', 'Corral-Session'):
         with socket.create_connection((web.host, web.port)) as link:
             link.sendall(('DELETE /v1/node/n HTTP/1.0\r\nHost: a\r\n'
@@ -351,11 +354,13 @@ def test_two_callers_in_one_request() -> None:
         assert b' 400 ' in answer and name.encode() in answer, answer
 
 
-def test_the_same_calls_without_slips() -> None:
-    """So that what was refused above was refused for its slip."""
+def test_the_valid_form_of_each_call_succeeds() -> None:
+    """This proves that the invalid requests were rejected because of their
+    errors."""
     for (method, name), row in CALLS.items():
         if (method, name) in (('DELETE', 'session'), ('DELETE', 'sessions')):
-            continue  # the others need it; there is no such session
+            # The other calls need the session, and session 0x7 does not exist.
+            continue
         url = '/v1/' + name + row.path
         alone = [url + query_of(row, key, key + '=' + value)
                  for key, value in row.parameters.items() if value != UNKNOWN]
@@ -366,7 +371,8 @@ def test_the_same_calls_without_slips() -> None:
                 one = one.replace('/p?', '/p%d?' % i)
             if (method, name) == ('POST', 'lock'):
                 one = one.replace('/l?', '/other?')
-            if (method, name) == ('POST', 'undo'):  # a plan works once
+            # A plan can be applied only once.
+            if (method, name) == ('POST', 'undo'):
                 one = one.replace(ZXID, hex(web(
                     'PUT', '/v1/node/past', str(i)).json['stat']['mzxid']))
             for body in row.bodies or (b'',):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""The history by HTTP: logs, reads of the past, differences, plans,
-forgetting, and the answers of servers that do not know."""
+"""Tests the history through the HTTP API: logs, point-in-time reads, diffs,
+plans, redaction, and the responses of servers that lack the requested
+history."""
 
 import contextlib
 import json
@@ -43,7 +44,7 @@ def get(url: str, status: int = 200, login: str = '') -> Any:
 
 
 def create(path: str, data: Any = b'', login: str = '') -> str:
-    """These two give the zxid."""
+    """Creates a znode and returns the zxid. put() also returns the zxid."""
     return hex(call('POST', 'node%s?parents' % quote(path), data, 201,
                     login).json['stat']['mzxid'])
 
@@ -58,7 +59,7 @@ def multi(*ops: Dict[str, Any]) -> None:
 
 
 def log(url: str, login: str = '') -> List[Dict[str, Any]]:
-    """All pages."""
+    """Returns the changes from all pages."""
     changes, after = [], ''
     while True:
         page = get('log' + url + after, login=login)
@@ -80,7 +81,7 @@ def at_time(ms: int) -> str:
     return '@%d.%03d' % divmod(ms, 1000)
 
 
-def test_the_log_and_its_conditions() -> None:
+def test_the_log_lists_changes_and_applies_filters() -> None:
     create('/log', 'one')
     second = put('/log', b'\xff', ANNA)
     create('/log/child', 'x')
@@ -105,8 +106,8 @@ def test_the_log_and_its_conditions() -> None:
         equal(log('/log?recursive&' + query, SUPER), wanted)
 
 
-def test_reads_of_the_past_are_the_answers_of_then() -> None:
-    """With more nodes and data than one page of a server has."""
+def test_point_in_time_reads_match_the_original_responses() -> None:
+    """The znodes and their data exceed one page of a server's reply."""
     create('/past/job-', 'x')
     call('POST', 'node/past/job-?sequential', status=201)
     call('PUT', 'acl/past/job-', '"read"')
@@ -146,7 +147,7 @@ def test_reads_of_the_past_are_the_answers_of_then() -> None:
     equal(call('GET', 'node/copy?raw').body, b'\xfe' * 200000)
 
 
-def test_a_time_is_answered_with_its_zxid() -> None:
+def test_a_read_at_a_time_returns_the_matching_zxid() -> None:
     zxid = create('/timed', 'x')
     time = get('node/timed')['stat']['ctime']
     answer = get('node/timed?at=' + at_time(time))
@@ -155,7 +156,7 @@ def test_a_time_is_answered_with_its_zxid() -> None:
     assert '0x' in get('node/timed?at=%d' % time, 400)['message']
 
 
-def test_a_clock_that_went_back_is_named() -> None:
+def test_responses_report_a_clock_that_went_backward() -> None:
     with CorralServer(CONFIG, start=False) as shifted, contextlib.closing(
             ShimDisk(SHIM, shifted.data_dir,
                      power=False)) as clock:
@@ -177,14 +178,15 @@ def test_a_clock_that_went_back_is_named() -> None:
                   (b'first', 'went-back'))
 
 
-def test_an_export_whose_first_line_is_megabytes() -> None:
+def test_a_point_in_time_export_handles_a_line_of_megabytes() -> None:
     zxid = create('/quotes', '"' * 1000000)
     lines = call('GET', 'export/quotes?at=' + zxid).lines()
     equal((len(lines[1]['data']), lines[2]), (1000000, {'nodes': 1}))
 
 
-def test_clients_that_leave_take_no_place() -> None:
-    """More of them than may compare at once, in the middle of their calls."""
+def test_disconnected_clients_release_their_query_slots() -> None:
+    """More clients than the limit on concurrent comparisons disconnect during
+    their requests."""
     for i in range(8):
         zxid = create('/crowd/%d' % i, 'x' * 500000)
     with contextlib.ExitStack() as links:
@@ -200,7 +202,7 @@ def test_clients_that_leave_take_no_place() -> None:
     equal(len(call('GET', 'export/crowd?at=' + zxid).lines()), 11)
 
 
-def test_differences() -> None:
+def test_diff_reports_changed_and_deleted_znodes() -> None:
     create('/diff/gone', 'old')
     first = create('/diff/kept', 'same')
     second = put('/diff', 'new')
@@ -217,7 +219,7 @@ def test_differences() -> None:
     assert 'required parameter: at' in get('diff/diff', 400)['message']
 
 
-def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
+def test_a_plan_is_applied_only_if_nothing_has_changed() -> None:
     zxid = create('/plan', 'good')
     put('/plan', 'bad')
 
@@ -227,7 +229,7 @@ def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
         return 'revert/plan?at=%s&base=%s' % (plan['zxid'], plan['base'])
 
     def again() -> None:
-        """With the same data and version."""
+        """Recreates the znode with the same data and version."""
         call('DELETE', 'node/plan', status=204)
         create('/plan', 'good')
         put('/plan', 'bad')
@@ -252,7 +254,7 @@ def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
     equal(call('POST', url + '&base=' + applied).json['applied'], None)
 
 
-def test_undo_leaves_what_has_changed_since() -> None:
+def test_undo_skips_znodes_that_have_changed_since() -> None:
     create('/undo/a', 'a')
     create('/undo/b', 'b')
     multi(*({'op': 'set', 'path': '/undo/' + name, 'data': 'typo'}
@@ -265,7 +267,7 @@ def test_undo_leaves_what_has_changed_since() -> None:
     equal([get('node/undo/' + name)['data'] for name in 'ab'], ['a', 'mended'])
 
 
-def test_a_deleted_subtree_comes_back_with_its_acls() -> None:
+def test_undelete_restores_a_subtree_with_its_acls() -> None:
     for path in ('/tree/a/b', '/tree/c'):
         create(path, path)
     call('PUT', 'acl/tree/c', json.dumps(
@@ -292,7 +294,7 @@ def test_a_large_plan_is_applied_in_several_transactions() -> None:
     equal(len(get('node/large/b')['data']), 600000)
 
 
-def test_a_znode_that_is_too_large_is_shown_and_refused() -> None:
+def test_a_plan_with_an_oversized_znode_is_shown_but_rejected() -> None:
     create('/heavy/a', 'x' * 1048500)
     call('DELETE', 'tree/heavy')
     plan = get('undelete/heavy?nodata')
@@ -302,7 +304,7 @@ def test_a_znode_that_is_too_large_is_shown_and_refused() -> None:
     get('node/heavy', 404)
 
 
-def test_chapters_and_a_gap() -> None:
+def test_a_restore_starts_a_new_chapter_after_a_gap() -> None:
     create('/gap')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
@@ -318,7 +320,7 @@ def test_chapters_and_a_gap() -> None:
             'changes']], ['set', 'gap', 'created'])
 
 
-def test_a_server_without_history_and_then_with_one() -> None:
+def test_queries_fail_if_history_is_disabled_or_starts_later() -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as bare, \
             Web('--servers', bare.hosts) as other:
         for url in ('log', 'history', 'node?at=1m', 'export?at=1m',
@@ -346,9 +348,9 @@ def test_a_server_without_history_and_then_with_one() -> None:
             equal(answer.json['chapters'][0]['first'], chapter['first'])
 
 
-def test_all_servers_forget() -> None:
-    """By the API of a server. Callers from the servers' own address are
-    administrators, those from another one are not."""
+def test_redaction_applies_to_all_servers() -> None:
+    """Uses the embedded HTTP API. Only callers from the servers' own address
+    are administrators."""
     with NamedPorts(3, config='administrators=ip:127.0.0.1\n') as ensemble:
         apis = []
         for member in ensemble.servers:
@@ -383,7 +385,7 @@ def test_all_servers_forget() -> None:
                if one['problem']], [down.hosts])
 
 
-def test_it_ends_with_all_calls_answered() -> None:
+def test_the_gateway_exits_cleanly_after_all_requests() -> None:
     equal(web.stop(), 0)
 
 
