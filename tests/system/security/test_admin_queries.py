@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""The questions of operators (sessions, load, find, du, health) asked by
-somebody without rights, with slips, by many at once, and about clients that
-chose odd names: what each answer shows, byte for byte."""
+"""Checks the exact output of the administrative queries (sessions, load, find,
+du and health) for unprivileged callers, invalid arguments, concurrent callers
+and clients with unusual names."""
 
 import collections
 import json
@@ -40,12 +40,12 @@ def client(name: bytes = b'') -> zkwire.Conn:
 
 
 def ask(link: zkwire.Conn, op: str, **fields: Any) -> Any:
-    """The reply's error, or its body."""
+    """Returns the error code of the reply, or its body on success."""
     reply = link.ask(op, **fields)
     return reply.err or reply.body
 
 
-# ---- who may ask -----------------------------------------------------------
+# ---- permissions -----------------------------------------------------------
 
 def case_fixture() -> Iterator[None]:
     global server, api, somebody, administrator, owner, LOGIN, BASIC
@@ -79,7 +79,7 @@ def shows_nothing(answer: bytes, what: Any) -> None:
                            if name in answer], (what, answer)
 
 
-def test_somebody_without_rights() -> None:
+def test_an_unprivileged_client_sees_no_private_names() -> None:
     link = client()
     equal(ask(link, 'sessions'), NO_AUTH)
     equal(ask(link, 'endSession', session=owner.session), NO_AUTH)
@@ -108,14 +108,14 @@ def test_somebody_without_rights() -> None:
     equal(ask(owner, 'exists', path='/closed')['stat']['version'], 0)
 
 
-def test_an_administrator_sees_them() -> None:
-    """So that the names above were looked for where they would be."""
+def test_an_administrator_sees_the_private_names() -> None:
+    """This proves that the previous test searches the right output."""
     text = administrator('--json', 'sessions') + administrator('--json', 'top')
     for name in private_names()[1:]:
         assert name.decode() in text, (name, text)
 
 
-def test_below_a_chroot() -> None:
+def test_find_and_du_report_paths_relative_to_the_chroot() -> None:
     ask(client(), 'create', path='/part', data=b'')
     ask(client(), 'create', path='/part/in', data=b'')
     inside = Cli(server.hosts + '/part')
@@ -123,7 +123,7 @@ def test_below_a_chroot() -> None:
     equal([line['path'] for line in inside.json('du')], ['/', '/in'])
 
 
-def test_where_clients_have_to_log_in() -> None:
+def test_queries_need_authentication_if_sasl_is_required() -> None:
     port = free_port()
     with CorralServer('sessionRequireClientSASLAuth=true\n'
                       'java.security.auth.login.config=%s\n'
@@ -137,7 +137,7 @@ def test_where_clients_have_to_log_in() -> None:
             equal(Api('127.0.0.1', port)('GET', '/v1/' + page).status, 401)
 
 
-# ---- texts of users --------------------------------------------------------
+# ---- text that users control -----------------------------------------------
 
 ODD = ('\x1b]0;title\x07', '\x9b31m', '<img src=x onerror=alert(1)>',
        'two\r\nlines', '\u202etxt.exe', '\u2028', '"; $(touch odd) `id` \'',
@@ -145,7 +145,7 @@ ODD = ('\x1b]0;title\x07', '\x9b31m', '<img src=x onerror=alert(1)>',
 UNSEEN = re.compile('[\0-\x09\x0b-\x1f\x7f-\x9f\u2028-\u202e\ufeff]')
 
 
-def test_odd_names_are_escaped() -> None:
+def test_control_characters_in_names_are_escaped() -> None:
     crowd = [client(name.encode()) for name in ODD]
     crowd.append(client(b'\xff\xfe'))
     for name, link in zip(ODD, crowd):
@@ -166,8 +166,8 @@ def test_odd_names_are_escaped() -> None:
     equal(set(ODD) - ids, set())
 
 
-def test_long_names_are_cut() -> None:
-    """Otherwise some clients make the list too long for memory."""
+def test_long_identities_are_truncated() -> None:
+    """Otherwise, a few clients could make the list exhaust the memory."""
     link = client()
     for i in range(60):
         equal(ask(link, 'auth', scheme='digest',
@@ -178,8 +178,8 @@ def test_long_names_are_cut() -> None:
     link.close()
 
 
-def test_a_command_to_copy_does_what_it_says() -> None:
-    """It is made of the names of others' nodes."""
+def test_a_suggested_command_is_quoted_for_the_shell() -> None:
+    """The command contains znode names that other users have chosen."""
     with tempfile.TemporaryDirectory() as place, CorralServer() as one:
         link = zkwire.open_session(one.address)
         name = '/a $(touch odd)`touch odd`;touch odd&touch odd|*\'"\\'
@@ -196,9 +196,9 @@ def test_a_command_to_copy_does_what_it_says() -> None:
         equal(os.listdir(place), [])
 
 
-# ---- slips -----------------------------------------------------------------
+# ---- invalid arguments -----------------------------------------------------
 
-def test_a_slip_is_refused_and_nothing_changes() -> None:
+def test_invalid_arguments_are_rejected_and_change_nothing() -> None:
     held = client()
     session = '0x%x' % held.session
     for slip in ('x', '-1', '+7', '0x', '0', '0x' + '1' * 17, session + ' '):
@@ -212,14 +212,14 @@ def test_a_slip_is_refused_and_nothing_changes() -> None:
         equal(answer.status, 400)
         assert 'session' in answer.json['message'], answer
     for words in ('sessions --who=', 'sessions --address=', 'find --name=',
-                  'find --text=', 'du --name='):  # an unset variable
+                  'find --text=', 'du --name='):  # as if a variable were unset
         status, out, error = administrator.result(*words.split())
         equal((status, out), (2, b''))
         assert b'empty' in error, error
     equal(ask(held, 'exists', path='/')['stat']['version'], 0)
 
 
-def test_slips_in_records() -> None:
+def test_invalid_protocol_fields_are_rejected() -> None:
     link = client()
     equal(ask(link, 'auth', scheme=LOGIN.partition(':')[0],
               auth=LOGIN.partition(':')[2]), {})
@@ -230,16 +230,16 @@ def test_slips_in_records() -> None:
             ('find', {'name': 'x' * 257})):
         equal(ask(link, op, **dict({'path': '/'}, **fields)), BAD_ARGUMENTS)
     for path in ('a', '/zookeeper/', '//', '/zookeeper\0'):
-        equal(ask(link, 'find', path=path), NO_NODE)  # as all reads
+        # All reads return this code for an invalid path.
+        equal(ask(link, 'find', path=path), NO_NODE)
     equal(ask(link, 'find', path='/', walk=1 << 40), BEGIN_AGAIN)
     equal(ask(link, 'find', path='/', walk=-2), BEGIN_AGAIN)
     equal(ask(link, 'sessions', after='g,0x1'), BEGIN_AGAIN)
 
 
-# ---- many at once ----------------------------------------------------------
+# ---- concurrent queries ----------------------------------------------------
 
-def test_many_consoles() -> None:
-    """All operators look at once. Nobody is turned away."""
+def test_concurrent_console_queries_all_succeed() -> None:
     answers: Dict[int, int] = collections.Counter()
 
     def look(page: str) -> None:
@@ -256,9 +256,9 @@ def test_many_consoles() -> None:
         equal(answers, {200: 20})
 
 
-def test_many_searches() -> None:
-    """More than a server has room for, page by page in turn: each comes to
-    its end."""
+def test_concurrent_paginated_searches_all_complete() -> None:
+    """The searches request their pages in turn, and outnumber the searches
+    that a server can keep open."""
     link = client()
     ask(link, 'create', path='/part')
     for xid in range(5000):

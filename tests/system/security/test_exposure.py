@@ -103,7 +103,7 @@ def test_api_is_refused_when_client_addresses_are_verified() -> None:
         equal(server.https('/v1/node/a', ALICE), 403)
 
 
-def test_a_key_lifts_the_restriction() -> None:
+def test_unrestricted_api_lifts_the_tls_requirement() -> None:
     with Server(tls_only() + 'admin.unrestrictedApi=true\n') as server:
         equal(server.api()('POST', '/v1/node/a').status, 201)
 
@@ -164,7 +164,7 @@ def check_config(lines: str) -> Dict[str, str]:
         line.partition('=')[::2] for line in done.stdout.splitlines())}
 
 
-def test_prefixed_lines_cannot_weaken_the_server() -> None:
+def test_zookeeper_prefixed_keys_cannot_weaken_security() -> None:
     plain, secure = 'clientPort=2181\n', tls_only()
     for base, line in (
             (plain, 'skipACL=yes'), (plain, 'skipACL=true'),
@@ -184,7 +184,7 @@ def test_prefixed_lines_cannot_weaken_the_server() -> None:
         assert 'zookeeper.%s is ignored' % line.split('=')[0] in warning
 
 
-def test_other_prefixed_lines_are_applied() -> None:
+def test_harmless_zookeeper_prefixed_keys_are_applied() -> None:
     for line in ('tickTime=500', 'audit.enable=true', 'skipACL=no',
                  'reconfigEnabled=true', '4lw.commands.whitelist=ruok',
                  'ssl.clientAuth=need', 'clientPort=2182'):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Fences as an operator meets them: corral fence and /v1/fences, quotas beside
-them, and what copies, backups, exports and downgrades say about them."""
+"""Tests subtree ACLs from an operator's point of view: corral fence and
+/v1/fences, their interaction with quotas, and their handling in copies,
+backups, exports and downgrades."""
 
 import contextlib
 import json
@@ -26,7 +27,7 @@ READERS = {'scheme': 'world', 'id': 'anyone', 'perms': 'r'}
 
 
 class People:
-    """The command line in the hands of each."""
+    """Provides a command-line client for each kind of user."""
 
     def __init__(self, hosts: str) -> None:
         self.hosts = hosts
@@ -42,7 +43,8 @@ class People:
 
 @contextlib.contextmanager
 def alone(config: str = '') -> Iterator[Tuple[CorralServer, People]]:
-    """A server with the node /shop/cart."""
+    """Yields a standalone server with the znode /shop/cart, and its
+    clients."""
     with CorralServer(CONFIG + SUPER_CONFIG + config) as server:
         people = People(server.hosts)
         people.anybody('create', '-p', '/shop/cart', 'apples')
@@ -55,7 +57,7 @@ def says(cli: Cli, status: int, pattern: str, *words: str) -> None:
         words, code, err)
 
 
-def test_from_a_trial_to_a_fence_and_back() -> None:
+def test_a_subtree_acl_goes_from_dry_run_to_enforced_to_removed() -> None:
     with alone() as (_, people):
         root = people.root
         says(root, 0, 'no subtree ACLs found', 'fence', 'list')
@@ -91,8 +93,8 @@ def test_from_a_trial_to_a_fence_and_back() -> None:
         equal(root('ls', '/zookeeper'), 'config\nquota\n')
 
 
-def test_the_list_can_be_typed_again() -> None:
-    """With names that the nodes below /zookeeper/fences have to escape."""
+def test_listed_subtree_acls_can_be_used_as_arguments() -> None:
+    """The paths need escaping in the znode names below /zookeeper/fences."""
     with alone() as (_, people):
         paths = ['/', '/a%2Fb', '/a/b', '/try:ä b']
         for path in paths:
@@ -107,7 +109,7 @@ def test_the_list_can_be_typed_again() -> None:
         equal(trial['acl'], fence['acl'])
 
 
-def test_each_refusal_names_its_cause() -> None:
+def test_each_error_names_its_cause() -> None:
     with alone('administrators=digest:%s\n' % hashed(SHOP)) as (_, people):
         root = people.root
         for status, pattern, words in (
@@ -171,7 +173,7 @@ def test_an_administrator_is_told_what_else_is_required() -> None:
         assert 'only administrators' in answer.json['message'], answer
 
 
-def test_paths_are_those_of_the_chroot() -> None:
+def test_subtree_acl_paths_are_relative_to_the_chroot() -> None:
     with alone() as (_, people):
         below = People(people.hosts + '/shop')
         below.root('fence', 'set', '/', SHOP_ACL)
@@ -186,8 +188,8 @@ def test_paths_are_those_of_the_chroot() -> None:
             equal(web('GET', '/v1/fences', **basic(SUPER)).status, 400)
 
 
-def test_operators_at_the_same_time() -> None:
-    """One of them creates the parent, and one deletes it."""
+def test_concurrent_subtree_acl_changes_all_succeed() -> None:
+    """One command creates the parent znode, and another command deletes it."""
     with alone() as (_, people):
         for words, left in ((['set', 'read'], 4), (['remove'], 0)):
             running = [people.root.start('-q', 'fence', words[0], '/%d' % i,
@@ -196,7 +198,7 @@ def test_operators_at_the_same_time() -> None:
             equal(len(people.fences()), left)
 
 
-def test_refusals_are_summed_over_the_servers() -> None:
+def test_denied_requests_are_summed_over_all_servers() -> None:
     with NamedPorts(config='admin.serverPort=0\n').running() as servers:
         first = servers.followers()[0]
         first.corral('fence', 'set', '/shop', SHOP_ACL)
@@ -223,7 +225,7 @@ def test_refusals_are_summed_over_the_servers() -> None:
         equal(api('GET', '/v1/fences?refused', **login).json['whole'], False)
 
 
-def test_a_member_of_an_older_release() -> None:
+def test_a_server_of_an_older_release_prevents_subtree_acls() -> None:
     with Ensemble() as servers:
         servers.servers[0].config = 'peerProtocolVersion=2\n'
         servers.start().wait_serving()
@@ -232,7 +234,7 @@ def test_a_member_of_an_older_release() -> None:
         assert 'upgrade it' in text, text
 
 
-def test_by_http() -> None:
+def test_subtree_acls_can_be_managed_over_http() -> None:
     with alone() as (_, people), Web('--servers', people.hosts) as web:
         def call(method: str, path: str, acl: Any = None) -> Tuple[int, Any]:
             answer = web(method, '/v1/fences' + path,
@@ -264,7 +266,7 @@ def test_by_http() -> None:
         equal(people.fences(), [])
 
 
-def test_the_commands_of_the_docs() -> None:
+def test_the_documented_commands_succeed() -> None:
     with alone() as (server, people), Web('--servers', people.hosts) as web:
         people.root('deleteall', '/shop')
         for name, least in (('reference/http-api', 6),
@@ -287,7 +289,7 @@ def test_the_commands_of_the_docs() -> None:
 
 # ---- quotas ----------------------------------------------------------------
 
-def test_quotas_above_one_another() -> None:
+def test_nested_quotas_are_enforced_and_listed() -> None:
     with alone() as (_, people), Web('--servers', people.hosts) as web:
         cli = people.anybody
         cli('quota', 'set', '/shop', '-N', '4')
@@ -307,7 +309,7 @@ def test_quotas_above_one_another() -> None:
         equal(len(cli.json('quota', 'list')), 2)
 
 
-def test_who_changes_quotas() -> None:
+def test_only_administrators_change_quotas_under_a_subtree_acl() -> None:
     with alone() as (_, people), Web('--servers', people.hosts) as web:
         def is_open() -> bool:
             said = people.anybody.json('status')[0]['limits_open']
@@ -335,7 +337,7 @@ def test_who_changes_quotas() -> None:
 
 # ---- copies ----------------------------------------------------------------
 
-def test_walks_of_a_stranger() -> None:
+def test_recursive_commands_fail_at_a_protected_subtree() -> None:
     with alone() as (server, people):
         people.anybody('create', '/shop/open')
         people.root('fence', 'set', '/shop/cart', SHOP_ACL)
@@ -346,7 +348,7 @@ def test_walks_of_a_stranger() -> None:
         equal(people.stranger('ls', '/shop'), 'cart\nopen\n')
 
 
-def test_walks_skip_the_znodes_of_the_superuser() -> None:
+def test_recursive_listings_skip_superuser_only_znodes() -> None:
     with alone() as (_, people):
         people.root('fence', 'try', '/shop', SHOP_ACL)
         people.root('log', '--forget', '/shop/cart')
@@ -359,7 +361,7 @@ def test_walks_skip_the_znodes_of_the_superuser() -> None:
         people.stranger('export', '/zookeeper', status=6)
 
 
-def test_a_repair_of_all_acls_leaves_the_fences() -> None:
+def test_a_recursive_setacl_does_not_change_subtree_acls() -> None:
     with alone() as (_, people):
         people.root('fence', 'set', '/shop', SHOP_ACL)
         says(people.root, 0, 'subtree ACLs were not changed',
@@ -368,7 +370,7 @@ def test_a_repair_of_all_acls_leaves_the_fences() -> None:
              'get', '/shop/cart')
 
 
-def test_exports_and_backups_have_the_fences() -> None:
+def test_exports_and_backups_include_subtree_acls() -> None:
     with alone() as (server, people):
         root = people.root
         before, after, file = (os.path.join(server.directory, name)
@@ -414,7 +416,7 @@ def test_exports_and_backups_have_the_fences() -> None:
         people.stranger('get', '/shop/cart', status=6)
 
 
-def test_an_import_sets_the_fences() -> None:
+def test_an_import_sets_the_exported_subtree_acls() -> None:
     with alone() as (server, people):
         root = people.root
         file = os.path.join(server.directory, 'export')
@@ -462,7 +464,7 @@ def test_an_import_sets_the_fences() -> None:
         people.stranger('get', '/cart', status=6)
 
 
-def test_a_tenant_imports_below_a_fence() -> None:
+def test_a_tenant_can_import_below_a_subtree_acl() -> None:
     with alone() as (server, people):
         root, shop = people.root, people.shop
         file = os.path.join(server.directory, 'export')
@@ -524,7 +526,7 @@ def corrald(server: CorralServer, *words: str) -> str:
         check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 
-def test_the_ways_back_warn() -> None:
+def test_export_and_downgrade_warn_about_subtree_acls() -> None:
     with alone() as (server, people):
         people.root('fence', 'set', '/shop', SHOP_ACL)
         people.root('fence', 'try', '/tried', SHOP_ACL)
@@ -538,8 +540,8 @@ def test_the_ways_back_warn() -> None:
         people.stranger('get', '/shop/cart', status=6)
 
 
-def test_apache_before_and_after() -> None:
-    """It has no fences, whatever its tree has."""
+def test_subtree_acls_are_inactive_on_and_after_apache_zookeeper() -> None:
+    """ZooKeeper enforces no subtree ACLs, whatever its tree contains."""
     apache_server.require()
     apache = apache_server.ApacheServer(
         properties=['zookeeper.' + SUPER_CONFIG.strip()])

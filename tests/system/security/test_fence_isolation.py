@@ -22,7 +22,8 @@ from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, BELL, CLOSED, FENCE,
                                      OPCODES, QUOTA, SECRET, SUPER, Asker,
                                      Client, World, source)
 
-# Where single nodes are asked for: other spellings too, and the fence itself.
+# The paths for requests about a single znode. They include alternative
+# spellings, and the znode that stores the subtree ACL.
 PATHS = (HERE, CLOSED, GONE, LIMITS, FENCE, HERE + '/', '/' + HERE,
          BELL + '/../shop/here', FENCED)
 # Znodes that have a protected child.
@@ -36,7 +37,8 @@ Variants = Tuple[Dict[str, Any], ...]
 # ---- the client protocol ---------------------------------------------------
 
 def on_wire(ask: Callable[[Client], Any], stirred: bool = False) -> Ask:
-    """stirred: with the events of the changes that follow."""
+    """If stirred is true, the result includes the events that subsequent
+    changes trigger."""
     def asks(asker: Asker) -> Any:
         with asker.client() as client:
             answer = ask(client)
@@ -49,7 +51,8 @@ def on_wire(ask: Callable[[Client], Any], stirred: bool = False) -> Ask:
 
 
 def op(name: str, *variants: Dict[str, Any], paths: Any = PATHS) -> Ask:
-    """At each path, with each variant of the other fields."""
+    """Sends the operation for each path, with each variant of the other
+    fields."""
     variants = variants or ({},)
     return on_wire(lambda client: [
         client.ask(name, path=path, **fields)
@@ -66,7 +69,7 @@ def internal(name: str) -> Row:
 
 
 def in_multi(name: str, *parts: str) -> Ask:
-    """Each part alone, and behind one that is allowed."""
+    """Sends each operation alone, and after an operation that is allowed."""
     first = ('getData' if name == 'multiRead' else 'check', {'path': BELL})
     return on_wire(lambda client: [
         client.ask(name, ops=[first] * before + [(part, {'path': path})])
@@ -90,7 +93,8 @@ def alone_and_in_multi(name: str, *variants: Dict[str, Any],
 
 
 def set_watches(name: str, *lists: str) -> Ask:
-    """As after a short and after a long time without a connection."""
+    """Restores the watches as a client does after a short and after a long
+    disconnection."""
     def since(zxid: int) -> Ask:
         return on_wire(lambda client: client.ask(name, zxid=zxid, **{
             kind: PATHS + (ABOVE,) for kind in lists}), stirred=True)
@@ -137,8 +141,8 @@ def end_resident(asker: Asker) -> Any:
 
 
 def history(question: int, *options: int) -> Ask:
-    """About the moments before and after changes. Earlier ones have seen both
-    worlds, so only the secret is looked for in a log of them."""
+    """Queries the points in time before and after a change. Older history
+    covers both worlds, so its log is only searched for the secret."""
     def told(wire: h.Wire, path: str, **fields: Any) -> Any:
         answer = wire.query(question, path, **fields)
         return answer['error'], answer['outcome'], answer.get('notes'), [
@@ -168,7 +172,7 @@ def forget_nothing(asker: Asker) -> Any:
 
 
 def chapters(asker: Asker) -> Any:
-    """Their sizes are totals, and for administrators."""
+    """The sizes of chapters are totals, which only administrators can see."""
     with h.Wire(asker.server.address, asker.login) as wire:
         return [{(chapter['cause'], chapter['bytes'] > 0) for chapter in
                  wire.page(h.CHAPTERS, path)['chapters']}
@@ -333,8 +337,8 @@ def multi_of(*kinds: str) -> Ask:
 
 
 def of_the_past(route: str, *queries: str, paths: Any = ROOTS) -> Ask:
-    """In queries {zxid} has changed BELL and nodes behind the fence, and
-    {before} is the moment before. Earlier history has seen both worlds."""
+    """In the queries, {zxid} is a change to BELL and protected znodes, and
+    {before} is the previous zxid. Older history covers both worlds."""
     def asks(asker: Asker) -> Any:
         asker.world.stir()
         zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
@@ -423,17 +427,17 @@ HTTP = {
 }
 
 
-# ---- four-letter words and the admin server's pages ------------------------
+# ---- four-letter commands and the admin server's pages ---------------------
 
 def admin_table() -> Dict[str, str]:
-    """Each command and page, with its word or ''."""
+    """Maps each command and page to its four-letter command, or to ''."""
     return {name: word for word, name in re.findall(
         r'\{(?:"(\w{4})"|NULL),\s*\{"([/\w]+)"',
         source('server/admin/commands.c'))}
 
 
 def command(name: str) -> Ask:
-    """By HTTP, and as a word if it has one."""
+    """Runs a command over HTTP, and as a four-letter command if one exists."""
     word = admin_table().get(name)
     url = name if name.startswith('/') else '/commands/' + name
     return lambda asker: (asker.http('GET', url),
@@ -441,7 +445,8 @@ def command(name: str) -> Ask:
 
 
 def ephemerals_of_dump(asker: Asker) -> Any:
-    """The other parts are lists of sessions and connections."""
+    """Returns only the ephemeral znodes, because the other parts of the dump
+    list sessions and connections."""
     (_, _, page), text = command('dump')(asker)
     return (list(json.loads(page)['session_id_to_ephemeral_paths'].values()),
             re.findall('ephemeral nodes dump.*Connections dump', text, re.S),
@@ -480,25 +485,25 @@ def script_fixture() -> Iterator[None]:
         yield
 
 
-def test_the_client_protocol() -> None:
+def test_no_client_operation_bypasses_a_subtree_acl() -> None:
     equal(len(OPCODES), source('proto/client_ops.def').count('\nOP('))
     check(world, PROTOCOL, set(OPCODES))
 
 
-def test_the_questions_of_the_history() -> None:
+def test_no_history_query_bypasses_a_subtree_acl() -> None:
     questions = source('proto/history.h').split('enum zk_history_question')[1]
     check(world, HISTORY, set(re.findall(r'^    ZK_HISTORY_(\w+)',
                                          questions.split('};')[0], re.M)))
 
 
-def test_the_http_api() -> None:
+def test_no_http_route_bypasses_a_subtree_acl() -> None:
     routes = re.findall(r'\{"([^"]*)",\s*HTTP_(\w+),',
                         source('http/gateway/gateway.c'))
     check(world, HTTP,
           {'%s %s' % (method, name or '/') for name, method in routes})
 
 
-def test_words_and_pages() -> None:
+def test_no_admin_command_bypasses_a_subtree_acl() -> None:
     check(world, ADMIN, set(admin_table()))
 
 

@@ -176,7 +176,8 @@ COMMANDS = {
                      'leader move', 'upgrade finish'), MEMBERS),
     **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe'),
                     not_asked('asks no server')),
-    'restore': Row(restore, SUPER),  # the last: it ends all sessions
+    # This row is last, because a restore closes all sessions.
+    'restore': Row(restore, SUPER),
 }
 
 
@@ -191,7 +192,7 @@ def script_fixture() -> Iterator[None]:
         yield
 
 
-def test_the_command_line() -> None:
+def test_no_cli_command_bypasses_a_subtree_acl() -> None:
     tables = [table for path in glob.glob(SOURCE + '/tools/corral/**/*.c',
                                           recursive=True)
               for table in re.findall(

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""kazoo, Apache's Java client, Curator and corral do their usual work inside a
-fence, with nothing but a login. Then the quota is full and each server dies in
-turn: sessions, locks and watches go on, and so does work that adds nothing."""
+"""Tests that kazoo, Apache's Java client, Curator and corral need only
+credentials to work normally under a subtree ACL. The quota is then exhausted,
+and each server is killed in turn. Sessions, locks and watches survive, and
+writes that do not increase the usage still succeed."""
 
 import contextlib
 import logging
@@ -38,7 +39,7 @@ def kazoo(team: Team) -> Kazoo:
                  command_retry={'max_tries': -1, 'deadline': DEADLINE})
 
 
-def test_kazoo() -> None:
+def test_kazoo_works_under_a_subtree_acl_and_a_full_quota() -> None:
     with Team() as team, kazoo(team) as a, kazoo(team) as b:
         a.create('/config/color', b'0', makepath=True)
         b.sync('/')
@@ -71,7 +72,7 @@ def test_kazoo() -> None:
             equal(change.commit(), ['/slot-%d' % (i + 1), True])
             equal(held.contenders(), ['a', 'b'])
 
-        # A new session has the room that the old one leaves.
+        # A new session can use the quota that the old session has freed.
         a.restart()
         wait_for(lambda: waiting.is_acquired, 'the lock')
         party = a.Party('/party', 'a')
@@ -98,13 +99,14 @@ def java_works(team: Team, java: JavaClient) -> None:
     equal(java.ask('get /color watch'), '0 0 0')
     for i in team.failovers():
         equal(java.retry('get /me'), 'x 0 ' + session)
-        raise_event(i)  # of the watch that the last connection has set
+        # This triggers the watch that the previous connection set.
+        raise_event(i)
         equal(java.ask('multi create:/slot-%d:x delete:/slot-%d' % (i + 1, i)),
               'done done')
         assert java.ask('get /color watch').startswith('%d ' % i)
 
 
-def test_java() -> None:
+def test_java_client_works_under_a_subtree_acl_and_a_full_quota() -> None:
     needs_java()
     with Team() as team, contextlib.closing(
             JavaClient(team.hosts + '/shop')) as java:
@@ -115,7 +117,7 @@ def test_java() -> None:
         java_works(team, java)
 
 
-def test_curator() -> None:
+def test_curator_works_under_a_subtree_acl_and_a_full_quota() -> None:
     needs_java()
     kinds = ('lock', 'write', 'semaphore', 'leader')
     with Team() as team, curator_agent(team.hosts, SHOP) as curator:
@@ -127,12 +129,13 @@ def test_curator() -> None:
                 curator_new(curator, name, kind, '/shop/recipes/' + kind)
             curator.ask('acquire %s0 -1' % kind)
             equal(curator.wait('acquired %s0' % kind), 'CORRAL_OK')
-            # One who waits for a semaphore holds its lock, too.
+            # A waiter for a semaphore also holds the semaphore's internal
+            # lock.
             wanted = nodes() + (2 if kind == 'semaphore' else 1)
             curator.ask('acquire %s1 -1' % kind)
             wait_for(lambda: nodes() == wanted, 'the second in line')
 
-        # A lock's node has an address in it from its second use on.
+        # From the second use of a lock on, its znode contains an address.
         team.fill(spare_bytes=100)
         for i in team.failovers():
             old, next = i % 2, (i + 1) % 2
@@ -161,7 +164,7 @@ def corral_works(team: Team, cli: Cli) -> None:
     holder.end()
 
 
-def test_corral() -> None:
+def test_the_cli_works_under_a_subtree_acl_and_a_full_quota() -> None:
     with Team() as team:
         corral_works(team, Cli(team.hosts, CORRAL_AUTH='digest:' + SHOP))
     with Team(SASL, 'sasl:shop:cdrwa') as team:

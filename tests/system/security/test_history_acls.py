@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""The history tells nothing that a get would not tell, and says who made a
-change to administrators only. Each test hides a secret in its own subtree,
-and asks every question about every zxid since.
+"""Tests that the history reveals nothing that a read would not reveal, and
+shows the author of a change only to administrators. Each test hides a secret
+in its own subtree, and runs every query for every later zxid.
 
 CORRALD_RELEASED is the corrald of release 0.2.0, for a mixed ensemble."""
 
@@ -60,7 +60,7 @@ def fence_of(path: str) -> str:
 
 
 def told(login: str, first: int, paths: Sequence[str]) -> bytes:
-    """The bytes of all replies."""
+    """Runs every query, and returns the bytes of all replies."""
     replies = b''
     with h.Wire(server.address, login) as wire:
         for zxid in range(first - 1, root.must('sync', path='/').zxid + 1):
@@ -82,13 +82,14 @@ def told(login: str, first: int, paths: Sequence[str]) -> bytes:
 
 
 def expect_hidden(first: int, *paths: str, secret: bytes = SECRET) -> None:
-    """From anybody and from administrators, but not from the team."""
+    """Checks that the secret is hidden from anonymous clients and
+    administrators, but not from the team that owns it."""
     for login in '', ADMINISTRATOR:
         assert secret not in told(login, first, ('/',) + paths), login
     assert secret in told(SHOP, first, paths)
 
 
-def test_a_node_that_was_closed_then() -> None:
+def test_a_past_acl_hides_past_data() -> None:
     first = create('/then', SECRET, CLOSED)
     put('/then', b'public')
     set_acl('/then', OPEN_ACL)
@@ -96,14 +97,14 @@ def test_a_node_that_was_closed_then() -> None:
     assert b'public' in told('', first, ['/then'])
 
 
-def test_a_node_that_is_closed_now() -> None:
+def test_the_current_acl_hides_past_data() -> None:
     first = create('/now', SECRET)
     assert SECRET in told('', first, ['/now'])
     set_acl('/now', CLOSED)
     expect_hidden(first, '/now')
 
 
-def test_names_below_a_parent_that_was_closed_then() -> None:
+def test_a_past_acl_of_the_parent_hides_child_names() -> None:
     first = create('/above', b'', CLOSED)
     create('/above/secret')
     delete('/above/secret')
@@ -111,7 +112,7 @@ def test_names_below_a_parent_that_was_closed_then() -> None:
     expect_hidden(first, '/above')
 
 
-def test_names_below_a_parent_that_is_closed_now() -> None:
+def test_the_current_acl_of_the_parent_hides_past_child_names() -> None:
     first = create('/over')
     create('/over/a')
     create('/over/a/secret')
@@ -122,7 +123,7 @@ def test_names_below_a_parent_that_is_closed_now() -> None:
     expect_hidden(first, '/over')
 
 
-def test_a_fence_of_then() -> None:
+def test_a_past_subtree_acl_hides_past_data() -> None:
     first = create('/was')
     create(fence_of('/was'), b'', CLOSED)
     create('/was/x', SECRET)
@@ -133,7 +134,7 @@ def test_a_fence_of_then() -> None:
     assert b'public' in told('', first, ['/was'])
 
 
-def test_a_fence_of_now() -> None:
+def test_a_current_subtree_acl_hides_past_data() -> None:
     first = create('/is')
     create('/is/x', SECRET)
     create('/is/secret')
@@ -142,16 +143,17 @@ def test_a_fence_of_now() -> None:
     expect_hidden(first, '/is', '/is/x')
 
 
-def test_a_deleted_node_keeps_its_last_acl() -> None:
+def test_a_deleted_znode_is_protected_by_its_last_acl() -> None:
     first = create('/last', SECRET)
     set_acl('/last', CLOSED)
     delete('/last')
     expect_hidden(first, '/last')
-    create('/last')  # another node, which opens nothing
+    # A new znode at the same path does not expose the old znode.
+    create('/last')
     expect_hidden(first, '/last')
 
 
-def test_a_deleted_node_needs_its_nearest_living_parent() -> None:
+def test_a_deleted_znode_is_protected_by_its_nearest_ancestor() -> None:
     first = create('/living')
     create('/living/a')
     create('/living/a/b', SECRET)
@@ -161,7 +163,7 @@ def test_a_deleted_node_needs_its_nearest_living_parent() -> None:
     expect_hidden(first, '/living/a', '/living/a/b')
 
 
-def test_hashes_need_the_right_to_administer_then_and_now() -> None:
+def test_hashes_require_past_and_current_admin_permission() -> None:
     readable = CLOSED + [(1, 'world', 'anyone')]
     secret = hashed(SHOP).split(':')[1].encode()
     first = create('/hash-then', b'', readable)
@@ -172,8 +174,8 @@ def test_hashes_need_the_right_to_administer_then_and_now() -> None:
     assert b'shop:x' in told('', first, ['/hash-then'])
 
 
-def test_nobody_is_told_a_password() -> None:
-    """Of a session, or the hash of a login."""
+def test_the_history_never_reveals_passwords() -> None:
+    """This covers session passwords, and user passwords and their hashes."""
     first = create('/password')
     with h.Wire(server.address, 'eve:letmein') as wire:
         wire.must('create', path='/password/e', flags=1)
@@ -184,7 +186,7 @@ def test_nobody_is_told_a_password() -> None:
         assert secret not in replies
 
 
-def test_who_is_for_administrators() -> None:
+def test_only_administrators_see_authors() -> None:
     first = create('/who')
     with h.Wire(server.address, 'mallory:pw', '127.0.0.77') as wire:
         wire.must('create', path='/who/e', flags=1)
@@ -198,10 +200,11 @@ def test_who_is_for_administrators() -> None:
             b'mallory', b'127.0.0.77',
             wire.session.to_bytes(8, 'big', signed=True))],
             [login == ADMINISTRATOR] * 3)
-        assert session in replies  # a stat's ephemeralOwner
+        # The ID appears as the ephemeralOwner of a stat.
+        assert session in replies
 
 
-def test_only_who_may_read_all_of_it_makes_the_history_forget() -> None:
+def test_redaction_requires_read_access_to_the_whole_subtree() -> None:
     first = create('/forget')
     create('/forget/x', SECRET)
     create(fence_of('/forget/x'), b'', CLOSED)
@@ -215,8 +218,8 @@ def test_only_who_may_read_all_of_it_makes_the_history_forget() -> None:
     assert SECRET not in told(SUPER, first, ['/forget'])
 
 
-def test_hidden_changes_ring_no_bell() -> None:
-    """A server looks at all that wait at once, the oldest first."""
+def test_hidden_changes_trigger_no_change_feed_notification() -> None:
+    """A server checks all waiting subscriptions together, oldest first."""
     def rung() -> List[bytes]:
         wire.must('sync', path='/')
         return [event.body['path'] for event in wire.events]
@@ -241,13 +244,13 @@ def test_hidden_changes_ring_no_bell() -> None:
 
 
 def whos(wire: h.Wire, path: str) -> List[Any]:
-    """Oldest first."""
+    """Returns the authors of the changes to a znode, oldest first."""
     wire.must('sync', path='/')
     return [entry['who'] for entry in wire.query(h.LOG, path)['entries'][::-1]
             if entry['kind'] != h.GAP]
 
 
-def test_a_caller_by_http_has_his_own_address() -> None:
+def test_an_http_change_is_attributed_to_the_callers_address() -> None:
     create('/http')
     for source in '127.0.0.8', '127.0.0.9':
         link = http.client.HTTPConnection(server.host, HTTP_PORT, timeout=60,
@@ -259,7 +262,7 @@ def test_a_caller_by_http_has_his_own_address() -> None:
           [b'127.0.0.8 digest:shop', b'127.0.0.9 digest:shop'])
 
 
-def test_the_end_of_a_session_is_by_who_asked_for_it() -> None:
+def test_a_session_close_is_attributed_to_its_requester() -> None:
     sessions = [h.Wire(server.address, 'own:pw', timeout_ms=timeout)
                 for timeout in (30000, 30000, 2000)]
     for number, wire in enumerate(sessions):
@@ -274,8 +277,9 @@ def test_the_end_of_a_session_is_by_who_asked_for_it() -> None:
           [[own, own], [own, b'127.0.0.5 digest:ops'], [own, None]])
 
 
-def test_an_older_release_skips_who_and_writes_none() -> None:
-    """Its clients are named while a newer server leads."""
+def test_an_older_leader_records_no_authors() -> None:
+    """The authors of writes through the older server are recorded while a
+    newer server leads."""
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
         raise named_tests.Skip('CORRALD_RELEASED is not set')
@@ -289,7 +293,7 @@ def test_an_older_release_skips_who_and_writes_none() -> None:
             for member in mixed.servers:
                 member.stop()
             for member in mixed.servers[0], mixed.servers[1 + old_leads]:
-                member.start()  # of two equals the higher number leads
+                member.start()  # With equal zxids, the higher server ID wins.
             equal(mixed.leader() is old, old_leads)
             mixed.servers[2 - old_leads].start()
             mixed.wait_serving()

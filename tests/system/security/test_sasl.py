@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""SASL with unmodified clients: kazoo, and Apache's Java shell with a
-password, a keytab and the tickets of kinit; and with corral. The KDC is the
-test's own."""
+"""Tests SASL with corral and with unmodified clients: kazoo, and Apache's Java
+shell with a password, a keytab or tickets from kinit. The tests start their
+own KDC."""
 
 import base64
 import contextlib
@@ -69,13 +69,13 @@ class Scene:
                           'password': password})
         if states is None:
             client.start(timeout=DEADLINE)
-        else:  # a refusal may be quicker than start()
+        else:  # A rejection may arrive before start() returns.
             client.add_listener(states.append)
             client.start_async()
         return client
 
     def java(self, port: int, name: str, module: str) -> List[str]:
-        """Who the shell is to the server and in an ACL."""
+        """Returns the Java shell's identity as an ACL and whoami report it."""
         done = subprocess.run(
             ['java', '-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8',
              '-cp', apache_server.class_path(),
@@ -100,7 +100,7 @@ class Scene:
 scene: Scene = named_tests.UNSET
 
 
-def test_kazoo_with_a_password() -> None:
+def test_kazoo_authenticates_with_a_password() -> None:
     port = scene.server.port
     bob = scene.kazoo(port, 'bob', 'bobs')
     bob.create('/bobs', b'x', acl=[
@@ -119,8 +119,9 @@ def test_kazoo_with_a_password() -> None:
         client.close()
 
 
-def test_names_and_passwords_of_all_letters() -> None:
-    """ZooKeeper refuses kazoo's, which are hashed as they are."""
+def test_non_ascii_names_and_passwords_are_accepted() -> None:
+    """ZooKeeper rejects such credentials from kazoo, which hashes them without
+    conversion."""
     for name, password in LETTERS:
         client = scene.kazoo(scene.server.port, name, password)
         client.create('/' + name, acl=[
@@ -140,7 +141,7 @@ def expect_refusal(port: int, password: str) -> None:
     client.close()
 
 
-def test_kazoo_with_a_wrong_password() -> None:
+def test_a_wrong_password_is_rejected_and_not_logged() -> None:
     server = scene.server
     expect_refusal(server.port, 'guess')
     server.wait_log('event=sasl_failed reason="wrong password" user=bob',
@@ -149,7 +150,7 @@ def test_kazoo_with_a_wrong_password() -> None:
     assert 'guess' not in log and 'bobs' not in log, log
 
 
-def test_users_change_while_it_serves() -> None:
+def test_sighup_reloads_the_sasl_users() -> None:
     server = scene.server
     log_in = scene.kazoo
     path = os.path.join(scene.realm.dir, 'server.conf')
@@ -174,18 +175,18 @@ def test_users_change_while_it_serves() -> None:
     carl.close()
 
 
-def test_kazoo_where_there_is_no_sasl() -> None:
-    """It would ask for ever."""
+def test_a_server_without_sasl_rejects_a_sasl_client() -> None:
+    """Otherwise, kazoo would retry forever."""
     with CorralServer() as server:
         expect_refusal(server.port, 'bobs')
 
 
-def test_java_with_a_password() -> None:
+def test_java_authenticates_with_a_password() -> None:
     assert scene.java(scene.server.port, 'password', DIGEST +
                       'username="jürgen" password="käse";') == ['jürgen'] * 2
 
 
-def test_java_with_tickets_of_kinit() -> None:
+def test_java_authenticates_with_tickets_from_kinit() -> None:
     scene.realm.log_in('bob', scene.users)
     cache = scene.realm.env['KRB5CCNAME'][len('FILE:'):]
     assert scene.java(
@@ -194,7 +195,7 @@ def test_java_with_tickets_of_kinit() -> None:
     ) == ['bob@' + kerberos.REALM] * 2
 
 
-def test_java_with_a_keytab_is_who_it_is_to_apache() -> None:
+def test_a_java_keytab_yields_the_same_identity_as_on_zookeeper() -> None:
     module = KERBEROS + ('useKeyTab=true storeKey=true keyTab="%s" '
                          'principal="app/host1@%s";' %
                          (scene.users, kerberos.REALM))
@@ -213,7 +214,7 @@ def test_java_with_a_keytab_is_who_it_is_to_apache() -> None:
 
 def corral(*options: str, status: int = 0, port: int = 0,
            **env: str) -> str:
-    """What whoami says, or the error."""
+    """Returns the output of corral whoami, or its error message."""
     done = capture([CORRAL, '-s', 'localhost:%d' % (port or scene.server.port),
                     '-t', '%ds' % DEADLINE, *options, 'whoami'], status=status,
                    env={**os.environ, **scene.realm.env, **env},
@@ -221,14 +222,14 @@ def corral(*options: str, status: int = 0, port: int = 0,
     return done.stderr if status else done.stdout
 
 
-def test_corral_with_a_password() -> None:
+def test_the_cli_authenticates_with_a_password() -> None:
     assert 'sasl:bob\n' in corral('--sasl', 'DIGEST-MD5:bob',
                                   CORRAL_SASL_PASSWORD='bobs')
     assert 'SASL authentication failed' in corral(
         '--sasl', 'DIGEST-MD5:bob', status=6, CORRAL_SASL_PASSWORD='guess')
 
 
-def test_http_with_a_password() -> None:
+def test_the_http_api_authenticates_with_a_sasl_password() -> None:
     with Web('--servers', scene.server.hosts) as web:
         def call(password: str, **headers: str) -> Answer:
             user = base64.b64encode(b'bob:' + password.encode()).decode()
@@ -244,8 +245,9 @@ def test_http_with_a_password() -> None:
         assert call('bobs', Corral_Login='other').status == 400
 
 
-def test_corral_with_tickets_and_a_keytab() -> None:
-    """Whose tickets it has, and whose it gets."""
+def test_the_cli_authenticates_with_tickets_or_a_keytab() -> None:
+    """The identity comes from the ticket cache, unless a keytab is
+    specified."""
     scene.realm.log_in('bob', scene.users)
     assert 'sasl:bob@%s\n' % kerberos.REALM in corral('--sasl', 'GSSAPI')
     for user in '', ':app/host1':
@@ -279,11 +281,13 @@ class Mechanism(ctypes.Structure):  # gss_OID_desc
 
 
 KRB5 = b'\x2a\x86\x48\x86\xf7\x12\x01\x02\x02'
-SPNEGO = b'\x2b\x06\x01\x05\x05\x02'  # stands for any mechanism there is
+# SPNEGO represents any mechanism other than Kerberos.
+SPNEGO = b'\x2b\x06\x01\x05\x05\x02'
 
 
 def offered_layers(mechanism: bytes) -> Optional[bytes]:
-    """By a client that does what RFC 4752 says; None: refused."""
+    """Authenticates as RFC 4752 specifies. Returns the security layers that
+    the server offers, or None if the server rejects the client."""
     gss = ctypes.CDLL('libgssapi_krb5.so.2')
     by = ctypes.byref
     status, name = ctypes.c_uint32(), ctypes.c_void_p()
@@ -321,8 +325,8 @@ def offered_layers(mechanism: bytes) -> Optional[bytes]:
     return ctypes.string_at(out.bytes, out.size)
 
 
-def test_a_client_that_goes_by_the_standard() -> None:
-    """No layer, so no size of its messages; and Kerberos only."""
+def test_gssapi_offers_no_security_layer_and_rejects_spnego() -> None:
+    """Without a security layer, the maximum message size must be zero."""
     scene.realm.log_in('bob', scene.users)
     os.environ.update(scene.realm.env)
     assert offered_layers(KRB5) == b'\1\0\0\0'
@@ -337,8 +341,8 @@ def test_a_server_with_only_kerberos_accepts_no_password() -> None:
                CORRAL_SASL_PASSWORD='old')
 
 
-def test_used_tickets_need_no_file() -> None:
-    """Else Kerberos would write one to TMPDIR."""
+def test_the_kerberos_replay_cache_needs_no_file() -> None:
+    """By default, Kerberos would write the replay cache to TMPDIR."""
     scene.realm.log_in('bob', scene.users)
     with kerberos_server('memory', 'zookeeper/localhost', scene.key,
                          TMPDIR='/nonexistent') as server:
@@ -346,7 +350,7 @@ def test_used_tickets_need_no_file() -> None:
             assert 'sasl:bob@' in corral('--sasl', 'GSSAPI', port=server.port)
 
 
-def test_the_log_has_the_reason_of_kerberos() -> None:
+def test_the_log_includes_the_kerberos_error() -> None:
     def expect(server: CorralServer, *reason: str) -> None:
         with server:
             corral('--sasl', 'GSSAPI', '--sasl-service', 'web/localhost',
@@ -372,7 +376,8 @@ def test_the_log_has_the_reason_of_kerberos() -> None:
 
 
 def test_the_default_realm_is_that_of_krb5_conf() -> None:
-    """Not that of the server's principal, which may leave it out."""
+    """The realm does not come from the server's principal, which may omit
+    it."""
     key = scene.key
 
     def who(name: str, realm: str, **env: str) -> str:
