@@ -82,7 +82,7 @@ Test(socket, ipv6_only_follows_the_option)
 }
 
 /* The bound socket reserves the port, so no other program can listen on it. */
-Test(socket, a_port_without_a_listener_refuses)
+Test(socket, a_port_without_a_listener_refuses_connections)
 {
     struct sockaddr_in address = loopback(0);
     int fd = socket_open(AF_INET, 0);
