@@ -1,4 +1,4 @@
-/* Tests of addresses and of their prefixes. */
+/* Tests the parsing and matching of IP addresses and prefixes. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -31,7 +31,7 @@ static bool matches(const char *address_text, const char *prefix_text)
     return address_matches(&address, &prefix);
 }
 
-Test(proto_address, addresses_have_one_text)
+Test(proto_address, addresses_are_formatted_canonically)
 {
     cr_assert(formats("127.0.0.1", "127.0.0.1"));
     cr_assert(formats("::ffff:127.0.0.1", "127.0.0.1"));
@@ -42,7 +42,7 @@ Test(proto_address, addresses_have_one_text)
                       "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"));
 }
 
-Test(proto_address, what_is_none_is_refused)
+Test(proto_address, invalid_addresses_and_prefixes_are_rejected)
 {
     struct address_prefix address;
 
@@ -65,7 +65,7 @@ Test(proto_address, what_is_none_is_refused)
     cr_assert_not(address_parse(SLICE_LITERAL("1.2.3.4/8"), &address));
 }
 
-Test(proto_address, prefixes_match_to_the_bit)
+Test(proto_address, prefix_matching_compares_exactly_the_prefix_bits)
 {
     for (unsigned bits = 0; bits <= 32; bits++) {
         char prefix[32];
@@ -81,7 +81,7 @@ Test(proto_address, prefixes_match_to_the_bit)
     cr_assert_not(matches("2001:db9::1", "2001:db8::/32"));
 }
 
-Test(proto_address, the_two_kinds_do_not_mix)
+Test(proto_address, ipv4_and_ipv6_match_only_through_mapped_addresses)
 {
     cr_assert_not(matches("1.2.3.4", "::/0"));
     cr_assert_not(matches("1.2.3.4", "::ffff:0:0/95"));
@@ -90,7 +90,7 @@ Test(proto_address, the_two_kinds_do_not_mix)
     cr_assert(matches("::1", "::/0"));
 }
 
-Test(proto_address, some_hosts_lead_to_their_own_machine_only)
+Test(proto_address, only_loopback_and_wildcard_hosts_are_local)
 {
     static const char *const local[] = {
         "0.0.0.0",    "127.0.0.1",  "127.0.1.1",    "::",

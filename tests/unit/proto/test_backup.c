@@ -1,4 +1,4 @@
-/* Tests of the format of backups. */
+/* Tests the backup file format. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -9,7 +9,7 @@ static const struct backup_head head = {.kind = BACKUP_TREE,
                                         .zxid = UINT64_C(0x500000007),
                                         .time_ms = INT64_C(1700000000123)};
 
-/* Two blocks of records and the end. */
+/* Writes a header, two blocks of records and the empty final block. */
 static void write_file(struct buf *file)
 {
     struct backup_chain chain = {0};
@@ -20,7 +20,8 @@ static void write_file(struct buf *file)
     backup_put_block(file, &chain, (struct slice){0});
 }
 
-/* Number of bytes of records; or an error, as for a file that ends early. */
+/* Returns the total size of the records, or an error if the file is invalid or
+ * truncated. */
 static int read_file(struct slice file, struct backup_head *found)
 {
     struct backup_chain chain;
@@ -56,7 +57,7 @@ static int read_file(struct slice file, struct backup_head *found)
     }
 }
 
-Test(proto_backup, what_was_written_is_read)
+Test(proto_backup, file_round_trips)
 {
     struct buf file = {0};
     struct backup_head found;
@@ -70,7 +71,7 @@ Test(proto_backup, what_was_written_is_read)
     buf_deinit(&file);
 }
 
-Test(proto_backup, each_flipped_bit_and_each_cut_is_found)
+Test(proto_backup, every_bit_flip_and_truncation_is_detected)
 {
     struct buf file = {0};
     struct backup_head found;
@@ -87,7 +88,7 @@ Test(proto_backup, each_flipped_bit_and_each_cut_is_found)
     buf_deinit(&file);
 }
 
-Test(proto_backup, a_missing_block_is_found)
+Test(proto_backup, a_missing_block_is_detected)
 {
     struct buf file = {0};
     size_t at = BACKUP_HEAD_SIZE;
@@ -101,7 +102,7 @@ Test(proto_backup, a_missing_block_is_found)
     buf_deinit(&file);
 }
 
-Test(proto_backup, a_later_format_is_told_from_damage)
+Test(proto_backup, newer_format_is_distinguished_from_a_malformed_file)
 {
     struct buf file = {0};
     struct backup_chain chain = {0};

@@ -1,4 +1,4 @@
-/* Tests of malformed packets of clients. */
+/* Tests the decoding of malformed client protocol packets. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -28,7 +28,8 @@ static int decode_hex(const char *hex, struct client_request *request)
     return client_request_decode(bytes_from_hex(arena, hex), arena, request);
 }
 
-/* In memory of exactly that size, so that the sanitizer sees a read behind. */
+/* Decodes a copy of the first len bytes from a tightly sized allocation, so
+ * that the sanitizer detects a read past the end. */
 static int decode_copy(struct slice frame, size_t len)
 {
     struct arena *tight = arena_create(len + 1);
@@ -40,7 +41,7 @@ static int decode_copy(struct slice frame, size_t len)
     return err;
 }
 
-Test(proto_client_malformed, no_prefix_of_a_request_is_a_request)
+Test(proto_client_malformed, truncated_request_is_malformed)
 {
     for (size_t i = 0; i < client_sample_requests_count; i++) {
         struct slice frame;
@@ -57,7 +58,7 @@ Test(proto_client_malformed, no_prefix_of_a_request_is_a_request)
     }
 }
 
-Test(proto_client_malformed, no_prefix_of_a_reply_is_a_reply)
+Test(proto_client_malformed, truncated_reply_is_malformed)
 {
     for (size_t i = 0; i < client_sample_replies_count; i++) {
         const struct client_reply *reply = &client_sample_replies[i];
@@ -78,7 +79,7 @@ Test(proto_client_malformed, no_prefix_of_a_reply_is_a_reply)
     }
 }
 
-Test(proto_client_malformed, no_prefix_of_a_handshake_is_one)
+Test(proto_client_malformed, truncated_handshake_or_watch_event_is_malformed)
 {
     struct slice frame = frame_from_hex(arena, VECTOR_CONNECT_OLD);
     struct slice reply = frame_from_hex(arena, VECTOR_CONNECT_REPLY);
@@ -119,7 +120,7 @@ Test(proto_client_malformed, a_header_needs_eight_bytes)
     cr_assert_eq(client_header_decode(frame, &header), 0);
 }
 
-Test(proto_client_malformed, a_handshake_without_a_password_is_one)
+Test(proto_client_malformed, handshake_with_a_null_password_is_accepted)
 {
     struct client_connect connect;
 
@@ -134,7 +135,7 @@ Test(proto_client_malformed, a_handshake_without_a_password_is_one)
     cr_assert_not(connect.has_read_only);
 }
 
-Test(proto_client_malformed, bytes_behind_a_request_are_ignored)
+Test(proto_client_malformed, trailing_bytes_after_a_request_are_ignored)
 {
     struct client_request request;
 
@@ -146,7 +147,7 @@ Test(proto_client_malformed, bytes_behind_a_request_are_ignored)
     cr_assert(slice_equal_text(request.path_watch.path, "/x"));
 }
 
-Test(proto_client_malformed, unknown_and_internal_operations_have_no_body)
+Test(proto_client_malformed, unknown_and_internal_opcodes_are_malformed)
 {
     struct client_request request;
 
@@ -156,8 +157,8 @@ Test(proto_client_malformed, unknown_and_internal_operations_have_no_body)
     cr_assert_eq(decode_hex("0000000100000000", &request), ERR_MALFORMED);
 }
 
-/* setACL of /a with 2^31 - 1 entries, of which none is there. */
-Test(proto_client_malformed, a_count_allocates_nothing)
+/* The request is a setACL of /a that declares 2^31 - 1 entries but has none. */
+Test(proto_client_malformed, oversized_acl_count_fails_without_allocating)
 {
     struct client_request request;
     size_t used;
@@ -171,7 +172,7 @@ Test(proto_client_malformed, a_count_allocates_nothing)
     cr_assert_eq(arena_used(arena), used);
 }
 
-Test(proto_client_malformed, a_multi_nests_only_its_own_kind)
+Test(proto_client_malformed, multi_rejects_invalid_ops_and_a_missing_end)
 {
     struct client_request request;
 
@@ -203,7 +204,7 @@ Test(proto_client_malformed, a_multi_nests_only_its_own_kind)
                             "ffffffff01ffffffff",
                             &request),
                  ERR_MALFORMED);
-    /* no end */
+    /* a multi without its terminator */
     cr_assert_eq(decode_hex("000000040000000e"
                             "0000000200ffffffff"
                             "000000022f6100000000",
@@ -211,7 +212,7 @@ Test(proto_client_malformed, a_multi_nests_only_its_own_kind)
                  ERR_MALFORMED);
 }
 
-Test(proto_client_malformed, unknown_create_flags_are_so_only_in_a_multi)
+Test(proto_client_malformed, bad_create_flags_are_malformed_only_in_a_multi)
 {
     struct client_request request;
 
@@ -345,8 +346,9 @@ Test(proto_client_malformed, a_long_multi_is_decoded_with_little_spare_memory)
     cr_assert_lt(arena_used(arena) - before, count * sizeof(request) * 3 / 2);
 }
 
-/* Replies may answer what other servers take, but not without a bound. */
-Test(proto_client_malformed, parts_of_a_reply_have_their_limit_too)
+/* Other servers may accept longer multis than Corral does, but the size of a
+ * reply must still be bounded. */
+Test(proto_client_malformed, the_results_of_a_multi_reply_are_limited)
 {
     struct client_reply reply;
     struct slice part = bytes_from_hex(arena, "0000000200ffffffff");

@@ -26,7 +26,7 @@ Test(proto_client_op, no_other_number_is_an_operation)
     cr_assert_eq(found, CLIENT_OPS_COUNT);
 }
 
-Test(proto_client_op, only_what_a_client_may_send_is_not_internal)
+Test(proto_client_op, internal_and_multi_only_opcodes_are_marked_as_such)
 {
     cr_assert_eq(client_op_find(-10)->kind, ZK_OP_INTERNAL);
     cr_assert_eq(client_op_find(20)->kind, ZK_OP_INTERNAL);
@@ -34,7 +34,7 @@ Test(proto_client_op, only_what_a_client_may_send_is_not_internal)
     cr_assert_eq(client_op_find(13)->kind, ZK_OP_NESTED);
 }
 
-Test(proto_client_op, codes_have_texts)
+Test(proto_client_op, error_codes_have_descriptions)
 {
     cr_assert_str_eq(zk_code_text(ZK_NO_NODE), "no node");
     cr_assert_str_eq(zk_code_text(0), "ok");

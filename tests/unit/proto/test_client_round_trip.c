@@ -24,7 +24,7 @@ static void teardown(void)
 
 TestSuite(proto_client_round_trip, .init = setup, .fini = teardown);
 
-/* What was written, without its length, which must be right. */
+/* Checks the length prefix of the encoded frame and returns the rest. */
 static struct slice out_frame(void)
 {
     cr_assert_geq(out.len, 4);
@@ -45,7 +45,7 @@ static void write_reply(const struct client_reply *reply)
     out.len--;
 }
 
-Test(proto_client_round_trip, every_request_comes_back_as_it_was)
+Test(proto_client_round_trip, every_request_round_trips)
 {
     for (size_t i = 0; i < client_sample_requests_count; i++) {
         const struct client_request *request = &client_sample_requests[i];
@@ -60,7 +60,7 @@ Test(proto_client_round_trip, every_request_comes_back_as_it_was)
     }
 }
 
-Test(proto_client_round_trip, every_reply_comes_back_as_it_was)
+Test(proto_client_round_trip, every_reply_round_trips)
 {
     for (size_t i = 0; i < client_sample_replies_count; i++) {
         const struct client_reply *reply = &client_sample_replies[i];
@@ -74,7 +74,7 @@ Test(proto_client_round_trip, every_reply_comes_back_as_it_was)
     }
 }
 
-Test(proto_client_round_trip, every_operation_of_clients_has_samples)
+Test(proto_client_round_trip, samples_cover_every_client_operation)
 {
     for (size_t op = 0; op < CLIENT_OPS_COUNT; op++) {
         const struct client_op *row = &client_ops[op];
@@ -104,9 +104,9 @@ Test(proto_client_round_trip, only_a_multi_has_a_body_after_an_error)
     }
 }
 
-/* A create that answers with a stat answers as create2 in a multi,
- * and in a failed multi all parts are errors. */
-Test(proto_client_round_trip, multi_results_are_as_zookeeper_writes_them)
+/* In a multi, a create that returns a stat is encoded as create2. In a failed
+ * multi, every result is encoded as an error. */
+Test(proto_client_round_trip, multi_results_match_the_zookeeper_encoding)
 {
     static const struct client_reply done[] = {
         {.op = ZK_OP_CREATE, .path = {{(const uint8_t *)"/a", 2}}},
@@ -142,7 +142,7 @@ Test(proto_client_round_trip, multi_results_are_as_zookeeper_writes_them)
                               "ffffffff01ffffffff")));
 }
 
-Test(proto_client_round_trip, header_and_stat_alone_are_those_of_a_reply)
+Test(proto_client_round_trip, header_and_stat_writers_match_the_reply_encoder)
 {
     struct client_reply reply = {.xid = 3, .op = ZK_OP_EXISTS, .zxid = 4};
     uint8_t bytes[ZK_REPLY_HEADER_SIZE + ZK_STAT_SIZE];

@@ -1,4 +1,4 @@
-/* Packets of real servers and clients, both directions. */
+/* Tests the codec with packets from real servers and clients. */
 #include <criterion/criterion.h>
 
 #include "proto/client.h"
@@ -28,7 +28,7 @@ static void assert_out_is(const char *hex)
     buf_clear(&out);
 }
 
-/* Decodes the packet, and encodes it again to the same bytes. */
+/* Decodes the packet and checks that re-encoding it yields the same bytes. */
 static struct client_request request_of(const char *hex)
 {
     struct client_request request;
@@ -64,7 +64,7 @@ static struct client_connect connect_of(const char *hex)
     return connect;
 }
 
-Test(proto_client_vectors, connect)
+Test(proto_client_vectors, connect_request_round_trips)
 {
     struct client_connect connect = connect_of(VECTOR_CONNECT);
 
@@ -77,7 +77,7 @@ Test(proto_client_vectors, connect)
     cr_assert_not(connect.read_only);
 }
 
-Test(proto_client_vectors, connect_of_an_old_client)
+Test(proto_client_vectors, connect_without_the_read_only_flag_round_trips)
 {
     struct client_connect connect = connect_of(VECTOR_CONNECT_OLD);
 
@@ -87,7 +87,7 @@ Test(proto_client_vectors, connect_of_an_old_client)
     cr_assert_not(connect.read_only);
 }
 
-Test(proto_client_vectors, connect_reply)
+Test(proto_client_vectors, connect_reply_round_trips)
 {
     struct zk_connect_response response;
     bool read_only = true;
@@ -108,7 +108,7 @@ Test(proto_client_vectors, connect_reply)
     cr_assert_eq(out.data[3], 36);
 }
 
-Test(proto_client_vectors, connect_reply_expired)
+Test(proto_client_vectors, session_expired_reply_round_trips)
 {
     struct zk_connect_response response;
     bool read_only = true;
@@ -123,7 +123,7 @@ Test(proto_client_vectors, connect_reply_expired)
     assert_out_is(VECTOR_CONNECT_EXPIRED);
 }
 
-Test(proto_client_vectors, ping)
+Test(proto_client_vectors, ping_round_trips)
 {
     struct client_request request = request_of(VECTOR_PING);
     struct client_reply reply = reply_of(VECTOR_PING_REPLY, ZK_OP_PING);
@@ -134,7 +134,7 @@ Test(proto_client_vectors, ping)
     cr_assert_eq(reply.zxid, UINT64_C(0x10000002a));
 }
 
-Test(proto_client_vectors, auth)
+Test(proto_client_vectors, auth_round_trips)
 {
     struct client_request request = request_of(VECTOR_AUTH);
     struct client_reply reply = reply_of(VECTOR_AUTH_REPLY, ZK_OP_AUTH);
@@ -147,7 +147,7 @@ Test(proto_client_vectors, auth)
     cr_assert_eq(reply.code, ZK_OK);
 }
 
-Test(proto_client_vectors, create)
+Test(proto_client_vectors, create_round_trips)
 {
     struct client_request request = request_of(VECTOR_CREATE);
     struct client_reply reply = reply_of(VECTOR_CREATE_REPLY, ZK_OP_CREATE);
@@ -166,7 +166,7 @@ Test(proto_client_vectors, create)
     cr_assert(slice_equal_text(reply.path.path, "/a"));
 }
 
-Test(proto_client_vectors, exists_and_no_node)
+Test(proto_client_vectors, exists_and_its_no_node_reply_round_trip)
 {
     struct client_request request = request_of(VECTOR_EXISTS);
     struct client_reply reply = reply_of(VECTOR_NO_NODE_REPLY, ZK_OP_EXISTS);
@@ -178,7 +178,7 @@ Test(proto_client_vectors, exists_and_no_node)
     cr_assert_eq(reply.code, ZK_NO_NODE);
 }
 
-Test(proto_client_vectors, event)
+Test(proto_client_vectors, watch_event_round_trips)
 {
     struct slice frame = frame_from_hex(arena, VECTOR_EVENT);
     struct zk_reply_header header;
@@ -198,7 +198,7 @@ Test(proto_client_vectors, event)
     assert_out_is(VECTOR_EVENT);
 }
 
-Test(proto_client_vectors, multi)
+Test(proto_client_vectors, multi_round_trips)
 {
     struct client_request request = request_of(VECTOR_MULTI);
     struct client_reply reply = reply_of(VECTOR_MULTI_REPLY, ZK_OP_MULTI);
@@ -216,7 +216,7 @@ Test(proto_client_vectors, multi)
     cr_assert_eq(reply.multi.parts[1].op, ZK_OP_DELETE);
 }
 
-Test(proto_client_vectors, close_session)
+Test(proto_client_vectors, close_session_round_trips)
 {
     struct client_request request = request_of(VECTOR_CLOSE_SESSION);
     struct client_reply reply =

@@ -1,9 +1,9 @@
-/* Tokens of DIGEST-MD5 that GNU SASL may see, and those that it may not. */
+/* Tests the validation and rewriting of DIGEST-MD5 tokens for GNU SASL. */
 #include <criterion/criterion.h>
 
 #include "proto/digest_md5.h"
 
-Test(digest_md5, each_item_has_a_value)
+Test(digest_md5, token_is_valid_only_if_every_directive_has_a_value)
 {
     static const char *const good[] = {
         "a=", "a=b", "a=\"b,c\",d=1", "a=b,,c=d", "a=b, \t\r\nc=d", "a=b,",
@@ -24,7 +24,7 @@ Test(digest_md5, each_item_has_a_value)
     cr_expect_not(digest_md5_token_is_valid(SLICE_LITERAL("a=b,c\0=d")));
 }
 
-Test(digest_md5, an_item_is_found_by_its_whole_name)
+Test(digest_md5, directive_lookup_matches_the_whole_name)
 {
     struct slice token = SLICE_LITERAL("a=\"realm=x,realm=\", brealm=,c=realm");
 
@@ -47,17 +47,17 @@ static void expect_hashed(const char *text, const char *bytes)
     buf_deinit(&got);
 }
 
-Test(digest_md5, what_is_all_latin_is_hashed_so)
+Test(digest_md5, text_is_converted_to_latin1_for_hashing_if_possible)
 {
     expect_hashed("", "");
     expect_hashed("bob", "bob");
     expect_hashed("j\u00fcrgen \u00ff", "j\xfcrgen \xff");
     expect_hashed("\u0100\u00fc", "\u0100\u00fc");
     expect_hashed("\u00fc\u20ac", "\u00fc\u20ac");
-    expect_hashed("j\xfcrgen", "j\xfcrgen"); /* it was so before */
+    expect_hashed("j\xfcrgen", "j\xfcrgen"); /* already Latin-1 */
 }
 
-Test(digest_md5, a_response_gets_the_name_itself)
+Test(digest_md5, set_name_replaces_only_the_username_directive)
 {
     struct buf got = {0};
 

@@ -1,4 +1,4 @@
-/* Tests of the table that tells whether a zxid belongs to a history. */
+/* Tests the epoch table, which shows whether a zxid belongs to a history. */
 #include <criterion/criterion.h>
 
 #include "proto/epoch_table.h"
@@ -76,14 +76,14 @@ Test(proto_epoch_table, an_epoch_of_an_older_release_is_not_reported_as_lost)
     cr_expect(excludes(8, 2, 0));
 }
 
-Test(proto_epoch_table, a_recovery_exempts_the_earlier_epochs)
+Test(proto_epoch_table, epochs_before_a_recovery_are_not_reported_as_lost)
 {
     append_epoch(recovery_epoch(6) + 1, 1, 77);
     cr_expect_not(excludes(6, 3, 0));
     cr_expect_not(excludes(7, 1, 0));
 }
 
-Test(proto_epoch_table, a_full_table_forgets_its_oldest_epoch)
+Test(proto_epoch_table, a_full_table_evicts_its_oldest_epoch)
 {
     for (uint32_t i = 1; i < EPOCH_TABLE_ENTRIES_MAX; i++) {
         cr_assert(excludes(3, 6, 0));

@@ -1,4 +1,4 @@
-/* The names of fences' nodes. */
+/* Tests the names of the znodes that store subtree ACLs (fences). */
 #include <criterion/criterion.h>
 
 #include "proto/fence.h"
@@ -29,7 +29,7 @@ static bool reads_back(struct slice path, enum fence_kind kind)
            slice_equal(read, path) && read_kind == kind;
 }
 
-Test(proto_fence, a_name_is_the_path_without_slashes)
+Test(proto_fence, znode_name_is_the_percent_encoded_path)
 {
     static const char *const paths[] = {
         "/", "/a/b", "/%2F", "/%", "/try:x", "/k\xc3\xa4se", "/zookeepers"};
@@ -43,7 +43,7 @@ Test(proto_fence, a_name_is_the_path_without_slashes)
     }
 }
 
-Test(proto_fence, a_fence_has_one_name_only)
+Test(proto_fence, non_canonical_names_and_reserved_paths_are_rejected)
 {
     static const char *const names[] = {
         "",           "shop",         "%2fshop",
@@ -60,7 +60,7 @@ Test(proto_fence, a_fence_has_one_name_only)
     }
 }
 
-Test(proto_fence, the_path_has_a_limit)
+Test(proto_fence, path_over_the_length_limit_is_rejected)
 {
     uint8_t path[FENCE_PATH_MAX + 1];
 

@@ -1,4 +1,4 @@
-/* The conditions of find. */
+/* Tests the search conditions of the find operation. */
 #include <criterion/criterion.h>
 
 #include "proto/find.h"
@@ -21,7 +21,7 @@ Test(find, patterns_match_as_in_a_shell)
     cr_assert(glob("*a*b*c", "xaxbxbxcxc"));
     cr_assert(glob("a?c", "abc"));
     cr_assert(glob("?", "\xc3\xa4")); /* one character */
-    cr_assert(glob("?", "\xff"));     /* no UTF-8 */
+    cr_assert(glob("?", "\xff"));     /* invalid UTF-8 */
     cr_assert(glob("\\*", "*"));
     cr_assert(glob("a\\", "a\\"));
     cr_assert_not(glob("", "a"));
@@ -35,7 +35,7 @@ Test(find, patterns_match_as_in_a_shell)
     cr_assert_not(glob("\\*", "a"));
 }
 
-Test(find, sets_match_one_character)
+Test(find, bracket_expressions_match_one_character)
 {
     cr_assert(glob("[abc]", "b"));
     cr_assert(glob("[a-c]x", "bx"));
@@ -46,14 +46,14 @@ Test(find, sets_match_one_character)
     cr_assert(glob("[\\]]", "]"));
     cr_assert(glob("[\xc3\xa4-\xc3\xb6]", "\xc3\xa5"));
     cr_assert(glob("*[0-9]", "job-7"));
-    cr_assert(glob("[ab", "[ab")); /* without an end */
+    cr_assert(glob("[ab", "[ab")); /* unterminated bracket expression */
     cr_assert_not(glob("[a-c]", "d"));
     cr_assert_not(glob("[!a-c]", "b"));
     cr_assert_not(glob("[a-c]", ""));
     cr_assert_not(glob("[a-c]", "ab"));
 }
 
-Test(find, names_are_sequential_by_their_ten_digits)
+Test(find, name_ending_in_ten_digits_is_sequential)
 {
     cr_assert(find_is_sequential(SLICE_LITERAL("job-0000000001")));
     cr_assert(find_is_sequential(SLICE_LITERAL("0000000001")));
@@ -63,7 +63,7 @@ Test(find, names_are_sequential_by_their_ten_digits)
     cr_assert_not(find_is_sequential(SLICE_LITERAL("")));
 }
 
-/* One condition each that fails, among others that hold. */
+/* Each FAILS() case violates one condition while the other conditions hold. */
 Test(find, all_conditions_must_hold)
 {
     const struct zk_stat stat = {.ctime = 100,
@@ -102,7 +102,7 @@ Test(find, all_conditions_must_hold)
     FAILS(changed_to = 199);
 }
 
-Test(find, an_unreadable_node_is_found_by_its_name_only)
+Test(find, an_unreadable_znode_can_match_only_by_name)
 {
     struct zk_find_request request;
 

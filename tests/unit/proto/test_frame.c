@@ -1,11 +1,11 @@
-/* Tests of frames and of four-letter words. */
+/* Tests message framing and the recognition of four-letter commands. */
 #include <criterion/criterion.h>
 
 #include "proto/frame.h"
 
 #define FRAME_SIZE_MAX 1048575
 
-Test(proto_frame, comes_out_when_it_is_whole_and_not_sooner)
+Test(proto_frame, frame_is_returned_only_when_complete)
 {
     static const uint8_t bytes[] = {0, 0, 0, 3, 'a', 'b', 'c', 0, 0};
     struct slice frame = {NULL, 99};
@@ -26,7 +26,7 @@ Test(proto_frame, comes_out_when_it_is_whole_and_not_sooner)
     }
 }
 
-Test(proto_frame, of_length_zero_is_whole)
+Test(proto_frame, empty_frame_is_complete)
 {
     static const uint8_t bytes[] = {0, 0, 0, 0};
     struct slice frame;
@@ -38,7 +38,7 @@ Test(proto_frame, of_length_zero_is_whole)
     cr_assert_eq(used, 4);
 }
 
-Test(proto_frame, over_the_limit_is_told_from_its_first_four_bytes)
+Test(proto_frame, oversized_frame_is_detected_from_its_length_prefix)
 {
     static const uint8_t at_limit[] = {0x00, 0x0f, 0xff, 0xff};
     static const uint8_t over[] = {0x00, 0x10, 0x00, 0x00};
@@ -58,7 +58,7 @@ Test(proto_frame, over_the_limit_is_told_from_its_first_four_bytes)
                  FRAME_TOO_BIG);
 }
 
-Test(proto_frame, knows_the_four_letter_words_of_zookeeper)
+Test(proto_frame, zookeeper_four_letter_commands_are_recognized)
 {
     static const char words[][5] = {
         "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro",

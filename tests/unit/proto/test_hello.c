@@ -1,4 +1,4 @@
-/* Tests of the greeting between servers. */
+/* Tests the hello message, which is the handshake between servers. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
@@ -48,7 +48,7 @@ static void encode(const struct hello *hello)
     cr_assert_eq(bytes_load32(bytes.data), bytes.len - 4);
 }
 
-/* The frame of a Hello by hand. */
+/* Wraps a manually encoded body in a hello frame and decodes the frame. */
 static int decode_body(struct slice body)
 {
     static const uint8_t prefix[12] = {0, 0, 0,   0,   0,   0,
@@ -63,7 +63,7 @@ static int decode_body(struct slice body)
     return decode(&hello);
 }
 
-Test(proto_hello, comes_back_as_it_was)
+Test(proto_hello, message_round_trips)
 {
     struct hello in = sample(), out;
 
@@ -79,7 +79,7 @@ Test(proto_hello, comes_back_as_it_was)
     cr_assert(slice_is_absent(out.refused));
 }
 
-Test(proto_hello, a_refusal_comes_back_as_it_was)
+Test(proto_hello, refusal_reason_round_trips)
 {
     struct hello in = sample(), out;
     char text[HELLO_REFUSED_MAX];
@@ -97,7 +97,7 @@ Test(proto_hello, a_refusal_comes_back_as_it_was)
     cr_assert_not(slice_is_absent(out.refused));
 }
 
-Test(proto_hello, proofs_come_back_as_they_were)
+Test(proto_hello, nonce_and_authentication_proofs_round_trip)
 {
     struct hello in = sample(), out;
     uint8_t random[HELLO_PROOFS_MAX * HELLO_PROOF_SIZE];
@@ -105,7 +105,7 @@ Test(proto_hello, proofs_come_back_as_they_were)
 
     memset(random, 0x5a, sizeof(random));
     memset(text, 'n', sizeof(text));
-    in.sender = SERVER_ID_MAX; /* the longest hello there can be */
+    in.sender = SERVER_ID_MAX; /* the longest possible hello */
     in.receiver = UINT64_MAX;
     in.version_min = UINT32_MAX;
     in.version_max = UINT32_MAX;
@@ -118,7 +118,7 @@ Test(proto_hello, proofs_come_back_as_they_were)
     cr_assert(slice_equal(out.proofs, in.proofs));
 }
 
-Test(proto_hello, hosts_come_back_if_there_is_room)
+Test(proto_hello, host_names_round_trip_if_they_fit)
 {
     char host[HELLO_CALLED_MAX];
     uint8_t proofs[HELLO_PROOFS_MAX * HELLO_PROOF_SIZE] = {0};
@@ -146,9 +146,9 @@ Test(proto_hello, hosts_come_back_if_there_is_room)
     }
 }
 
-Test(proto_hello, its_bytes_stay_as_they_are)
+Test(proto_hello, wire_encoding_is_stable)
 {
-    /* Every version of the protocol reads them: they never change. */
+    /* Every protocol version reads these bytes, so they must never change. */
     static const uint8_t wanted[] = {'C', 'R',  'L', 'p',  0x08, 1,    0x10,
                                      2,   0x18, 1,   0x20, 3,    0x28, 1};
     struct hello in = sample();
@@ -163,7 +163,7 @@ Test(proto_hello, its_bytes_stay_as_they_are)
                  crc32c(0, slice_make(wanted, sizeof(wanted))));
 }
 
-Test(proto_hello, each_flipped_bit_is_noticed)
+Test(proto_hello, every_bit_flip_is_detected)
 {
     struct hello in = sample(), out;
 
@@ -176,7 +176,7 @@ Test(proto_hello, each_flipped_bit_is_noticed)
     cr_assert_eq(decode(&out), 0);
 }
 
-Test(proto_hello, each_shorter_one_is_refused)
+Test(proto_hello, truncated_message_is_rejected)
 {
     struct hello in = sample(), out;
 
@@ -187,7 +187,7 @@ Test(proto_hello, each_shorter_one_is_refused)
     }
 }
 
-Test(proto_hello, what_cannot_be_is_refused)
+Test(proto_hello, invalid_field_values_are_rejected)
 {
     static const char cluster[] = "\x08\1\x10\2\x18\1\x20\3\x28\1\x32\2xy";
     static const char text[] = "\x08\1\x10\2\x18\1\x20\3\x28\1\x3a\x81\1";
@@ -196,12 +196,12 @@ Test(proto_hello, what_cannot_be_is_refused)
 
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\1\x20\3\x28\1")),
                  0);
-    /* Versions from 0, or the wrong way round. */
+    /* The minimum version is 0, or exceeds the maximum. */
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\0\x10\2\x18\1\x20\3\x28\1")),
                  ERR_MALFORMED);
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\3\x10\2\x18\1\x20\3\x28\1")),
                  ERR_MALFORMED);
-    /* A third kind of link, and none. */
+    /* The link type is unknown or missing. */
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\3\x20\3\x28\1")),
                  ERR_MALFORMED);
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\1\x10\2\x20\3\x28\1")),
@@ -213,7 +213,8 @@ Test(proto_hello, what_cannot_be_is_refused)
                                                        HELLO_REFUSED_MAX + 1)),
                  ERR_TOO_BIG);
     cr_assert_eq(decode_body(slice_make(much, sizeof(much))), ERR_TOO_BIG);
-    /* A nonce of two bytes; no proof, a part of one, and five. */
+    /* The nonce has only two bytes, or the proofs field holds no proof, a
+     * partial proof or five proofs. */
     cr_assert_eq(
         decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\1\x20\3\x28\1\x42\2xy")),
         ERR_MALFORMED);
@@ -226,14 +227,14 @@ Test(proto_hello, what_cannot_be_is_refused)
     memset(long_text, 0, sizeof(long_text));
     memcpy(long_text, "\x08\1\x10\2\x18\1\x20\3\x28\1\x4a\xa0\1", 13);
     cr_assert_eq(decode_body(slice_make(long_text, 13 + 160)), ERR_MALFORMED);
-    /* A field that is not known is passed over. */
+    /* An unknown field is skipped. */
     cr_assert_eq(
         decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\1\x20\3\x28\1\xf8\x01\1")),
         0);
 }
 
-/* Receivers have tables by it. */
-Test(proto_hello, a_sender_has_the_id_of_a_server)
+/* Receivers use the sender's ID as an index into tables. */
+Test(proto_hello, sender_must_be_a_valid_server_id)
 {
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\1\x20\0\x28\1")),
                  ERR_MALFORMED);
@@ -244,7 +245,7 @@ Test(proto_hello, a_sender_has_the_id_of_a_server)
         ERR_MALFORMED);
 }
 
-Test(proto_hello, the_highest_version_that_both_know)
+Test(proto_hello, highest_common_version_is_negotiated)
 {
     struct hello a = sample(), b = sample();
 

@@ -45,7 +45,7 @@ Test(proto_jute, a_length_below_minus_one_is_malformed)
     cr_assert_eq(reader.err, ERR_MALFORMED);
 }
 
-Test(proto_jute, a_length_over_what_is_left_is_malformed)
+Test(proto_jute, a_length_beyond_the_remaining_input_is_malformed)
 {
     struct jute_reader reader;
 
@@ -79,7 +79,7 @@ Test(proto_jute, an_empty_input_is_malformed)
     cr_assert_eq(reader.err, ERR_MALFORMED);
 }
 
-Test(proto_jute, a_count_is_held_against_the_bytes_that_are_left)
+Test(proto_jute, a_count_is_validated_against_the_remaining_input)
 {
     struct jute_reader reader;
 
@@ -100,7 +100,7 @@ Test(proto_jute, a_count_is_held_against_the_bytes_that_are_left)
     cr_assert_eq(reader.err, ERR_MALFORMED);
 }
 
-Test(proto_jute, the_writer_writes_what_the_reader_reads)
+Test(proto_jute, primitive_values_round_trip)
 {
     uint8_t bytes[64];
     struct jute_writer writer = {bytes};

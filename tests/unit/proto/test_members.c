@@ -1,4 +1,4 @@
-/* Tests of records of members. */
+/* Tests the encoding of membership records. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -42,7 +42,7 @@ static void check_equal(const struct member_list *a,
     }
 }
 
-Test(proto_members, come_back_in_front_of_a_transaction)
+Test(proto_members, joint_record_round_trips_as_a_transaction_prefix)
 {
     struct members joint = {.old = {three, 3}, .now = {one, 1}}, again;
     struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI}, txn_again;
@@ -62,7 +62,7 @@ Test(proto_members, come_back_in_front_of_a_transaction)
     cr_assert_eq(txn_again.multi.count, 0);
 }
 
-Test(proto_members, of_a_final_record_are_the_new_ones)
+Test(proto_members, final_record_round_trips_and_is_not_joint)
 {
     struct members final = {.now = {three, 3}}, again;
 
@@ -74,7 +74,8 @@ Test(proto_members, of_a_final_record_are_the_new_ones)
     cr_assert_null(members_find(&again.now, 3));
 }
 
-/* Bytes of a record with one member of this id and weight, twice or once. */
+/* Returns a record that lists a server with this ID and weight once or
+ * twice. */
 static struct slice with(uint8_t id, uint8_t weight, bool twice)
 {
     const uint8_t member[] = {2 << 3 | 2, 4, 1 << 3, id, 2 << 3, weight};
@@ -90,7 +91,7 @@ static struct slice with(uint8_t id, uint8_t weight, bool twice)
     return buf_bytes(&bytes);
 }
 
-Test(proto_members, that_cannot_be_are_refused)
+Test(proto_members, invalid_records_are_rejected)
 {
     struct members members;
 
@@ -109,7 +110,7 @@ Test(proto_members, that_cannot_be_are_refused)
                  ERR_MALFORMED);
 }
 
-Test(proto_members, are_kept_in_a_checkpoint)
+Test(proto_members, membership_round_trips_through_a_checkpoint_record)
 {
     struct kept_members kept = {UINT64_C(0x500000007), SLICE_LITERAL("\x42x")};
     struct kept_members again;
@@ -140,7 +141,7 @@ Test(proto_members, static_record_is_an_ordinary_transaction_to_older_releases)
     check_equal(&final.now, &again.now);
 }
 
-Test(proto_members, static_record_is_kept_in_the_marker)
+Test(proto_members, static_record_is_stored_in_the_checkpoint_marker)
 {
     const struct kept_members kept = {7, SLICE_LITERAL("\x52x")};
     struct kept_members again;

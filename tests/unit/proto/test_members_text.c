@@ -1,4 +1,4 @@
-/* Members as /zookeeper/config shows them and reconfig takes them. */
+/* Tests the membership syntax of /zookeeper/config and of reconfig requests. */
 #include <criterion/criterion.h>
 
 #include "proto/members_text.h"
@@ -31,7 +31,7 @@ static void expect_printed(const char *given, const char *printed)
     buf_deinit(&out);
 }
 
-Test(proto_members_text, is_printed_as_zookeeper_does)
+Test(proto_members_text, config_is_printed_in_zookeeper_format)
 {
     expect_printed("server.3=c:1:2:observer;3,server.0=a:1:2;3",
                    "server.0=a:1:2:participant;0.0.0.0:3\n"
@@ -53,7 +53,7 @@ Test(proto_members_text, a_server_with_weight_0_and_no_group_is_an_observer)
                    "group.1=1\nweight.1=1\nversion=10000001f");
 }
 
-Test(proto_members_text, tells_what_is_wrong)
+Test(proto_members_text, invalid_config_returns_an_error_message)
 {
     static const char *const wrong[] = {
         "some thing",
@@ -76,7 +76,7 @@ Test(proto_members_text, tells_what_is_wrong)
     }
 }
 
-Test(proto_members_text, has_a_version)
+Test(proto_members_text, version_is_parsed_as_hex_and_defaults_to_zero)
 {
     cr_expect_eq(
         members_text_version(SLICE_LITERAL("server.1=a\nversion=1000000Af")),
@@ -94,7 +94,7 @@ static struct member member_of(const char *line)
     return member;
 }
 
-Test(proto_members_text, servers_collide_at_one_address)
+Test(proto_members_text, servers_with_the_same_host_and_port_conflict)
 {
     struct member a = member_of("server.1=a:1:2;a:3");
     struct member same_port = member_of("2=a:4:1");
@@ -142,7 +142,7 @@ static void expect_host(const char *text, uint64_t id, const char *host,
     buf_deinit(&out);
 }
 
-Test(proto_members_text, an_own_address_becomes_the_one_for_others)
+Test(proto_members_text, wildcard_host_is_replaced_with_a_reachable_host)
 {
     expect_host("server.1=0.0.0.0:1:2:participant;0.0.0.0:3\n"
                 "server.2=0.0.0.0:1:2:participant\nversion=7",
@@ -158,11 +158,11 @@ Test(proto_members_text, an_own_address_becomes_the_one_for_others)
     expect_host("", 1, "a", "");
 }
 
-Test(proto_members_text, one_of_many_machines_needs_an_address)
+Test(proto_members_text, local_address_is_unreachable_in_a_multi_host_config)
 {
     static const struct {
         const char *text;
-        uint64_t hidden; /* 0: nobody */
+        uint64_t hidden; /* ID of the unreachable server, or 0 */
     } cases[] = {
         {"server.1=a:1:2,server.2=0.0.0.0:1:2,server.3=localhost:1:2", 2},
         {"server.1=a:1:2,server.2=b:1:2;0.0.0.0:3", 0},

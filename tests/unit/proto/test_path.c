@@ -1,4 +1,4 @@
-/* Tests of the checks of paths. */
+/* Tests the validation and manipulation of znode paths. */
 #include <criterion/criterion.h>
 
 #include "proto/path.h"
@@ -21,7 +21,7 @@ Test(path, plain_paths_are_valid)
     cr_assert(valid("/a..b/..c"));
 }
 
-Test(path, the_form_is_checked)
+Test(path, malformed_paths_are_rejected)
 {
     cr_assert_not(valid(""));
     cr_assert_not(path_is_valid((struct slice){NULL, 0}));
@@ -52,9 +52,9 @@ Test(path, control_characters_are_refused)
     cr_assert(valid("/\xc2\xa0"));     /* U+00A0 */
 }
 
-Test(path, what_java_refuses_in_unicode_is_refused)
+Test(path, code_points_that_zookeeper_forbids_are_rejected)
 {
-    cr_assert(valid("/\xe4\xbd\xa0\xe5\xa5\xbd")); /* two of CJK */
+    cr_assert(valid("/\xe4\xbd\xa0\xe5\xa5\xbd")); /* two CJK characters */
     cr_assert(valid("/\xed\x9f\xbf"));             /* U+D7FF */
     cr_assert_not(valid("/\xed\xa0\x80"));         /* U+D800 */
     cr_assert_not(valid("/\xee\x80\x80"));         /* U+E000 */
@@ -67,20 +67,20 @@ Test(path, what_java_refuses_in_unicode_is_refused)
     cr_assert_not(valid("/\xf0\x90\x80\x80"));     /* U+10000 */
 }
 
-Test(path, bytes_that_are_no_utf8_are_refused)
+Test(path, invalid_utf8_is_rejected)
 {
     cr_assert_not(valid("/\x80"));
     cr_assert_not(valid("/\xc3"));
     cr_assert_not(valid("/\xc3/"));
     cr_assert_not(valid("/\xc0\xaf")); /* "/" in two bytes */
     cr_assert_not(valid("/\xc1\xbf"));
-    cr_assert_not(valid("/\xe0\x80\xaf")); /* in three */
+    cr_assert_not(valid("/\xe0\x80\xaf")); /* "/" in three bytes */
     cr_assert_not(valid("/\xe4\xbd"));
     cr_assert_not(valid("/\xe4\xbd/"));
     cr_assert_not(valid("/\xff"));
 }
 
-Test(path, the_weaker_check_wants_a_slash_and_no_nul)
+Test(path, loose_validation_requires_a_slash_and_no_nul)
 {
     cr_assert(path_is_loosely_valid(SLICE_LITERAL("/a/")));
     cr_assert(path_is_loosely_valid(SLICE_LITERAL("a/b")));
@@ -100,7 +100,7 @@ Test(path, four_paths_are_builtin)
     cr_assert_not(path_is_builtin(SLICE_LITERAL("/a")));
 }
 
-Test(path, parent_and_name)
+Test(path, path_splits_into_parent_and_name)
 {
     cr_assert(
         slice_equal(path_parent(SLICE_LITERAL("/a")), SLICE_LITERAL("/")));
@@ -135,7 +135,7 @@ static bool sequential(const char *path)
     return path_is_valid_sequential(slice_from_text(path));
 }
 
-Test(path, a_number_may_follow_what_it_makes_valid)
+Test(path, sequential_path_is_validated_as_if_it_had_its_suffix)
 {
     cr_assert(sequential("/"));
     cr_assert(sequential("/a"));

@@ -1,4 +1,4 @@
-/* Compares our own protobuf code with the library's. */
+/* Compares Corral's fast protobuf codec with protobuf-c. */
 #include <criterion/criterion.h>
 
 #include "proto/pb_quick.h"
@@ -32,7 +32,7 @@ static void expect_packed(const ProtobufCMessage *message, struct slice wanted)
     cr_assert(slice_equal(slice_make(packed, size), wanted));
 }
 
-Test(proto_pb_quick, transactions_are_the_librarys_bytes)
+Test(proto_pb_quick, transaction_encoding_matches_protobuf_c)
 {
     size_t count;
     const struct txn *samples = sample_txns(&count);
@@ -49,7 +49,7 @@ Test(proto_pb_quick, transactions_are_the_librarys_bytes)
     }
 }
 
-Test(proto_pb_quick, nodes_are_the_librarys_bytes)
+Test(proto_pb_quick, znode_encoding_matches_protobuf_c)
 {
     size_t count;
     const struct znode_record *samples = sample_znodes(&count);
@@ -70,8 +70,9 @@ Test(proto_pb_quick, nodes_are_the_librarys_bytes)
     }
 }
 
-/* Gives whether it was read quickly. A field that nobody knows, at the end,
- * leaves the same bytes to the library. */
+/* Returns true if the fast decoder accepts the bytes, and then checks that
+ * protobuf-c decodes the same transaction. Appending an unknown field forces
+ * the fallback to protobuf-c. */
 static bool expect_same_reading(struct slice from)
 {
     static const uint8_t unknown[] = {15 << 3, 0};
@@ -91,7 +92,7 @@ static bool expect_same_reading(struct slice from)
     return true;
 }
 
-Test(proto_pb_quick, what_it_reads_the_library_reads_the_same)
+Test(proto_pb_quick, fast_decoder_agrees_with_protobuf_c)
 {
     size_t count, read = 0;
     const struct txn *samples = sample_txns(&count);

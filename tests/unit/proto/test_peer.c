@@ -8,7 +8,7 @@
 #include "tests/support/peer_samples.h"
 #include "tests/support/peer_text.h"
 
-#define PREFIX 12 /* length, CRC, length of the head */
+#define PREFIX 12 /* frame length, CRC and header length */
 
 static struct arena *arena;
 static struct buf bytes;
@@ -29,7 +29,7 @@ static void tear_down(void)
 
 TestSuite(proto_peer, .init = set_up, .fini = tear_down);
 
-/* The rest of the frame behind its length, whatever stands in bytes. */
+/* Returns the contents of `bytes` after the length prefix, which is ignored. */
 static struct slice rest(void)
 {
     return slice_after(buf_bytes(&bytes), 4);
@@ -58,7 +58,7 @@ static int decode(void)
     return err;
 }
 
-/* A frame of this head, which is protobuf by hand. */
+/* Wraps a manually encoded protobuf header in a frame and decodes the frame. */
 static int decode_head(struct slice head)
 {
     buf_clear(&bytes);
@@ -81,13 +81,13 @@ static struct peer_msg propose(struct blob **payloads, uint32_t count)
                              .payloads_count = count};
 }
 
-Test(proto_peer, comes_back_as_it_was)
+Test(proto_peer, every_message_type_round_trips)
 {
     bool seen[PEER_CONFIRM_REPLY + 1] = {false};
 
     for (size_t i = 0; i < peer_samples_count(); i++) {
         struct peer_msg msg, again;
-        size_t before = bytes.len; /* it appends */
+        size_t before = bytes.len; /* the encoder appends */
         struct slice frame;
 
         peer_sample(i, arena, &msg);
@@ -120,7 +120,7 @@ Test(proto_peer, payloads_outlive_the_frame)
     cr_assert_eq(again.payloads_count, 0);
 }
 
-Test(proto_peer, any_bit_flipped_is_seen)
+Test(proto_peer, every_bit_flip_is_detected)
 {
     for (size_t i = 0; i < peer_samples_count(); i++) {
         struct peer_msg msg;
@@ -152,7 +152,7 @@ Test(proto_peer, a_short_frame_is_malformed)
     }
 }
 
-Test(proto_peer, a_cut_frame_is_malformed_even_with_its_crc)
+Test(proto_peer, truncated_frame_is_malformed_even_with_a_valid_crc)
 {
     for (size_t i = 0; i < peer_samples_count(); i++) {
         struct peer_msg msg;
@@ -169,7 +169,7 @@ Test(proto_peer, a_cut_frame_is_malformed_even_with_its_crc)
     }
 }
 
-Test(proto_peer, bytes_behind_the_payloads_are_malformed)
+Test(proto_peer, trailing_bytes_after_the_payloads_are_malformed)
 {
     for (size_t i = 0; i < peer_samples_count(); i++) {
         struct peer_msg msg;
@@ -183,7 +183,7 @@ Test(proto_peer, bytes_behind_the_payloads_are_malformed)
     }
 }
 
-Test(proto_peer, the_frame_has_a_limit)
+Test(proto_peer, frame_over_the_size_limit_is_rejected)
 {
     struct peer_msg msg = propose(&blob, 1), again;
     struct blob *big;
@@ -191,7 +191,7 @@ Test(proto_peer, the_frame_has_a_limit)
     size_t head_len;
 
     encode(&msg);
-    /* With a payload of four megabytes its size takes three bytes more. */
+    /* The size of a 4 MB payload takes three more bytes to encode. */
     head_len = bytes.len - PREFIX - blob_bytes(blob).len + 3;
     big = blob_create(PEER_FRAME_SIZE_MAX - head_len, &fill);
     memset(fill, 7, PEER_FRAME_SIZE_MAX - head_len);
@@ -206,7 +206,7 @@ Test(proto_peer, the_frame_has_a_limit)
     blob_unref(big);
 }
 
-Test(proto_peer, the_heads_length_is_within_the_frame)
+Test(proto_peer, header_length_beyond_the_frame_is_malformed)
 {
     struct peer_msg msg = {.type = PEER_ACK};
 
@@ -230,7 +230,7 @@ Test(proto_peer, an_unknown_type_is_malformed)
                  ERR_MALFORMED);
 }
 
-Test(proto_peer, every_field_of_the_head_is_required)
+Test(proto_peer, type_epoch_and_zxid_are_required)
 {
     cr_assert_eq(decode_head(SLICE_LITERAL("")), ERR_MALFORMED);
     cr_assert_eq(decode_head(SLICE_LITERAL("\x10\x00\x19\0\0\0\0\0\0\0\0")),
@@ -240,14 +240,15 @@ Test(proto_peer, every_field_of_the_head_is_required)
     cr_assert_eq(decode_head(SLICE_LITERAL("\x08\x0e\x10\x00")), ERR_MALFORMED);
 }
 
-Test(proto_peer, a_field_of_a_later_version_is_passed_over)
+Test(proto_peer, an_unknown_field_is_skipped)
 {
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0e") "\x78\x01")), 0);
 }
 
-Test(proto_peer, the_body_is_that_of_the_type)
+Test(proto_peer, body_must_match_the_message_type)
 {
-    /* PING: none; a PING's; a SNAP's; a PING's without its number. */
+    /* Try a PING with no body, with a PING body, with a SNAP body, and with a
+     * PING body that lacks the number. */
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x11"))), ERR_MALFORMED);
     cr_assert_eq(
         decode_head(SLICE_LITERAL(HEAD("\x11") "\xaa\x07\x02\x08\x05")), 0);
@@ -256,13 +257,14 @@ Test(proto_peer, the_body_is_that_of_the_type)
         ERR_MALFORMED);
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x11") "\xaa\x07\x00")),
                  ERR_MALFORMED);
-    /* ACK with a PING's */
+    /* An ACK must not have a PING body. */
     cr_assert_eq(
         decode_head(SLICE_LITERAL(HEAD("\x0e") "\xaa\x07\x02\x08\x05")),
         ERR_MALFORMED);
 }
 
-/* Changes the message's only body byte of this value into another one. */
+/* Encodes the message, replaces the only byte that equals `from` with `to`, and
+ * decodes the result. */
 static int decode_with(const struct peer_msg *msg, uint8_t from, uint8_t to)
 {
     size_t found = 0;
@@ -279,7 +281,7 @@ static int decode_with(const struct peer_msg *msg, uint8_t from, uint8_t to)
     return decode();
 }
 
-Test(proto_peer, a_state_is_one_of_four)
+Test(proto_peer, vote_with_an_unknown_state_is_malformed)
 {
     struct peer_msg msg = {.type = PEER_VOTE};
 
@@ -290,7 +292,7 @@ Test(proto_peer, a_state_is_one_of_four)
     cr_assert_eq(decode_with(&msg, 0x55, PEER_ESTABLISHED + 1), ERR_MALFORMED);
 }
 
-Test(proto_peer, chunks_are_numbered_from_one)
+Test(proto_peer, snapshot_chunk_number_zero_is_malformed)
 {
     struct peer_msg msg = {.type = PEER_SNAP_ACK, .snap = {0x55, false}};
 
@@ -298,11 +300,11 @@ Test(proto_peer, chunks_are_numbered_from_one)
     cr_assert_eq(decode_with(&msg, 0x55, 0), ERR_MALFORMED);
 }
 
-Test(proto_peer, ids_and_passwords_have_sixteen_bytes)
+Test(proto_peer, short_cluster_id_or_password_is_malformed)
 {
     static const struct {
         enum peer_msg_type type;
-        uint8_t field; /* its tag in the body */
+        uint8_t field; /* the field's tag in the body */
     } holders[] = {{PEER_NEW_EPOCH, 0x0a},
                    {PEER_OPEN_SESSION, 0x1a},
                    {PEER_REVALIDATE, 0x22}};
@@ -311,14 +313,14 @@ Test(proto_peer, ids_and_passwords_have_sixteen_bytes)
         struct peer_msg msg = {.type = holders[i].type};
         uint8_t *tag;
 
-        /* It is the last field: sixteen zeros, of which one is lost. */
+        /* The field comes last and holds 16 zeros. Remove one of them. */
         encode(&msg);
         tag = &bytes.data[bytes.len - 18];
         cr_assert_eq(tag[0], holders[i].field);
         cr_assert_eq(tag[1], 16);
         tag[1] = 15;
         bytes.len--;
-        /* The body's own length, behind its two bytes of tag. */
+        /* Adjust the body's length, which follows the two-byte tag. */
         for (uint8_t *at = bytes.data + PREFIX + 13; at < tag; at++) {
             if (at[0] == bytes.data + bytes.len - at) {
                 at[0]--;
@@ -331,7 +333,7 @@ Test(proto_peer, ids_and_passwords_have_sixteen_bytes)
     }
 }
 
-Test(proto_peer, epoch_ends_rise_from_epoch_to_epoch)
+Test(proto_peer, ack_epoch_requires_strictly_increasing_epochs)
 {
     zxid_t ends[] = {zxid_make(1, 9), zxid_make(2, 3), zxid_make(2, 4)};
     struct peer_msg msg = {.type = PEER_ACK_EPOCH};
@@ -348,7 +350,7 @@ Test(proto_peer, epoch_ends_rise_from_epoch_to_epoch)
     cr_assert_eq(decode(), ERR_MALFORMED);
 }
 
-Test(proto_peer, epoch_ends_have_a_limit)
+Test(proto_peer, ack_epoch_with_too_many_epochs_is_rejected)
 {
     zxid_t *ends = MEM_ARRAY(zxid_t, PEER_EPOCH_ENDS_MAX);
     struct peer_msg msg = {.type = PEER_ACK_EPOCH};
@@ -360,7 +362,7 @@ Test(proto_peer, epoch_ends_have_a_limit)
     msg.ack_epoch.epoch_ends_count = PEER_EPOCH_ENDS_MAX;
     encode(&msg);
     cr_assert_eq(decode(), 0);
-    /* One more, by hand: ACK_EPOCH's body, then the list's field again. */
+    /* Manually encode an ACK_EPOCH body whose list has one entry too many. */
     buf_clear(&bytes);
     (void)buf_extend(&bytes, PREFIX);
     {
@@ -380,7 +382,7 @@ Test(proto_peer, epoch_ends_have_a_limit)
     for (uint32_t i = 0; i < PEER_EPOCH_ENDS_MAX + 1; i++) {
         zxid_t end = zxid_make(i + 1, 1);
 
-        buf_append(&bytes, slice_make(&end, 8)); /* little-endian, as we are */
+        buf_append(&bytes, slice_make(&end, 8)); /* the host is little-endian */
     }
     bytes_store32(bytes.data + 8, (uint32_t)(bytes.len - PREFIX));
     seal();
@@ -388,7 +390,7 @@ Test(proto_peer, epoch_ends_have_a_limit)
     mem_free(ends);
 }
 
-Test(proto_peer, a_connection_has_so_many_ids)
+Test(proto_peer, request_with_too_many_auth_ids_is_rejected)
 {
     struct zk_auth *auth = MEM_ARRAY(struct zk_auth, PEER_AUTH_MAX);
     struct peer_msg msg = {
@@ -403,7 +405,7 @@ Test(proto_peer, a_connection_has_so_many_ids)
     encode(&msg);
     cr_assert_eq(decode(), 0);
     mem_free(auth);
-    /* One more, by hand. */
+    /* Manually encode a request with one ID too many. */
     {
         struct buf head = {0};
         uint32_t body_len = 27 + (PEER_AUTH_MAX + 1) * 8;
@@ -423,7 +425,7 @@ Test(proto_peer, a_connection_has_so_many_ids)
     }
 }
 
-Test(proto_peer, a_batch_has_so_many_payloads)
+Test(proto_peer, proposal_with_too_many_payloads_is_rejected)
 {
     struct blob **many = MEM_ARRAY(struct blob *, PEER_PAYLOADS_MAX);
     struct blob *empty = blob_copy(SLICE_LITERAL(""));
@@ -437,7 +439,7 @@ Test(proto_peer, a_batch_has_so_many_payloads)
     cr_assert_eq(peer_msg_decode(rest(), arena, &again), 0);
     cr_assert_eq(again.payloads_count, PEER_PAYLOADS_MAX);
     peer_msg_release_payloads(&again);
-    /* One more, by hand: the list's length is 65537. */
+    /* Manually encode a list of 65537 payloads, which is one too many. */
     buf_append(&head, SLICE_LITERAL(HEAD("\x0d") "\x22\x81\x80\x04"));
     memset(buf_extend(&head, PEER_PAYLOADS_MAX + 1), 0, PEER_PAYLOADS_MAX + 1);
     cr_assert_eq(decode_head(buf_bytes(&head)), ERR_TOO_BIG);
@@ -446,7 +448,7 @@ Test(proto_peer, a_batch_has_so_many_payloads)
     mem_free(many);
 }
 
-Test(proto_peer, a_batch_stays_in_its_epoch)
+Test(proto_peer, proposal_that_overflows_the_zxid_counter_is_malformed)
 {
     struct blob *payloads[] = {blob, blob};
     struct peer_msg msg = propose(payloads, 2);
@@ -459,9 +461,10 @@ Test(proto_peer, a_batch_stays_in_its_epoch)
     cr_assert_eq(decode(), ERR_MALFORMED);
 }
 
-Test(proto_peer, payloads_come_where_they_belong)
+Test(proto_peer, payload_count_must_suit_the_message_type)
 {
-    /* A PROPOSE without one, an ACK with one, a REQUEST with two. */
+    /* A PROPOSE needs a payload, an ACK must have none, and a RECLAIM must not
+     * have two. */
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0d"))), ERR_MALFORMED);
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0d") "\x22\x01\x00")), 0);
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0e") "\x22\x01\x00")),
@@ -473,20 +476,20 @@ Test(proto_peer, payloads_come_where_they_belong)
 
 Test(proto_peer, payloads_must_be_in_the_frame)
 {
-    /* Of one byte, of 2^32 - 1: neither is there. */
+    /* The header declares a missing payload of 1 or 2^32 - 1 bytes. */
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0d") "\x22\x01\x01")),
                  ERR_MALFORMED);
     cr_assert_eq(
         decode_head(SLICE_LITERAL(HEAD("\x0d") "\x22\x05\xff\xff\xff\xff\x0f")),
         ERR_MALFORMED);
-    /* Two whose sum is 2^32. */
+    /* The sizes of these two payloads add up to 2^32. */
     cr_assert_eq(decode_head(SLICE_LITERAL(
                      HEAD("\x0d") "\x22\x06\xff\xff\xff\xff\x0f\x01")),
                  ERR_MALFORMED);
 }
 
-/* Encodes RECLAIM and STATUS by hand, with a payload of len bytes, as
- * peer_msg_encode_head() would refuse it. */
+/* Decodes a RECLAIM or STATUS with a payload of len bytes. The message is
+ * encoded manually because peer_msg_encode_head() rejects invalid lengths. */
 static int decode_lists(uint8_t type, uint8_t len)
 {
     uint8_t head[] = {8, type, 16, 0, 25,  0,    0, 0, 0, 0, 0,
@@ -502,7 +505,7 @@ static int decode_lists(uint8_t type, uint8_t len)
     return decode();
 }
 
-Test(proto_peer, lists_hold_whole_entries)
+Test(proto_peer, reclaim_or_status_with_a_partial_entry_is_malformed)
 {
     for (uint8_t len = 0; len <= 100; len++) {
         cr_assert_eq(decode_lists(PEER_RECLAIM, len),
@@ -512,8 +515,8 @@ Test(proto_peer, lists_hold_whole_entries)
     }
 }
 
-/* By hand: a STATUS with a payload of len bytes that says of what size its
- * entries are. */
+/* Decodes a manually encoded STATUS with a payload of len bytes. The `owned`
+ * flag determines the size of the entries. */
 static int decode_status(uint8_t owned, uint8_t len)
 {
     uint8_t head[] = {8, PEER_STATUS, 16, 0,   25,   0, 0, 0, 0, 0,  0,    0,
@@ -528,7 +531,7 @@ static int decode_status(uint8_t owned, uint8_t len)
     return decode();
 }
 
-Test(proto_peer, entries_of_a_status_have_the_size_that_it_says)
+Test(proto_peer, status_entry_size_depends_on_the_owned_flag)
 {
     for (uint8_t len = 0; len <= 64; len++) {
         cr_assert_eq(decode_status(0, len), len % 8 == 0 ? 0 : ERR_MALFORMED);
@@ -536,8 +539,8 @@ Test(proto_peer, entries_of_a_status_have_the_size_that_it_says)
     }
 }
 
-/* The receiver looks up each entry, all in one step. */
-Test(proto_peer, lists_are_not_longer_than_one_step)
+/* The limit is needed because the receiver looks up all entries in one step. */
+Test(proto_peer, reclaim_or_status_with_too_many_entries_is_rejected)
 {
     static const struct {
         struct peer_msg msg;
@@ -563,7 +566,7 @@ Test(proto_peer, lists_are_not_longer_than_one_step)
         msg.payloads_count = 1;
         encode(&msg);
         cr_assert_eq(decode(), 0);
-        /* One more, by hand: the size stands in the head. */
+        /* Add one entry too many by patching the payload size in the header. */
         buf_append(&head, slice_make(bytes.data + PREFIX,
                                      bytes_load32(bytes.data + 8)));
         at = memchr(head.data + 13, 0x22, head.len - 13);
@@ -584,7 +587,7 @@ Test(proto_peer, lists_are_not_longer_than_one_step)
     }
 }
 
-Test(proto_peer, a_refused_part_is_one_of_the_parts)
+Test(proto_peer, refusal_validates_the_multi_op_index_and_count)
 {
     struct peer_msg msg = {.type = PEER_REFUSED};
 
@@ -607,7 +610,7 @@ Test(proto_peer, a_refused_part_is_one_of_the_parts)
     cr_assert_eq(decode(), ERR_TOO_BIG);
 }
 
-Test(proto_peer, names_are_those_of_the_table)
+Test(proto_peer, message_types_have_names)
 {
     cr_assert_str_eq(peer_msg_name(PEER_VOTE), "vote");
     cr_assert_str_eq(peer_msg_name(PEER_DIGEST), "digest");
@@ -626,7 +629,7 @@ static void check_text(const struct peer_msg *msg, const char *want)
     cr_assert_eq(peer_msg_format(msg, NULL, 0), len);
 }
 
-Test(proto_peer, a_message_is_one_line)
+Test(proto_peer, messages_are_formatted_on_one_line)
 {
     struct blob *payloads[] = {blob, blob};
     struct peer_msg msg = propose(payloads, 2);
@@ -655,7 +658,7 @@ Test(proto_peer, a_message_is_one_line)
     check_text(&msg, "refused zxid=3.17 code=-101 request=9 part=2/4");
 }
 
-Test(proto_peer, a_line_shows_no_secrets)
+Test(proto_peer, formatted_messages_omit_credentials)
 {
     static const struct zk_auth auth = {
         {(const uint8_t *)"digest", 6}, {(const uint8_t *)"bob:xyz", 7}, false};

@@ -23,7 +23,7 @@ static void tear_down(void)
 
 TestSuite(proto_record, .init = set_up, .fini = tear_down);
 
-Test(proto_record, znodes_come_back_as_they_were)
+Test(proto_record, znodes_round_trip)
 {
     size_t count;
     const struct znode_record *samples = sample_znodes(&count);
@@ -46,7 +46,7 @@ Test(proto_record, znodes_come_back_as_they_were)
     cr_assert_eq(record_next(&left, &entry), ERR_NOT_FOUND);
 }
 
-Test(proto_record, sessions_and_the_marker_come_back)
+Test(proto_record, session_and_checkpoint_marker_round_trip)
 {
     struct session_record session = {
         UINT64_C(0xfe00000100000002), 30000, {1, 2, 3, 0, 255}, 7};
@@ -99,7 +99,8 @@ Test(proto_record, a_deletion_has_a_key_and_no_value)
     cr_assert_eq(left.len, 0);
 }
 
-/* Key and value as they stand on the disk, value with its CRC. */
+/* Extracts the key and the value in their on-disk form, in which the value
+ * includes the CRC. */
 static void take_apart(struct slice *key, struct slice *sealed)
 {
     const uint8_t *at = list.data;
@@ -109,7 +110,7 @@ static void take_apart(struct slice *key, struct slice *sealed)
     cr_assert_eq(8 + key->len + sealed->len, list.len);
 }
 
-Test(proto_record, the_crc_is_over_key_and_value)
+Test(proto_record, the_crc_covers_key_and_value)
 {
     size_t count;
     struct slice key, sealed, value;
@@ -127,7 +128,7 @@ Test(proto_record, the_crc_is_over_key_and_value)
     buf_deinit(&again);
 }
 
-Test(proto_record, every_flipped_bit_is_seen)
+Test(proto_record, every_bit_flip_and_truncation_is_detected)
 {
     size_t count;
     struct slice key, sealed, value;
@@ -146,7 +147,7 @@ Test(proto_record, every_flipped_bit_is_seen)
     }
 }
 
-Test(proto_record, a_list_cut_anywhere_is_corrupt)
+Test(proto_record, truncated_record_is_corrupt)
 {
     size_t count;
 
@@ -159,7 +160,7 @@ Test(proto_record, a_list_cut_anywhere_is_corrupt)
     }
 }
 
-Test(proto_record, what_does_not_fit_its_key_is_corrupt)
+Test(proto_record, invalid_key_or_empty_value_is_corrupt)
 {
     struct record_entry entry = {SLICE_LITERAL("n/a"), SLICE_LITERAL("")};
     struct znode_record znode;
@@ -179,7 +180,7 @@ Test(proto_record, what_does_not_fit_its_key_is_corrupt)
     cr_assert_eq(record_get_session(&entry, &session), ERR_CORRUPT);
 }
 
-Test(proto_record, log_records_come_back)
+Test(proto_record, log_records_round_trip)
 {
     struct slice left, payload;
     zxid_t zxid;

@@ -1,4 +1,4 @@
-/* Servers as zoo.cfg and /zookeeper/config write them. */
+/* Tests the server lines of zoo.cfg and /zookeeper/config. */
 #include <criterion/criterion.h>
 
 #include "proto/server_line.h"
@@ -16,8 +16,8 @@ static void expect_printed(const char *given, const char *printed)
     server_line_deinit(&line);
 }
 
-/* The right side is what Apache ZooKeeper 3.8 makes of it. */
-Test(proto_server_line, is_printed_in_the_usual_form)
+/* The expected strings are the output of Apache ZooKeeper 3.8. */
+Test(proto_server_line, line_is_printed_in_canonical_form)
 {
     expect_printed("a.example:2888:3888", "a.example:2888:3888:participant");
     expect_printed("a:1:2:OBSERVER;3", "a:1:2:observer;0.0.0.0:3");
@@ -25,7 +25,7 @@ Test(proto_server_line, is_printed_in_the_usual_form)
                    "[::1]:1:2:participant;[fe80::1]:3");
 }
 
-Test(proto_server_line, tells_what_is_wrong)
+Test(proto_server_line, invalid_line_returns_an_error_message)
 {
     static const char *const wrong[] = {
         "",
@@ -53,7 +53,7 @@ Test(proto_server_line, tells_what_is_wrong)
     }
 }
 
-Test(proto_server_line, copies_are_equal_until_something_differs)
+Test(proto_server_line, copy_equals_the_original_until_it_is_modified)
 {
     struct server_line line = {.id = 3}, copy;
 

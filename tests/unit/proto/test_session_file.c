@@ -1,4 +1,5 @@
-/* The file of a program's sessions, as we and others write it. */
+/* Tests the state file that records a program's sessions, including files that
+ * other programs have written. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -24,7 +25,7 @@ static struct session_file parse(const char *from)
     return file;
 }
 
-Test(proto_session_file, is_written_as_it_was_read)
+Test(proto_session_file, file_round_trips)
 {
     struct session_file file = parse(text);
     struct buf out = {0};
@@ -43,7 +44,7 @@ Test(proto_session_file, is_written_as_it_was_read)
     session_file_deinit(&file);
 }
 
-Test(proto_session_file, skips_what_is_unknown_broken_or_old)
+Test(proto_session_file, unknown_invalid_and_trailing_lines_are_skipped)
 {
     struct session_file file = parse("corral sessions 1\n"
                                      "colour blue\n"
@@ -59,7 +60,7 @@ Test(proto_session_file, skips_what_is_unknown_broken_or_old)
     cr_expect_eq(file.sessions[0].id, 4);
     cr_expect_eq(file.bad_line, 3);
     session_file_deinit(&file);
-    /* Whoever wrote it was killed. */
+    /* The writer was killed in the middle of a line. */
     file = parse("corral sessions 1\nsession 0x4 " PASSWORD " 30\n"
                  "session 0x5 " PASSWORD " 3");
     cr_expect_eq(file.count, 1);
@@ -68,7 +69,7 @@ Test(proto_session_file, skips_what_is_unknown_broken_or_old)
     cr_expect_eq(file.count, 0);
 }
 
-Test(proto_session_file, takes_what_editors_write)
+Test(proto_session_file, bom_crlf_and_extra_whitespace_are_accepted)
 {
     struct session_file file =
         parse("\xef\xbb\xbf"
@@ -84,7 +85,7 @@ Test(proto_session_file, takes_what_editors_write)
     session_file_deinit(&file);
 }
 
-Test(proto_session_file, knows_other_files)
+Test(proto_session_file, file_without_the_expected_header_is_rejected)
 {
     static const char *const others[] = {"\n", "corral sessions 10\n",
                                          "precious"};
@@ -97,7 +98,7 @@ Test(proto_session_file, knows_other_files)
     }
 }
 
-Test(proto_session_file, has_a_session_once)
+Test(proto_session_file, adding_a_session_again_replaces_its_entry)
 {
     struct session_file file = {0};
     struct saved_session session = {.id = 7, .timeout_ms = 1};
@@ -113,7 +114,7 @@ Test(proto_session_file, has_a_session_once)
     session_file_deinit(&file);
 }
 
-Test(proto_session_file, has_the_commands_words_in_one_line)
+Test(proto_session_file, command_is_joined_into_one_sanitized_line)
 {
     struct session_file file = {0};
     char first[] = "sh", second[] = "-c", third[] = "a b\nc\xc3\xa9";

@@ -1,4 +1,4 @@
-/* Tests of text from clients and of transactions as text. */
+/* Tests the formatting of client-supplied strings and of transactions. */
 #include <criterion/criterion.h>
 
 #include "proto/text.h"
@@ -36,7 +36,7 @@ static bool out_has(const char *text)
     return false;
 }
 
-Test(proto_text, quotes_escape_what_could_forge_a_line)
+Test(proto_text, quoting_escapes_control_characters_and_quotes)
 {
     text_append_quoted(&out, SLICE_LITERAL("/a\n\"b\"\\\t\r\x1b[2J\xc3\0"));
     assert_text("\"/a\\n\\\"b\\\"\\\\\\t\\r\\x1b[2J\\xc3\\x00\"");
@@ -46,7 +46,7 @@ Test(proto_text, quotes_escape_what_could_forge_a_line)
     assert_text("\"\"");
 }
 
-Test(proto_text, long_strings_are_cut)
+Test(proto_text, long_strings_are_truncated)
 {
     uint8_t bytes[257];
 
@@ -71,7 +71,7 @@ Test(proto_text, a_session_password_is_never_shown)
     assert_text("createSession session=0x10 cxid=1 timeout=30000");
 }
 
-Test(proto_text, a_long_multi_is_cut)
+Test(proto_text, a_long_multi_is_truncated)
 {
     struct txn ops[20];
     struct txn txn = {.session_id = 1, .op = ZK_OP_MULTI};
@@ -90,7 +90,7 @@ Test(proto_text, a_long_multi_is_cut)
     cr_assert(out_has("; and 12 more]"));
 }
 
-Test(proto_text, txns_name_what_happened)
+Test(proto_text, formatted_transaction_shows_its_operation_and_fields)
 {
     struct txn part = {.op = ZK_OP_CHECK, .check = {SLICE_LITERAL("/c")}};
     struct txn txn = {

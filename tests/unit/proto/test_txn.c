@@ -1,4 +1,4 @@
-/* Tests of transactions as bytes. */
+/* Tests the encoding and decoding of transactions. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -21,14 +21,14 @@ static void tear_down(void)
 
 TestSuite(proto_txn, .init = set_up, .fini = tear_down);
 
-Test(proto_txn, comes_back_as_it_was)
+Test(proto_txn, every_transaction_round_trips)
 {
     size_t count;
     const struct txn *samples = sample_txns(&count);
 
     for (size_t i = 0; i < count; i++) {
         struct txn again;
-        size_t before = bytes.len; /* it appends */
+        size_t before = bytes.len; /* the encoder appends */
         struct slice encoded;
 
         txn_encode(&samples[i], &bytes);
@@ -39,8 +39,8 @@ Test(proto_txn, comes_back_as_it_was)
     }
 }
 
-/* The log may go while the txn is looked at. */
-Test(proto_txn, lives_without_its_bytes)
+/* The log buffer may be freed while the transaction is still in use. */
+Test(proto_txn, decoded_transaction_does_not_reference_its_input)
 {
     size_t count;
     const struct txn *samples = sample_txns(&count);
@@ -73,7 +73,7 @@ Test(proto_txn, null_data_is_not_empty_data)
     cr_assert_eq(again.set_data.data.len, 0);
 }
 
-Test(proto_txn, the_open_acl_costs_nothing)
+Test(proto_txn, the_open_acl_is_omitted_from_the_encoding)
 {
     static const struct zk_acl open = {
         31, {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
@@ -92,8 +92,8 @@ Test(proto_txn, the_open_acl_costs_nothing)
     cr_assert_gt(txn_encoded_size(&txn), size);
 }
 
-/* A set of 100 bytes: what a busy log is made of. */
-Test(proto_txn, a_set_is_small)
+/* A setData of 100 bytes is the typical record in a busy log. */
+Test(proto_txn, set_data_has_at_most_60_bytes_of_overhead)
 {
     struct txn txn = {.session_id = UINT64_MAX,
                       .origin_id = 1,
@@ -110,8 +110,8 @@ Test(proto_txn, a_set_is_small)
     cr_assert_leq(txn_encoded_size(&txn), 100 + 9 + 60);
 }
 
-/* Every kind of damage, by hand: fields are a tag (number * 8 + wire type) and
- * a value. */
+/* These macros build malformed transactions manually. Each field consists of a
+ * tag (number * 8 + wire type) and a value. */
 #define SESSION "\x09\0\0\0\0\0\0\0\0"
 #define TIME "\x11\0\0\0\0\0\0\0\0"
 #define CHANGE(size) "\x32" size
@@ -178,7 +178,7 @@ static const struct malformed rows[] = {
     ROW("a length over the end", SESSION TIME CHANGE("\xff\xff\xff\x7f")),
 };
 
-Test(proto_txn, what_is_not_one_is_malformed)
+Test(proto_txn, invalid_transactions_are_malformed)
 {
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct txn txn;
@@ -188,8 +188,8 @@ Test(proto_txn, what_is_not_one_is_malformed)
     }
 }
 
-/* The rows above are bad for the reason they give. */
-Test(proto_txn, the_same_by_hand_and_good)
+/* Confirms that the rows above are rejected for the reasons that they state. */
+Test(proto_txn, valid_manually_encoded_transactions_are_accepted)
 {
     static const struct malformed good[] = {
         ROW("set", SESSION TIME CHANGE("\x08") OP_SET PATH VERSION),
@@ -210,7 +210,7 @@ Test(proto_txn, the_same_by_hand_and_good)
     }
 }
 
-Test(proto_txn, owners_tell_the_kind_of_node)
+Test(proto_txn, ephemeral_owner_encodes_the_znode_type)
 {
     cr_assert_eq(zk_owner_kind(0), ZK_NODE_PERSISTENT);
     cr_assert_eq(zk_owner_kind(1), ZK_NODE_EPHEMERAL);

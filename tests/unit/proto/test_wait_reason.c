@@ -66,7 +66,7 @@ Test(wait_reason, released_sentences_round_trip)
     }
 }
 
-/* Tools take the first "server." in a reply to hlth for the membership. */
+/* Tools treat the first "server." in a reply to hlth as the membership. */
 Test(wait_reason, messages_do_not_resemble_membership_lines)
 {
     for (size_t i = 0; i < ARRAY_SIZE(released); i++) {
