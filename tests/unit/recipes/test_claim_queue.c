@@ -1,11 +1,11 @@
-/* Tests of the order of those who wait for a lock. */
+/* Tests the order of a lock's wait queue. */
 #include <criterion/criterion.h>
 
 #include "client-lib/recipes/claim_queue.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-Test(claim_line, names_of_kazoo_and_curator_are_known)
+Test(claim_line, kazoo_and_curator_znode_names_are_parsed)
 {
     static const struct {
         const char *name;
@@ -38,7 +38,7 @@ Test(claim_line, names_of_kazoo_and_curator_are_known)
     }
 }
 
-Test(claim_line, other_names_are_nobody)
+Test(claim_line, unrecognized_names_are_not_contenders)
 {
     static const char *const names[] = {
         "",
@@ -49,7 +49,7 @@ Test(claim_line, other_names_are_nobody)
         "x__lock__0000000001x", /* no number at the end */
         "x__lock__+000000001",
         "x__lock__--000000001",
-        "x__lock__00000000000000000001", /* more than 64 bits may hold */
+        "x__lock__00000000000000000001", /* too long for 64 bits */
         "x__lock_0000000001",
         "leases",
         "locks",
@@ -61,9 +61,10 @@ Test(claim_line, other_names_are_nobody)
     }
 }
 
-Test(claim_line, numbers_go_on_past_two_to_the_31)
+Test(claim_line, sequence_numbers_stay_ordered_past_int32_max)
 {
-    /* Apache's: below zero; Corral's: above. */
+    /* After INT32_MAX, ZooKeeper's numbers wrap around to negative values,
+     * whereas Corral's numbers keep increasing. */
     cr_expect(lock_queue_is_before(1, 2));
     cr_expect_not(lock_queue_is_before(2, 1));
     cr_expect_not(lock_queue_is_before(2, 2));
@@ -87,7 +88,7 @@ static const char *wait_for(const char *own, bool *found)
     return lock_queue_predecessor(names, COUNT(names), own, found);
 }
 
-Test(claim_line, a_writer_waits_for_the_one_before_it)
+Test(claim_line, a_writer_waits_for_its_immediate_predecessor)
 {
     bool found;
 
@@ -111,7 +112,7 @@ Test(claim_line, a_reader_waits_for_the_last_writer_before_it)
     cr_expect(found);
 }
 
-Test(claim_line, who_is_not_in_the_list_is_not_found)
+Test(claim_line, missing_contender_is_reported_as_not_found)
 {
     bool found;
 
@@ -119,7 +120,7 @@ Test(claim_line, who_is_not_in_the_list_is_not_found)
     cr_expect_not(found);
 }
 
-Test(claim_line, the_line_goes_on_over_the_wrap)
+Test(claim_line, queue_order_survives_sequence_number_wraparound)
 {
     static const char *const names[] = {
         "d__lock__-2147483647", "b__lock__2147483647", "c__lock__-2147483648",
@@ -138,7 +139,7 @@ Test(claim_line, the_line_goes_on_over_the_wrap)
 
 #define PAIR_ID "f0000000000000000000000100000002"
 
-Test(claim_line, a_pair_is_one_contender)
+Test(claim_line, kazoo_and_curator_znode_pair_counts_as_one_contender)
 {
     static const char *const names[] = {
         PAIR_ID "__lock__0000000006", PAIR_ID "-lock-0000000005",

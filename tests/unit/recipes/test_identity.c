@@ -1,4 +1,4 @@
-/* Tests of how a process is named to people. */
+/* Tests the human-readable description of a process. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@ static bool ends_with(const char *text, const char *end)
     return slice_ends_with(slice_from_text(text), slice_from_text(end));
 }
 
-/* Does the line name this process, the host and the program? */
+/* Returns true if the line names this process, the host and the program. */
 static bool is_own(const char *line, const char *program)
 {
     char host[256] = "", end[512];
@@ -37,7 +37,7 @@ Test(identity, names_the_process_and_its_program)
     mem_free(other);
 }
 
-Test(identity, a_child_has_its_own)
+Test(identity, forked_child_is_described_with_its_own_pid)
 {
     pid_t child = fork();
     int status = 0;
@@ -51,7 +51,7 @@ Test(identity, a_child_has_its_own)
     cr_expect_eq(status, 0);
 }
 
-Test(identity, is_text_on_one_line)
+Test(identity, control_characters_and_invalid_utf8_are_replaced)
 {
     static const char *const names[][2] = {
         {"a\nb\x1b[2J", " a?b?[2J"},
@@ -68,7 +68,7 @@ Test(identity, is_text_on_one_line)
     }
 }
 
-Test(identity, a_user_without_a_name_is_a_number)
+Test(identity, user_without_a_name_is_shown_as_a_uid)
 {
     char *line;
 
@@ -76,7 +76,8 @@ Test(identity, a_user_without_a_name_is_a_number)
         cr_skip_test("only root becomes another user");
     }
     line = recipe_describe_process("x");
-    /* Other users' processes cannot be searched for leaks at their end. */
+    /* Restore the user, because the leak check at exit cannot inspect another
+     * user's process. */
     cr_assert_eq(seteuid(0), 0);
     cr_assert_eq(prctl(PR_SET_DUMPABLE, 1), 0);
     cr_expect(strncmp(line, "3999999999@", 11) == 0, "%s", line);

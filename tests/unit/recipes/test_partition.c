@@ -1,4 +1,4 @@
-/* Whose is a share's node, when the answer to its create was lost? */
+/* Tests who owns a partition's znode after the reply to its create was lost. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -12,19 +12,21 @@
 #define SHARE "/j/shares/0"
 #define MEMBERS_MAX 4
 
-/* The servers' side of a job with one share; all nodes are our session's. */
+/* The server-side state of a job with one partition. All znodes belong to the
+ * client's session. */
 struct job {
     struct fake fake;
     uint64_t zxid;
-    char members[MEMBERS_MAX][64]; /* their paths */
+    char members[MEMBERS_MAX][64]; /* znode paths */
     size_t members_count;
-    bool there; /* the share's node, with what it has */
+    bool there; /* the partition's znode exists */
     uint64_t czxid;
     char data[64];
-    bool busy; /* refuses the sync that comes before the share's removal */
-    int creates, gets, sets; /* of the share's node */
+    /* Rejects the sync that precedes the deletion of the partition's znode. */
+    bool busy;
+    int creates, gets, sets; /* requests for the partition's znode */
     int deletes;
-    int taken, lost; /* what the members were told */
+    int taken, lost; /* notifications that the members received */
 };
 
 static void changed(void *arg, enum corral_share_change change, int share)
@@ -56,7 +58,8 @@ static void leave_post(void *partition)
     corral_partition_leave(partition);
 }
 
-/* On the client's thread, which is whoever drives it: nobody waits there. */
+/* Leaves on the client's thread, where the call does not block. The test itself
+ * acts as that thread. */
 static void leave(struct job *job, struct corral_partition *partition)
 {
     corral_post(job->fake.client, 0, leave_post, partition);
@@ -174,7 +177,7 @@ static void serve(struct job *job, const struct client_request *request)
     fake_reply(&job->fake, &reply);
 }
 
-/* Answers until *count is that many. */
+/* Serves requests until *count reaches `many`. */
 static void serve_until(struct job *job, const int *count, int many)
 {
     int64_t until = clock_monotonic_ms() + 3 * DEADLINE_MS;
@@ -189,7 +192,7 @@ static void serve_until(struct job *job, const int *count, int many)
     }
 }
 
-/* Until all is answered that an answer of now leads to. */
+/* Serves the pending requests and all requests that their replies trigger. */
 static void serve_all(struct job *job)
 {
     for (int i = 0; i < 3; i++) {
@@ -202,7 +205,8 @@ static void serve_all(struct job *job)
     }
 }
 
-/* Until the share's create has come, which is not answered. */
+/* Serves requests until the partition's create arrives, and returns that
+ * request without replying to it. */
 static struct client_request take_create(struct job *job)
 {
     struct client_request request = fake_request(&job->fake);
@@ -224,7 +228,7 @@ static void break_off(struct job *job)
     fake_until(&job->fake, CORRAL_STATE_CONNECTED);
 }
 
-Test(partition, a_late_removal_spares_what_the_session_took_anew)
+Test(partition, delayed_cleanup_does_not_delete_a_reacquired_partition)
 {
     struct job job = {.busy = true};
     struct corral_partition *partition;
@@ -248,7 +252,7 @@ Test(partition, a_late_removal_spares_what_the_session_took_anew)
     fake_finish(&job.fake);
 }
 
-Test(partition, a_create_that_was_done_unheard_is_found)
+Test(partition, partition_is_acquired_although_the_create_reply_was_lost)
 {
     struct job job = {.busy = false};
     struct corral_partition *partition;
@@ -266,7 +270,7 @@ Test(partition, a_create_that_was_done_unheard_is_found)
     fake_finish(&job.fake);
 }
 
-Test(partition, a_node_of_another_attempt_is_not_taken)
+Test(partition, znode_from_another_attempt_is_neither_adopted_nor_deleted)
 {
     struct job job = {.busy = false};
     struct corral_partition *partition;
@@ -274,7 +278,8 @@ Test(partition, a_node_of_another_attempt_is_not_taken)
     fake_start(&job.fake, FAKE_TIMEOUT_MS);
     partition = join(&job);
     (void)take_create(&job);
-    make_share(&job, slice_from_text("other")); /* by this session, too */
+    /* created by the same session */
+    make_share(&job, slice_from_text("other"));
     break_off(&job);
     serve_until(&job, &job.creates, 1);
     serve_all(&job);

@@ -1,4 +1,4 @@
-/* Who has how many shares: all of them, evenly, and no more moves than must. */
+/* Tests that all partitions are assigned evenly and with minimal movement. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ static size_t quota(size_t before, size_t members, size_t shares)
         (struct partition_rank){.before = before, .members = members}, shares);
 }
 
-Test(partition_plan, all_shares_are_somebodys_and_evenly)
+Test(partition_plan, all_partitions_are_assigned_evenly)
 {
     for (size_t shares = 1; shares <= SHARES; shares++) {
         for (size_t members = 1; members <= MEMBERS; members++) {
@@ -29,8 +29,8 @@ Test(partition_plan, all_shares_are_somebodys_and_evenly)
     }
 }
 
-/* Who joins comes last; who leaves had any place. */
-Test(partition_plan, nobody_takes_at_a_join_or_gives_at_a_leave)
+/* A joining member ranks last, whereas a leaving member can have any rank. */
+Test(partition_plan, quotas_never_grow_on_a_join_or_shrink_on_a_leave)
 {
     for (size_t shares = 1; shares <= SHARES; shares++) {
         for (size_t members = 2; members <= MEMBERS; members++) {
@@ -50,7 +50,7 @@ Test(partition_plan, nobody_takes_at_a_join_or_gives_at_a_leave)
     }
 }
 
-Test(partition_plan, the_place_is_that_of_the_number)
+Test(partition_plan, member_rank_follows_the_sequence_number)
 {
     static const char *const names[] = {
         "b__lock__0000000012", "ours__lock__0000000010", "lost+found",
@@ -65,8 +65,8 @@ Test(partition_plan, the_place_is_that_of_the_number)
                  0);
 }
 
-/* Behind the greatest number of 32 bits Apache's go on below zero. */
-Test(partition_plan, the_place_survives_a_number_that_turns_over)
+/* ZooKeeper's sequence numbers become negative after INT32_MAX. */
+Test(partition_plan, member_rank_survives_sequence_number_wraparound)
 {
     static const char *const names[] = {"a__lock__2147483647",
                                         "b__lock__-2147483648"};
@@ -75,7 +75,7 @@ Test(partition_plan, the_place_survives_a_number_that_turns_over)
     cr_assert_eq(partition_member_rank(names, 2, names[1]).before, 1);
 }
 
-Test(partition_plan, an_update_gives_the_same_rank_as_a_listing)
+Test(partition_plan, incremental_rank_update_matches_a_full_listing)
 {
     static const char *const names[] = {"a__lock__0000000001", "stranger",
                                         "b__lock__0000000002",

@@ -15,7 +15,7 @@ static void expect_in_order(const char *const *names, size_t count)
     }
 }
 
-Test(queue_order, priorities_come_before_numbers)
+Test(queue_order, items_sort_by_priority_then_by_sequence_number)
 {
     static const char *const names[] = {
         "entry-000-0000000009", "entry-099-0000000005", "entry-100-0000000001",
@@ -24,7 +24,7 @@ Test(queue_order, priorities_come_before_numbers)
     expect_in_order(names, sizeof(names) / sizeof(names[0]));
 }
 
-Test(queue_order, apaches_numbers_go_on_below_zero)
+Test(queue_order, wrapped_negative_sequence_numbers_sort_last)
 {
     static const char *const names[] = {
         "entry-100-0000000000",  "entry-100-1500000000",
@@ -34,7 +34,7 @@ Test(queue_order, apaches_numbers_go_on_below_zero)
     expect_in_order(names, sizeof(names) / sizeof(names[0]));
 }
 
-Test(queue_order, numbers_may_grow_longer)
+Test(queue_order, eleven_digit_sequence_numbers_sort_numerically)
 {
     static const char *const names[] = {"entry-100-9999999998",
                                         "entry-100-9999999999",
@@ -43,7 +43,7 @@ Test(queue_order, numbers_may_grow_longer)
     expect_in_order(names, sizeof(names) / sizeof(names[0]));
 }
 
-Test(queue_order, strangers_have_some_order)
+Test(queue_order, malformed_names_have_a_consistent_order)
 {
     static const char *const names[] = {"entry-", "entry-1", "entry-100-",
                                         "entry-100-x"};

@@ -1,4 +1,4 @@
-/* Requests that are sent until they are answered. */
+/* Tests requests that are retried until they receive a reply. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -56,7 +56,7 @@ static void throttle(struct fake *fake)
     fake_code(fake, fake_expect(fake, ZK_OP_EXISTS).xid, ZK_THROTTLED_OP);
 }
 
-Test(retry, sent_again_until_it_is_answered)
+Test(retry, request_is_retried_after_throttling_and_connection_loss)
 {
     struct probe probe = {.sent = 0};
     struct fake fake;
@@ -76,7 +76,7 @@ Test(retry, sent_again_until_it_is_answered)
     fake_finish(&fake);
 }
 
-Test(retry, neither_answered_nor_sent_again_once_it_is_stopped)
+Test(retry, stopped_request_is_not_retried_and_gets_no_callback)
 {
     struct probe probe = {.sent = 0};
     struct call after = {.count = 0};
@@ -98,7 +98,7 @@ Test(retry, neither_answered_nor_sent_again_once_it_is_stopped)
     fake_finish(&fake);
 }
 
-Test(retry, a_client_that_closes_ends_its_pause)
+Test(retry, closing_the_client_aborts_the_backoff)
 {
     struct probe probe = {.sent = 0};
     struct fake fake;
@@ -113,7 +113,7 @@ Test(retry, a_client_that_closes_ends_its_pause)
     cr_assert(probe.freed);
 }
 
-/* Apache's servers hang up on a request that is too long for them. */
+/* Closes the connection, as ZooKeeper does when a request is too large. */
 static void hang_up_on(struct fake *fake, enum zk_op op)
 {
     fake_expect(fake, op);
@@ -172,7 +172,7 @@ static void expect_too_long(struct fake *fake, const struct verdict *verdict)
         strstr(verdict->reason, "may exceed the server's jute.maxbuffer: 11"));
 }
 
-Test(retry, what_is_too_long_for_the_servers_is_given_up)
+Test(retry, oversized_request_fails_after_limited_retries)
 {
     struct verdict verdict;
     struct fake fake;
@@ -186,7 +186,7 @@ Test(retry, what_is_too_long_for_the_servers_is_given_up)
     fake_finish(&fake);
 }
 
-Test(retry, a_node_that_is_too_long_for_the_servers_is_given_up)
+Test(retry, oversized_znode_creation_fails_after_limited_retries)
 {
     const struct corral_result contents = {.data = large,
                                            .data_len = sizeof(large)};
