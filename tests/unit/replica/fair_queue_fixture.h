@@ -5,7 +5,7 @@
 #include "tests/unit/replica/peers.h"
 
 #define LOUD 20
-#define FLIGHT 125 /* writes of one identity, on one connection */
+#define FLIGHT 125 /* in-flight writes of an identity on one connection */
 
 static struct peers peers;
 static struct rig *const rig = &peers.rig;
@@ -25,7 +25,8 @@ static inline void set(struct test_client *client, int count)
     }
 }
 
-/* The client's answers are counted from here on. */
+/* Authenticates the client if `user` is not NULL, and resets its reply
+ * count. */
 static inline struct test_client *known_as(struct test_client *client,
                                            const char *user)
 {

@@ -1,5 +1,5 @@
-/* The other members: what they answer by themselves, and what becomes of them.
- */
+/* Simulates the other servers: their automatic replies and their state
+ * changes. */
 #include "tests/unit/replica/peers.h"
 
 #include <criterion/criterion.h>
@@ -11,7 +11,7 @@
 #define CLUSTER_ID "sixteen letters"
 #define ANSWER_TICKS 500
 
-/* On its way to the replica. */
+/* An input that is waiting to be delivered to the replica. */
 struct mail {
     struct list link;
     enum replica_input_type type;
@@ -46,7 +46,7 @@ static void say_vote(struct peers *peers, uint64_t from)
     msg.vote.sync_ms = 0;
     msg.vote.data = msg.vote.members == 0 ? 0 : peers->peer[from].data;
     if (peers->leaderless) {
-        /* They look, and have not heard of one another. */
+        /* The peers are LOOKING and have not heard from each other. */
         msg.vote.state = PEER_LOOKING;
         msg.vote.candidate = 0;
     } else if (peers->leader == 0) {
@@ -90,7 +90,7 @@ static void link_up(struct peers *peers, enum peer_link link, uint64_t id)
     }
 }
 
-/* Without a leader among them they vote as the replica does. */
+/* Makes the peer echo the replica's vote if no peer is the leader. */
 static void hear_vote(struct peers *peers, uint64_t id,
                       const struct peer_msg *msg)
 {
@@ -134,7 +134,7 @@ static struct peer_msg *reply(struct peers *peers, uint64_t from,
     return msg;
 }
 
-/* What a learner answers. */
+/* Replies to the replica as a learner would. */
 static void hear_leader(struct peers *peers, uint64_t id,
                         const struct peer_msg *msg)
 {
@@ -196,7 +196,7 @@ static void synchronize(struct peers *peers, uint64_t id,
     reply(peers, id, PEER_NEW_LEADER, last);
 }
 
-/* What a leader answers. */
+/* Replies to the replica as a leader would. */
 static void hear_learner(struct peers *peers, uint64_t id,
                          const struct peer_msg *msg)
 {
@@ -235,7 +235,7 @@ static void hear(struct peers *peers, uint64_t id,
     if (e->link == PEER_LINK_ELECTION) {
         hear_vote(peers, id, msg);
     } else if (!peers->peer[id].up) {
-        return; /* lost */
+        return; /* the message is lost */
     } else if (peer_msg_is_for_replica(msg->type)) {
         peers_write_down(peers, id, msg);
     } else if (e->link == PEER_LINK_LEARNER) {
@@ -272,7 +272,7 @@ static void take(struct rig *rig, const struct replica_effect *effect)
     }
 }
 
-/* One piece of mail. */
+/* Delivers one queued input to the replica. Returns false if there is none. */
 static bool answer(struct rig *rig)
 {
     struct peers *peers = rig->others;
@@ -391,8 +391,8 @@ void peers_restart(struct peers *peers)
     rig_settle(&peers->rig);
 }
 
-/* Up to the election: a disk that has taken part in an ensemble, and the mesh.
- */
+/* Starts the replica with a disk that has already been part of an ensemble, and
+ * brings up the election links. */
 static void boot(struct peers *peers)
 {
     struct store_op op = {.type = STORE_EPOCHS,

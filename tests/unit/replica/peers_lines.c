@@ -1,4 +1,4 @@
-/* What the replica sent to the others: kept, and as lines. */
+/* Records the messages that the replica sends to its peers, also as text. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 
@@ -77,7 +77,7 @@ void peers_note(struct peers *peers, const struct replica_effect *effect)
     write_order(peers, effect);
 }
 
-/* Of RECLAIM and STATUS. */
+/* Appends the entries of a RECLAIM or STATUS message to the current line. */
 static void write_entries(struct peers *peers, const struct peer_msg *msg)
 {
     struct slice bytes;

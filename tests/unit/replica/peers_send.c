@@ -1,4 +1,4 @@
-/* What the others send to replica/ because a test says so. */
+/* Sends messages from the simulated peers to replica/ on behalf of a test. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/peers.h"

@@ -1,11 +1,11 @@
-/* One replica, a disk in memory and clients made of bytes. */
+/* A fixture with one replica, an in-memory disk and simulated clients. */
 #include "tests/unit/replica/rig.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-/* More than a slice may say at once (events, answers); a step that does more
- * has lost its bound. */
+/* This exceeds the number of events and replies that one slice may produce, so
+ * a step that reaches it is no longer bounded. */
 #define EFFECTS_MAX 12000
 
 void rig_init(struct rig *rig)
@@ -117,7 +117,7 @@ static void carry_out(struct rig *rig)
             case REPLICA_STORE:
                 rig->asked[effect->store.type]++;
                 fake_disk_submit(rig->disk, &effect->store);
-                effect->store.payload = NULL; /* taken over */
+                effect->store.payload = NULL; /* now owned by the disk */
                 break;
             case REPLICA_SERVING:
                 rig->accepting = effect->serving;
@@ -239,7 +239,7 @@ void rig_crash(struct rig *rig, size_t kept)
         rig->clients[i].closed = true;
         rig->clients[i].asked_count = 0;
     }
-    /* Another life, other random bytes. */
+    /* Give the restarted process different random bytes. */
     rig->config.entropy[24]++;
 }
 
@@ -330,7 +330,7 @@ void rig_resume(struct rig *rig, struct test_client *client)
 
 void rig_hang_up(struct rig *rig, struct test_client *client)
 {
-    /* Its last frames may be answered in this step. */
+    /* The client's last requests may still be answered in this step. */
     rig_step(rig, &(struct replica_input){.type = REPLICA_CLIENT_CLOSED,
                                           .conn_id = client->conn_id});
     client->closed = true;

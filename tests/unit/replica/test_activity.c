@@ -1,4 +1,4 @@
-/* What a server tells of its last minute and its last hour. */
+/* Tests a server's load report for the last minute and the last hour. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ static void end(void)
 
 TestSuite(replica_activity, .init = begin, .fini = end);
 
-/* The answer's JSON, until the next call. */
+/* Returns the JSON of the load report, which is valid until the next call. */
 static const char *load(struct test_client *from, bool history)
 {
     static char text[256 * 1024];
@@ -63,7 +63,7 @@ static size_t count_of(const char *text, const char *part)
     return count;
 }
 
-/* Time goes on by ticks, without what they cause. */
+/* Advances time with one tick and one ping per second. */
 static void pass(int64_t ms)
 {
     for (; ms > 0; ms -= 1000) {
@@ -74,7 +74,7 @@ static void pass(int64_t ms)
     }
 }
 
-Test(replica_activity, the_last_minute_is_counted_and_then_forgotten)
+Test(replica_activity, request_counts_cover_only_the_last_minute)
 {
     const char *json;
 
@@ -109,7 +109,7 @@ Test(replica_activity, percentiles_do_not_exceed_the_slowest_request)
     cr_expect_eq(count_of(load(client, true), latency), 2);
 }
 
-Test(replica_activity, a_slow_write_says_where_its_time_went)
+Test(replica_activity, slow_write_is_reported_with_a_latency_breakdown)
 {
     struct test_client *super = administrator();
     const char *json;
@@ -125,7 +125,7 @@ Test(replica_activity, a_slow_write_says_where_its_time_went)
     HAS(json, "\"writes\":{\"count\":1,");
 }
 
-Test(replica_activity, four_requests_of_each_minute_are_kept)
+Test(replica_activity, four_slowest_requests_of_each_minute_are_kept)
 {
     const char *json;
 
@@ -152,7 +152,7 @@ Test(replica_activity, four_requests_of_each_minute_are_kept)
     cr_expect_eq(count_of(load(client, true), "\"operation\":"), 0);
 }
 
-Test(replica_activity, only_administrators_see_whose_requests_they_were)
+Test(replica_activity, only_administrators_see_paths_and_client_identities)
 {
     struct test_client *super = administrator();
     const char *json;
@@ -177,7 +177,7 @@ Test(replica_activity, only_administrators_see_whose_requests_they_were)
     LACKS(json, "/app/b/c");
 }
 
-Test(replica_activity, a_loud_client_stands_first)
+Test(replica_activity, busiest_identity_is_listed_first)
 {
     struct test_client *super = administrator();
     struct test_client *loud = rig_connect(&rig);
@@ -197,7 +197,7 @@ Test(replica_activity, a_loud_client_stands_first)
     cr_expect(requests > 4300 && requests < 4700, "%lu", requests);
 }
 
-Test(replica_activity, the_last_hour_has_a_point_for_each_ten_seconds)
+Test(replica_activity, last_hour_has_one_data_point_per_ten_seconds)
 {
     const char *json;
 
@@ -214,15 +214,15 @@ Test(replica_activity, the_last_hour_has_a_point_for_each_ten_seconds)
     LACKS(json, "\"writes\":{\"count\":1,");
 }
 
-/* After a pause there is one long point, and an hour later no old one. */
-Test(replica_activity, a_process_that_was_stopped_has_a_gap)
+/* A pause produces one long data point, which is dropped an hour later. */
+Test(replica_activity, process_pause_is_reported_as_one_long_period)
 {
     const char *json;
 
     pass(20000);
     rig.now_ms += 300000;
     rig_tick(&rig, 0);
-    client = rig_connect(&rig); /* the old session is over */
+    client = rig_connect(&rig); /* the old session has expired */
     pass(10000);
     HAS(load(client, true), "\"period_ms\":300000,");
     rig.now_ms += 3600000;

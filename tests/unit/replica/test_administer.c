@@ -1,4 +1,4 @@
-/* Who administers: by HTTP's credentials and by those of a session. */
+/* Tests who is an administrator, based on HTTP or session credentials. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -58,7 +58,7 @@ static enum zk_code ask(const char *scheme, const char *auth, bool migrates)
     return inspect_may_administer(rig.replica, &who);
 }
 
-Test(replica_administer, nobody_does_because_the_root_is_open)
+Test(replica_administer, an_open_root_acl_does_not_grant_admin_rights)
 {
     serve();
     cr_expect_eq(ask("digest", "any:thing", false), ZK_NO_AUTH);
@@ -69,7 +69,7 @@ Test(replica_administer, nobody_does_because_the_root_is_open)
     cr_expect_eq(ask("digest", "super:secret", false), ZK_OK);
 }
 
-Test(replica_administer, nor_because_no_acl_is_checked)
+Test(replica_administer, skip_acl_does_not_grant_admin_rights)
 {
     rig.config.skip_acl = true;
     serve();
@@ -77,7 +77,7 @@ Test(replica_administer, nor_because_no_acl_is_checked)
     cr_expect_eq(ask("digest", "super:secret", false), ZK_OK);
 }
 
-Test(replica_administer, the_configuration_names_some)
+Test(replica_administer, configured_administrators_have_admin_rights)
 {
     rig.config.administrators =
         SLICE_LITERAL("digest:bob:" HASH "\nip:10.0.0.0/24\nx509:CN=x,O=y\n");
@@ -88,7 +88,7 @@ Test(replica_administer, the_configuration_names_some)
     cr_expect_eq(ask("digest", "bob:secret", false), ZK_OK);
 }
 
-Test(replica_administer, where_the_root_is_closed_its_owners_do)
+Test(replica_administer, owners_of_a_restricted_root_have_admin_rights)
 {
     const struct zk_acl closed[] = {entry(ZK_PERM_READ, "world", "anyone"),
                                     entry(ZK_PERM_ALL, "ip", "10.0.0.9"),
@@ -100,7 +100,7 @@ Test(replica_administer, where_the_root_is_closed_its_owners_do)
     cr_expect_eq(ask("digest", "bob:secret", false), ZK_NO_AUTH);
 }
 
-Test(replica_administer, an_acl_that_anybody_may_change_closes_nothing)
+Test(replica_administer, root_acl_that_anyone_can_change_grants_no_rights)
 {
     const struct zk_acl open[][2] = {
         {entry(ZK_PERM_ADMIN, "world", "anyone"),
@@ -116,7 +116,7 @@ Test(replica_administer, an_acl_that_anybody_may_change_closes_nothing)
     }
 }
 
-Test(replica_administer, a_server_that_follows_zookeeper_takes_orders)
+Test(replica_administer, migration_is_open_unless_admins_are_configured)
 {
     serve();
     cr_expect_eq(ask("ip", "", true), ZK_OK);
@@ -127,7 +127,7 @@ Test(replica_administer, a_server_that_follows_zookeeper_takes_orders)
     cr_expect_eq(ask("ip", "", true), ZK_NO_AUTH);
 }
 
-Test(replica_administer, the_operators_of_other_members_do)
+Test(replica_administer, operators_of_other_servers_have_admin_rights)
 {
     struct inspect_credentials who = {.scheme = SLICE_LITERAL("digest"),
                                       .auth = SLICE_LITERAL("super:test")};
@@ -139,19 +139,20 @@ Test(replica_administer, the_operators_of_other_members_do)
 
     peers_init(&peers, 1, 3, 0);
     peers_follow(&peers, 3);
-    input.peer_id = 9; /* a guest */
+    input.peer_id = 9; /* not a member of the ensemble */
     rig_step(&peers.rig, &input);
     cr_expect_eq(inspect_may_administer(peers.rig.replica, &who), ZK_NO_AUTH);
     input.peer_id = 2;
     rig_step(&peers.rig, &input);
     cr_expect_eq(inspect_may_administer(peers.rig.replica, &who), ZK_OK);
-    input.operator_digest = (struct slice){0}; /* of an older release */
+    input.operator_digest = (struct slice){0}; /* older releases send none */
     rig_step(&peers.rig, &input);
     cr_expect_eq(inspect_may_administer(peers.rig.replica, &who), ZK_NO_AUTH);
     peers_finish(&peers);
 }
 
-/* Gives the first line of the page, and next, which is empty in the last. */
+/* Returns the text of a page, starting at its first entry. Stores the cursor of
+ * the next page in `next`, which is empty for the last page. */
 static const char *ask_page(const char *after, char next[256])
 {
     struct client_request request = {.op = ZK_OP_SESSIONS};
@@ -161,9 +162,9 @@ static const char *ask_page(const char *after, char next[256])
     request.report.after = slice_from_text(after);
     buf_clear(&client->text);
     rig_ask(&rig, client, request);
-    rig_pass(&rig, 20); /* its turn may come later */
+    rig_pass(&rig, 20); /* the request may be deferred */
     text = buf_text(&client->text);
-    len = from = client->text.len - 1; /* without the end of its line */
+    len = from = client->text.len - 1; /* exclude the final newline */
     while (text[from - 1] != '\n') {
         from--;
     }
@@ -171,14 +172,14 @@ static const char *ask_page(const char *after, char next[256])
     return strchr(text, '\n') + 1;
 }
 
-Test(replica_administer, sessions_come_in_pages)
+Test(replica_administer, session_list_is_paginated)
 {
     struct test_client *others[6];
     char after[256], next[256] = "";
     size_t pages = 0;
 
     rig.config.administrators = SLICE_LITERAL("ip:127.0.0.1\n");
-    rig.config.slice_units = 4; /* a page for each */
+    rig.config.slice_units = 4; /* one session per page */
     serve();
     for (size_t i = 0; i < 6; i++) {
         others[i] = rig_connect(&rig);
@@ -197,7 +198,7 @@ Test(replica_administer, sessions_come_in_pages)
     cr_expect_eq(pages, 7);
 }
 
-Test(replica_administer, a_page_that_ended_at_a_lost_session_begins_again)
+Test(replica_administer, paging_from_a_session_that_no_longer_exists_fails)
 {
     rig.config.administrators = SLICE_LITERAL("ip:127.0.0.1\n");
     serve();
@@ -207,7 +208,7 @@ Test(replica_administer, a_page_that_ended_at_a_lost_session_begins_again)
     rig_expect(client, "1 sessions z1 -7\n");
 }
 
-Test(replica_administer, only_administrators_end_a_session)
+Test(replica_administer, only_administrators_can_close_another_session)
 {
     struct client_request end = {.op = ZK_OP_END_SESSION};
     struct test_client *other;

@@ -1,5 +1,5 @@
-/* The audit log's lines: one for each change that a client asked for, whatever
- * became of the client or of the leader. */
+/* Tests that the audit log has one line for each change that a client
+ * requested, even if the client disconnects or the leader fails. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -38,7 +38,7 @@ static void expect(const char *lines)
     buf_clear(&rig->audit);
 }
 
-Test(replica_audit, a_learner_writes_what_its_leader_decided)
+Test(replica_audit, a_learner_logs_the_result_of_a_forwarded_write)
 {
     struct txn txn;
 
@@ -54,7 +54,7 @@ Test(replica_audit, a_learner_writes_what_its_leader_decided)
     expect(WHO "operation=setData\tznode=/no\tresult=failure\n");
 }
 
-Test(replica_audit, a_change_is_written_though_its_client_has_gone)
+Test(replica_audit, a_write_is_logged_after_its_client_disconnects)
 {
     struct txn txn;
 
@@ -78,7 +78,7 @@ Test(replica_audit, a_resent_write_has_one_line_with_the_result)
     expect(WHO "operation=delete\tznode=/a\tresult=failure\n");
 }
 
-Test(replica_audit, without_its_leader_the_result_is_not_known)
+Test(replica_audit, write_with_an_unknown_result_is_logged_as_invoked)
 {
     rig_send(rig, client, request_delete("/a", -1));
     peers_lose_leader(&peers);
@@ -88,7 +88,7 @@ Test(replica_audit, without_its_leader_the_result_is_not_known)
     expect(WHO "operation=delete\tznode=/a\tresult=invoked\n");
 }
 
-Test(replica_audit, each_way_to_change_the_members_is_written)
+Test(replica_audit, members_request_is_logged_as_reconfig)
 {
     struct client_request request = {.op = ZK_OP_MEMBERS};
 
@@ -111,7 +111,7 @@ static const struct client_request *find_sample(enum zk_op op)
     return NULL;
 }
 
-Test(replica_audit, each_operation_that_writes_has_a_line)
+Test(replica_audit, every_write_operation_is_logged)
 {
     for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
         const struct client_op *op = &client_ops[i];
@@ -131,7 +131,7 @@ Test(replica_audit, each_operation_that_writes_has_a_line)
     }
 }
 
-Test(replica_audit, reads_and_syncs_are_not_written)
+Test(replica_audit, reads_and_syncs_are_not_logged)
 {
     rig_send(rig, client, request_watch(ZK_OP_EXISTS, "/", false));
     rig_send(rig, client, request_path(ZK_OP_SYNC, "/"));
@@ -141,7 +141,7 @@ Test(replica_audit, reads_and_syncs_are_not_written)
     expect("");
 }
 
-Test(replica_audit, a_sessions_end_names_its_ephemerals)
+Test(replica_audit, closing_a_session_logs_its_deleted_ephemerals)
 {
     struct txn txn = {.op = ZK_OP_CLOSE_SESSION,
                       .request_op = ZK_OP_CLOSE_SESSION,
@@ -188,7 +188,7 @@ Test(replica_audit, a_restored_znode_has_one_line_for_each_effect)
 
 /* The rejections wait for the commit of the create, and all become due at
  * once. */
-Test(replica_audit, a_leader_writes_many_rejections_over_several_steps)
+Test(replica_audit, a_leader_logs_many_rejections_over_several_steps)
 {
     enum { REJECTIONS = 200 };
     static char path[4000];

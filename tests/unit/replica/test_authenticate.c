@@ -1,5 +1,5 @@
-/* SASL, whose tokens are checked outside of the replica, and the rights of
- * clients before they have authenticated. */
+/* Tests SASL, whose tokens are verified outside the replica, and what clients
+ * may do before they have authenticated. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +42,7 @@ static void log_in(const char *id)
     rig_expect_tokens(&rig, "it's me\n");
 }
 
-Test(replica_authenticate, tokens_go_to_and_fro_until_the_client_is_known)
+Test(replica_authenticate, sasl_token_exchange_authenticates_the_client)
 {
     rig_token(&rig, client, "");
     rig_expect_tokens(&rig, "\n");
@@ -57,8 +57,8 @@ Test(replica_authenticate, tokens_go_to_and_fro_until_the_client_is_known)
     rig_expect(client, "3 whoAmI z1 ip:127.0.0.1 sasl:bob@A\n");
 }
 
-/* They could need what the token proves. */
-Test(replica_authenticate, later_requests_wait_for_the_token)
+/* Later requests may depend on the identity that the token establishes. */
+Test(replica_authenticate, later_requests_wait_for_token_verification)
 {
     struct test_client *other = rig_connect(&rig);
 
@@ -74,7 +74,7 @@ Test(replica_authenticate, later_requests_wait_for_the_token)
     cr_assert_not(client->paused);
 }
 
-Test(replica_authenticate, acls_name_sasl_users)
+Test(replica_authenticate, sasl_acl_admits_only_the_named_user)
 {
     struct zk_acl mine = {ZK_PERM_ALL,
                           {SLICE_LITERAL("sasl"), SLICE_LITERAL("bob")}};
@@ -92,24 +92,24 @@ Test(replica_authenticate, acls_name_sasl_users)
     rig_expect(client, "2 getData z3 'x' v0 c0\n3 setData z4 v1 c0\n");
 }
 
-Test(replica_authenticate, a_super_user_passes_every_acl)
+Test(replica_authenticate, sasl_superuser_receives_the_super_id)
 {
     log_in("root");
     rig_ask(&rig, client, request_plain(ZK_OP_WHO_AM_I));
     rig_expect(client, "2 whoAmI z1 ip:127.0.0.1 sasl:root super:\n");
 }
 
-Test(replica_authenticate, a_failure_is_told_and_closes)
+Test(replica_authenticate, failure_is_reported_and_closes_the_connection)
 {
     rig_token(&rig, client, "x");
     rig_authenticated(&rig, client, REPLICA_SASL_FAILED, NULL, "bob");
     rig_expect(client, "1 sasl z0 -115\n");
     cr_assert(client->closed);
     cr_assert_eq(rig_view(&rig).auth_failed, 1);
-    rig_expect_tokens(&rig, "x\n"); /* nobody keeps anything for it */
+    rig_expect_tokens(&rig, "x\n"); /* no SASL state is left to release */
 }
 
-Test(replica_authenticate, a_client_that_failed_may_stay_as_nobody)
+Test(replica_authenticate, failed_client_stays_connected_if_configured)
 {
     rig.config.sasl_failed_stay = true;
     restart();
@@ -121,7 +121,7 @@ Test(replica_authenticate, a_client_that_failed_may_stay_as_nobody)
     log_in("alice");
 }
 
-Test(replica_authenticate, nobody_proves_two_names)
+Test(replica_authenticate, second_sasl_authentication_is_rejected)
 {
     log_in("bob");
     rig_token(&rig, client, "x");
@@ -129,9 +129,9 @@ Test(replica_authenticate, nobody_proves_two_names)
     cr_assert(client->closed);
 }
 
-/* kazoo does so if the server has no SASL, and so does a client that guesses
- * passwords. */
-Test(replica_authenticate, nobody_asks_for_ever)
+/* kazoo keeps sending tokens if the server does not support SASL, and so does a
+ * client that guesses passwords. */
+Test(replica_authenticate, too_many_sasl_tokens_close_the_connection)
 {
     rig.config.sasl = false;
     restart();
@@ -145,7 +145,7 @@ Test(replica_authenticate, nobody_asks_for_ever)
     cr_assert(client->closed);
 }
 
-Test(replica_authenticate, the_end_of_a_connection_ends_its_exchange)
+Test(replica_authenticate, disconnect_aborts_the_sasl_exchange)
 {
     struct test_client *other = rig_connect(&rig);
 
@@ -158,7 +158,7 @@ Test(replica_authenticate, the_end_of_a_connection_ends_its_exchange)
     rig_expect_tokens(&rig, "x\ngone\ny\ngone\n");
 }
 
-Test(replica_authenticate, a_huge_token_is_not_looked_at)
+Test(replica_authenticate, oversized_token_is_rejected_unverified)
 {
     char *token = calloc(1, 200001);
 
@@ -183,7 +183,7 @@ static void expect_refusal(struct client_request request, const char *answer)
     cr_assert(client->closed);
 }
 
-Test(replica_authenticate, who_must_prove_who_he_is_may_do_nothing_before)
+Test(replica_authenticate, requests_before_required_sasl_are_rejected)
 {
     require("sasl");
     expect_refusal(request_plain(ZK_OP_PING), "-2 ping z0 -124\n");
@@ -202,7 +202,7 @@ Test(replica_authenticate, who_must_prove_who_he_is_may_do_nothing_before)
     cr_assert(client->closed);
 }
 
-Test(replica_authenticate, the_operator_needs_no_other_scheme)
+Test(replica_authenticate, operator_is_exempt_from_required_schemes)
 {
     rig.config.operator_password = slice_from_text("super:secret");
     rig.config.super_digest = slice_from_text("super:other");
@@ -217,7 +217,7 @@ Test(replica_authenticate, the_operator_needs_no_other_scheme)
     rig_expect(client, "-4 auth z0\n-2 ping z3\n");
 }
 
-Test(replica_authenticate, one_of_several_schemes_is_enough)
+Test(replica_authenticate, one_of_several_required_schemes_is_enough)
 {
     require("sasl, digest");
     rig_ask(&rig, client, request_auth("digest", "a:b"));

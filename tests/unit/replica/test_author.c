@@ -1,4 +1,4 @@
-/* Which transactions say who asked for them, and in which words. */
+/* Tests which transactions record their author, and the author's format. */
 #include <criterion/criterion.h>
 
 #include "proto/record.h"
@@ -35,7 +35,8 @@ static void end(void)
 
 TestSuite(replica_who, .init = begin, .fini = end);
 
-/* The who of each transaction since the last call, with "|" between them. */
+/* Returns the authors of the transactions since the last call, separated by
+ * "|". */
 static const char *logged(void)
 {
     struct store_op op = {
@@ -80,7 +81,7 @@ static void set(void)
     rig_ask(rig, client, request_set("/", "", -1));
 }
 
-Test(replica_who, comes_with_the_first_change_of_each_window)
+Test(replica_who, author_is_recorded_once_per_zxid_window)
 {
     lead();
     set();
@@ -96,7 +97,7 @@ Test(replica_who, comes_with_the_first_change_of_each_window)
     expect(HERE "|-");
 }
 
-Test(replica_who, what_changes_no_node_does_not_use_it_up)
+Test(replica_who, author_is_recorded_on_the_first_actual_change)
 {
     struct client_request check = request_delete("/", -1);
 
@@ -110,7 +111,7 @@ Test(replica_who, what_changes_no_node_does_not_use_it_up)
     expect("-|" HERE);
 }
 
-Test(replica_who, comes_again_with_each_identity)
+Test(replica_who, author_is_recorded_again_after_authentication)
 {
     lead();
     set();
@@ -123,7 +124,7 @@ Test(replica_who, comes_again_with_each_identity)
 }
 
 /* The new connection has as many ids as the old one. */
-Test(replica_who, comes_again_with_each_connection)
+Test(replica_who, author_is_recorded_again_after_a_reconnect)
 {
     lead();
     rig_ask(rig, client, request_auth("digest", "bob:secret"));
@@ -135,7 +136,7 @@ Test(replica_who, comes_again_with_each_connection)
     expect(HERE " digest:bob|" HERE " digest:eve");
 }
 
-Test(replica_who, is_the_client_of_a_learner)
+Test(replica_who, author_of_a_forwarded_write_is_the_original_client)
 {
     uint64_t id;
 
@@ -149,7 +150,7 @@ Test(replica_who, is_the_client_of_a_learner)
     expect("10.0.0.1|-");
 }
 
-Test(replica_who, local_sessions_always_say_it)
+Test(replica_who, every_write_of_a_local_session_records_its_author)
 {
     rig->config.local_sessions = true;
     lead();
@@ -163,7 +164,7 @@ Test(replica_who, local_sessions_always_say_it)
     expect(HERE "|" HERE "|10.0.0.1|10.0.0.1");
 }
 
-Test(replica_who, the_end_of_a_session_names_who_asked_for_it)
+Test(replica_who, session_close_records_its_author_but_expiry_does_not)
 {
     struct client_request end_other = {.op = ZK_OP_END_SESSION};
 
@@ -180,7 +181,7 @@ Test(replica_who, the_end_of_a_session_names_who_asked_for_it)
     expect("-");
 }
 
-Test(replica_who, both_records_of_a_change_of_members_say_it)
+Test(replica_who, both_records_of_a_membership_change_have_an_author)
 {
     rig->config.members_text = SLICE_LITERAL(
         "server.1=a:1:2:participant;3\nserver.2=b:1:2:participant;3\n"
@@ -203,7 +204,7 @@ static struct zk_auth id_of(const char *scheme, const char *id)
                             .id = slice_from_text(id)};
 }
 
-Test(replica_who, names_cannot_pass_for_others)
+Test(replica_who, author_names_are_escaped_to_prevent_spoofing)
 {
     struct zk_auth ids[] = {
         id_of("ip", "::1"),
@@ -215,7 +216,7 @@ Test(replica_who, names_cannot_pass_for_others)
         "::1 x509:CN=a b%2CO=c,digest:a%2Csasl%25%0A%C2%9B%FF\xc3\xa4"));
 }
 
-Test(replica_who, a_long_text_ends_after_a_whole_character)
+Test(replica_who, long_author_is_truncated_at_a_character_boundary)
 {
     static const char *const characters[] = {"\xe2\x82\xac", ","};
     struct buf name = {0};
@@ -232,7 +233,7 @@ Test(replica_who, a_long_text_ends_after_a_whole_character)
         buf_append_text(&name, "x:HASH");
         ids[1].id = buf_bytes(&name);
         who = auth_format_author(ids, 3, arena);
-        /* 20 bytes, and 78 characters or escapes of three. */
+        /* Expect a 20-byte prefix and 78 three-byte characters or escapes. */
         cr_assert_eq(who.len, 254);
         cr_assert(
             slice_equal_text(slice_make(who.ptr, 20), "::1 sasl:ann,digest:"));

@@ -1,5 +1,5 @@
-/* Limits between a learner and its leader, and the cost of many waiting
- * clients. */
+/* Tests the limits on forwarded requests between a learner and its leader, and
+ * the handling of many waiting clients. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,7 +46,7 @@ static unsigned count_said(const char *what)
     return count;
 }
 
-Test(replica_bounds, a_learner_asks_for_no_more_bytes_than_its_leader_keeps)
+Test(replica_bounds, a_learner_limits_the_bytes_of_forwarded_requests)
 {
     struct test_client *client;
     unsigned asked;
@@ -62,7 +62,7 @@ Test(replica_bounds, a_learner_asks_for_no_more_bytes_than_its_leader_keeps)
     cr_assert_leq(asked * LARGE, FORWARD_BYTES);
     cr_assert(client->paused);
     cr_assert_not(client->closed);
-    /* With each answer another one goes out. */
+    /* Each reply allows the learner to forward one more request. */
     for (unsigned i = 0; i < 3; i++) {
         peers_refuse(&peers, peers.asked - asked + 1, ZK_NODE_EXISTS,
                      peers_last(&peers));
@@ -72,8 +72,8 @@ Test(replica_bounds, a_learner_asks_for_no_more_bytes_than_its_leader_keeps)
     }
 }
 
-/* Held while somebody walks the tree. */
-Test(replica_bounds, a_leader_keeps_only_so_many_bytes_of_a_learner)
+/* The leader queues the requests because its state is frozen for inspection. */
+Test(replica_bounds, a_leader_drops_a_learner_that_queues_too_many_bytes)
 {
     struct client_request request = request_create("/a", large, ZK_PERSISTENT);
     struct buf frame = {0};
@@ -101,9 +101,9 @@ Test(replica_bounds, a_leader_keeps_only_so_many_bytes_of_a_learner)
     buf_deinit(&frame);
 }
 
-/* Whose write waits for room is not looked at until there is some, and then in
- * the order in which they came. */
-Test(replica_bounds, writers_that_wait_go_on_in_their_order)
+/* A connection whose write waits for capacity is not examined until capacity is
+ * available. The connections then resume in the order of their arrival. */
+Test(replica_bounds, blocked_writers_resume_in_arrival_order)
 {
     struct test_client *clients[20], *reader;
 
@@ -125,7 +125,7 @@ Test(replica_bounds, writers_that_wait_go_on_in_their_order)
     rig_expect(reader, "1 exists z21 v0 c1\n");
     rig_hang_up(rig, clients[7]);
     peers.peer[2].mute = peers.peer[3].mute = false;
-    peers_cut(&peers, 2); /* it comes back, and acknowledges */
+    peers_cut(&peers, 2); /* the follower reconnects and acknowledges */
     peers_join(&peers, 2);
     rig_settle(rig);
     for (size_t i = 0; i < 20; i++) {

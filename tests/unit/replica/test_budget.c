@@ -146,7 +146,7 @@ static void send_large_multi(void)
 
 /* Other inputs are handled between the steps, so a crash there must not be
  * attributed to the transaction. */
-Test(replica_budget, no_transaction_is_marked_between_steps)
+Test(replica_budget, applying_zxid_is_cleared_between_steps)
 {
     static zxid_t applying = 1;
     int interruptions = 0;
@@ -169,7 +169,7 @@ Test(replica_budget, no_transaction_is_marked_between_steps)
     cr_assert_eq(applying, 0);
 }
 
-Test(replica_budget, a_multi_outlives_its_connection)
+Test(replica_budget, a_large_multi_completes_after_its_client_disconnects)
 {
     lead();
     rig_ask(rig, client, request_auth("digest", "user:secret"));
@@ -180,7 +180,7 @@ Test(replica_budget, a_multi_outlives_its_connection)
     expect_code(ask(request_delete("/n9999", -1)), ZK_OK);
 }
 
-Test(replica_budget, a_multi_is_dropped_with_the_leadership)
+Test(replica_budget, half_prepared_multi_is_resent_after_a_leader_change)
 {
     lead();
     send_large_multi();
@@ -231,7 +231,7 @@ Test(replica_budget, a_multi_may_not_rewrite_many_large_acls)
     expect_code(ask(request_multi(ZK_OP_MULTI, parts, 100)), ZK_BAD_ARGUMENTS);
 }
 
-Test(replica_budget, a_multi_may_not_count_a_large_tree_many_times)
+Test(replica_budget, a_multi_that_sets_up_too_many_quotas_is_rejected)
 {
     static const char stats[] = "/zookeeper/quota/a/zookeeper_stats";
 

@@ -1,4 +1,4 @@
-/* A tree that comes from elsewhere becomes the records of a checkpoint. */
+/* Tests the conversion of an imported tree into checkpoint records. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -44,7 +44,7 @@ static struct snapshot_builder *make(void)
     return copy;
 }
 
-/* Loads what copy gives into another one; counts chunks. */
+/* Loads the output of `copy` into a new builder, and counts the chunks. */
 static struct snapshot_builder *pass_on(struct snapshot_builder *copy,
                                         struct marker_record *marker,
                                         int *chunks)
@@ -83,7 +83,7 @@ static struct snapshot_builder *pass_on(struct snapshot_builder *copy,
     return other;
 }
 
-Test(copy, comes_in_chunks_and_is_the_same)
+Test(copy, chunked_snapshot_round_trips_with_the_same_digests)
 {
     struct snapshot_builder *first = make(), *second, *third;
     struct marker_record marker = {0}, again = {0};
@@ -102,8 +102,8 @@ Test(copy, comes_in_chunks_and_is_the_same)
     snapshot_builder_destroy(third);
 }
 
-/* The snapshot had some of what the transactions do. */
-Test(copy, transactions_may_overlap_the_records)
+/* A fuzzy snapshot may already contain the effects of some transactions. */
+Test(copy, replaying_already_applied_transactions_is_harmless)
 {
     struct snapshot_builder *copy = make(), *other;
     struct marker_record marker = {0};

@@ -1,6 +1,6 @@
-/* Clients that have seen a later zxid than this server has: it may be behind,
- * or the ensemble may have lost what they saw. Only the second ends a session.
- */
+/* Tests clients that have seen a later zxid than this server has. Either the
+ * server is lagging, or the ensemble has lost the transactions that the client
+ * saw. Only a loss closes the session. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -21,7 +21,7 @@ static void end(void)
 
 TestSuite(replica_ahead, .init = begin, .fini = end);
 
-/* The client comes back, with a zxid that is so much later than ours. */
+/* Reconnects the client with a zxid that is `by` ahead of the server's zxid. */
 static void resume_ahead(struct test_client *client, uint32_t by)
 {
     rig_hang_up(rig, client);
@@ -51,9 +51,10 @@ static void deliver_close(uint64_t session_id)
     peers_deliver(&peers, &txn);
 }
 
-/* A backup was restored: its ephemerals would stay, and its client believe that
- * they are gone. */
-Test(replica_ahead, a_session_of_lost_data_ends_before_its_client_is_told)
+/* This happens after a backup was restored. If the session stayed open, its
+ * ephemeral znodes would remain although the client believes that they are
+ * gone. */
+Test(replica_ahead, resuming_with_a_lost_zxid_closes_the_session)
 {
     struct test_client *client, *other;
 
@@ -137,7 +138,7 @@ Test(replica_ahead, an_unknown_session_is_expired_and_the_log_says_why)
     rig_expect_log(rig, "seen=0x700000007");
 }
 
-Test(replica_ahead, a_wrong_password_ends_nobodys_session)
+Test(replica_ahead, a_wrong_password_does_not_close_the_session)
 {
     struct test_client *client;
 
@@ -151,7 +152,7 @@ Test(replica_ahead, a_wrong_password_ends_nobodys_session)
 }
 
 /* kazoo keeps its zxid when its session has expired. */
-Test(replica_ahead, a_new_session_is_opened_all_the_same)
+Test(replica_ahead, a_client_that_is_ahead_can_open_a_new_session)
 {
     struct test_client *client;
 
@@ -163,8 +164,8 @@ Test(replica_ahead, a_new_session_is_opened_all_the_same)
     rig_expect(client, "session 10000\n");
 }
 
-/* Nothing is certain before a quorum has confirmed the leader. */
-Test(replica_ahead, a_leader_without_a_quorum_ends_nothing)
+/* The loss is not certain until a quorum has confirmed the leader. */
+Test(replica_ahead, a_leader_without_a_quorum_does_not_close_the_session)
 {
     struct test_client *client;
 
@@ -175,7 +176,7 @@ Test(replica_ahead, a_leader_without_a_quorum_ends_nothing)
     rig_settle(rig);
     rig_expect(client, "");
     cr_assert_not(client->refused);
-    peers_pass(&peers, 3000); /* it leads no more */
+    peers_pass(&peers, 3000); /* the leader steps down */
     cr_assert_not(client->refused);
     cr_assert_eq(rig_view(rig).sessions, 1);
 }
@@ -199,7 +200,7 @@ Test(replica_ahead, a_learner_that_is_behind_serves_when_it_has_caught_up)
     rig_expect(client, "session 8000\n");
 }
 
-Test(replica_ahead, a_learner_has_its_leader_close_the_session)
+Test(replica_ahead, a_learner_asks_the_leader_to_close_the_session)
 {
     struct test_client *client;
 
@@ -217,7 +218,7 @@ Test(replica_ahead, a_learner_has_its_leader_close_the_session)
     rig_expect_log(rig, "session_outlived_data");
 }
 
-/* Somebody else has closed it meanwhile. */
+/* The session was closed by another request in the meantime. */
 Test(replica_ahead, a_refused_close_is_answered_as_expired)
 {
     struct test_client *client;
@@ -236,7 +237,7 @@ Test(replica_ahead, a_refused_close_is_answered_as_expired)
     rig_expect(client, "refused\n");
 }
 
-Test(replica_ahead, a_lost_leader_ends_nothing)
+Test(replica_ahead, losing_the_leader_disconnects_but_keeps_the_session)
 {
     struct test_client *client;
 

@@ -88,7 +88,7 @@ static uint8_t ask_as_learner(uint64_t from, uint64_t session,
     return blob_bytes(peers.payloads[PEER_CONFIRM_REPLY]).ptr[0];
 }
 
-Test(replica_confirm, the_leader_waits_for_a_quorum)
+Test(replica_confirm, the_leader_confirms_a_session_only_with_a_quorum)
 {
     struct test_client *client = lead_with_client();
 
@@ -116,7 +116,7 @@ Test(replica_confirm, a_repeated_batch_does_not_wait_for_a_later_round)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, the_leader_does_not_wait_for_the_disk)
+Test(replica_confirm, confirmation_does_not_wait_for_pending_writes)
 {
     struct test_client *client = lead_with_client();
 
@@ -131,7 +131,7 @@ Test(replica_confirm, the_leader_does_not_wait_for_the_disk)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, a_follower_that_completes_the_quorum_needs_no_round)
+Test(replica_confirm, no_ping_round_if_the_requester_completes_a_quorum)
 {
     uint64_t session, number;
 
@@ -211,7 +211,7 @@ Test(replica_confirm, an_unanswered_batch_is_repeated)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, an_older_leader_is_not_asked)
+Test(replica_confirm, no_confirmation_is_requested_from_an_older_leader)
 {
     struct test_client *client;
 
@@ -256,21 +256,21 @@ static int64_t closed_after_ms(int32_t timeout_ms)
     return rig->now_ms - since_ms;
 }
 
-Test(replica_confirm, a_silent_leader_costs_a_third_of_the_session_timeout)
+Test(replica_confirm, silent_leader_disconnects_at_a_third_of_the_timeout)
 {
     int64_t ms = closed_after_ms(4000);
 
     cr_assert(ms > 1000 && ms <= 4000 / 3, "%d ms", (int)ms);
 }
 
-Test(replica_confirm, a_long_session_waits_for_a_few_leader_timeouts)
+Test(replica_confirm, long_session_disconnects_after_four_leader_timeouts)
 {
     int64_t ms = closed_after_ms(30000);
 
     cr_assert(ms > 2800 && ms <= 2900, "%d ms", (int)ms);
 }
 
-Test(replica_confirm, a_long_leader_timeout_does_not_delay_the_closing)
+Test(replica_confirm, a_long_leader_timeout_does_not_delay_the_disconnect)
 {
     rig->config.zab.ticks_leader_timeout = 500;
     cr_assert_leq(closed_after_ms(4000), 4000 / 3);

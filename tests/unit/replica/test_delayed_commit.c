@@ -1,5 +1,6 @@
-/* A COMMIT for which nobody waits goes to a lazy learner with the next message;
- * and a learner says whether it is lazy. */
+/* Tests delayed COMMITs. A learner without watches reports that it is lazy. If
+ * no client waits for a COMMIT, the leader then sends the COMMIT to that
+ * learner together with the next message. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/peers.h"
@@ -32,7 +33,7 @@ static void say_lazy(uint64_t from, bool lazy)
     peers_say(&peers, from, &msg);
 }
 
-/* With a client at learner 1; both learners are lazy. */
+/* Starts a leader with two lazy learners and a client session on learner 1. */
 static void lead(void)
 {
     peers_lead(&peers);
@@ -51,7 +52,7 @@ static void create(uint64_t origin_request, const char *path)
     peers_settle(&peers);
 }
 
-Test(replica_lazy, a_commit_goes_at_once_only_where_a_client_waits)
+Test(replica_lazy, commit_is_sent_at_once_only_where_a_client_waits)
 {
     lead();
     create(101, "/a");
@@ -74,7 +75,7 @@ Test(replica_lazy, a_commit_does_not_wait_when_writes_are_rare)
     peers_expect_order(&peers, "12 propose z4 x1\n1 commit z4\n");
 }
 
-Test(replica_lazy, a_commit_goes_alone_after_its_time)
+Test(replica_lazy, a_delayed_commit_is_sent_at_its_deadline)
 {
     struct replica_input input = {.type = REPLICA_CONTINUE};
 
@@ -92,7 +93,7 @@ Test(replica_lazy, a_commit_goes_alone_after_its_time)
     cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
 }
 
-Test(replica_lazy, a_learner_that_is_lazy_no_more_gets_the_commit_at_once)
+Test(replica_lazy, learner_that_stops_being_lazy_gets_the_commit_at_once)
 {
     lead();
     create(101, "/a");
@@ -103,8 +104,8 @@ Test(replica_lazy, a_learner_that_is_lazy_no_more_gets_the_commit_at_once)
     peers_expect_order(&peers, "12 propose z3 x1\n12 commit z3\n");
 }
 
-/* Its client may have sent the request on an earlier link. */
-Test(replica_lazy, a_commit_from_before_a_learner_s_link_does_not_wait)
+/* A client of the learner may have sent the request over an earlier link. */
+Test(replica_lazy, commit_proposed_before_a_learner_rejoined_is_not_delayed)
 {
     lead();
     peers.peer[1].mute = true;
@@ -120,7 +121,7 @@ Test(replica_lazy, a_commit_from_before_a_learner_s_link_does_not_wait)
     peers_expect_order(&peers, "12 commit z2\n");
 }
 
-Test(replica_lazy, an_answer_follows_the_commit)
+Test(replica_lazy, a_delayed_commit_is_sent_before_a_rejection)
 {
     struct test_client *own;
 
@@ -130,12 +131,13 @@ Test(replica_lazy, an_answer_follows_the_commit)
     peers_settle(&peers);
     peers_expect_order(&peers, "12 propose z2 x1\n");
     create(101, "/a/b"); /* has no parent */
-    /* The PING that confirms our leadership comes behind it, too. */
+    /* The PING that confirms the leadership also follows the COMMIT. */
     peers_expect_order(&peers, "12 commit z2\n1 refused z2 -101\n");
 }
 
-/* A release without this, or with it off, is never lazy. */
-Test(replica_lazy, a_learner_is_lazy_when_it_says_so)
+/* A learner is never lazy if its release lacks the feature or if the feature is
+ * disabled. */
+Test(replica_lazy, commits_are_not_delayed_unless_a_learner_opts_in)
 {
     peers_lead(&peers);
     peers_by_hand(&peers);
@@ -145,7 +147,7 @@ Test(replica_lazy, a_learner_is_lazy_when_it_says_so)
     peers_expect_order(&peers, "12 propose z2 x1\n12 commit z2\n");
 }
 
-Test(replica_lazy, a_learner_without_watches_says_so_after_a_while)
+Test(replica_lazy, a_learner_without_watches_eventually_reports_lazy)
 {
     struct test_client *client;
 
@@ -153,7 +155,7 @@ Test(replica_lazy, a_learner_without_watches_says_so_after_a_while)
     client = peers_connect(&peers, 1);
     peers_pass(&peers, 100);
     peers_expect(&peers, "1 status lazy bytes=8 0x300000000000001\n");
-    /* With the first watch it is lazy no more, at once. */
+    /* The first watch ends the lazy mode immediately. */
     rig_ask(rig, client, request_watch(ZK_OP_EXISTS, "/a", true));
     peers_expect(&peers, "1 status bytes=8 0x300000000000001\n");
     rig_ask(rig, client, request_type(ZK_OP_REMOVE_WATCHES, "/a", 3));

@@ -1,4 +1,4 @@
-/* What the leader says of its tree, and what a learner makes of it. */
+/* Tests the digests that a leader sends, and how a learner verifies them. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -19,7 +19,7 @@ static void end(void)
 
 TestSuite(replica_digests, .init = begin, .fini = end);
 
-/* Transactions up to the zxid counter. */
+/* Creates znodes until the zxid counter reaches `counter`. */
 static void write_until(struct test_client *client, uint32_t counter)
 {
     char path[20];
@@ -31,7 +31,7 @@ static void write_until(struct test_client *client, uint32_t counter)
     }
 }
 
-Test(replica_digests, a_leader_tells_its_digests)
+Test(replica_digests, a_leader_sends_its_tree_and_session_digests)
 {
     struct inspect_server view;
 
@@ -43,7 +43,7 @@ Test(replica_digests, a_leader_tells_its_digests)
     cr_assert_eq(peers.last[PEER_DIGEST].digest.sessions, view.session_digest);
 }
 
-/* Proposes and commits up to the counter, as somebody else's requests. */
+/* Proposes and commits other clients' writes up to the given zxid counter. */
 static void deliver_until(uint32_t counter)
 {
     char path[20];
@@ -67,7 +67,7 @@ static void say_digest(zxid_t zxid, uint64_t tree, uint64_t sessions)
     peers_say(&peers, peers.leader, &msg);
 }
 
-Test(replica_digests, equal_digests_are_as_it_should_be)
+Test(replica_digests, a_learner_with_matching_digests_keeps_serving)
 {
     struct inspect_server view;
 
@@ -76,11 +76,11 @@ Test(replica_digests, equal_digests_are_as_it_should_be)
     view = rig_view(rig);
     deliver_until(130);
     say_digest(zxid_make(2, 128), view.tree_digest, view.session_digest);
-    say_digest(zxid_make(2, 64), 1, 2); /* nobody can say */
+    say_digest(zxid_make(2, 64), 1, 2); /* no digest to compare */
     cr_assert(rig->serving);
 }
 
-Test(replica_digests, a_learner_of_another_tree_serves_no_more)
+Test(replica_digests, a_tree_digest_mismatch_stops_a_learner_from_serving)
 {
     struct test_client *client;
     struct inspect_server view;
@@ -89,7 +89,7 @@ Test(replica_digests, a_learner_of_another_tree_serves_no_more)
     client = peers_connect(&peers, 1);
     deliver_until(128);
     view = rig_view(rig);
-    inspect_freeze_state(rig->replica); /* what zab says is taken up later */
+    inspect_freeze_state(rig->replica); /* defers the effects of ZAB */
     say_digest(zxid_make(2, 128), view.tree_digest + 1, view.session_digest);
     cr_assert_not(rig->serving);
     inspect_unfreeze_state(rig->replica);
@@ -100,7 +100,7 @@ Test(replica_digests, a_learner_of_another_tree_serves_no_more)
     cr_assert_eq(rig_view(rig).role, ZAB_LOOKING);
 }
 
-Test(replica_digests, digests_are_compared_when_we_get_there)
+Test(replica_digests, an_early_digest_is_checked_when_its_zxid_is_applied)
 {
     peers_follow(&peers, 2);
     deliver_until(127);
@@ -110,7 +110,7 @@ Test(replica_digests, digests_are_compared_when_we_get_there)
     cr_assert_not(rig->serving);
 }
 
-Test(replica_digests, other_sessions_are_another_tree_too)
+Test(replica_digests, session_digest_mismatch_stops_a_learner_from_serving)
 {
     peers_follow(&peers, 2);
     deliver_until(128);

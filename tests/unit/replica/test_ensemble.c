@@ -1,4 +1,5 @@
-/* What inspect.h says of an ensemble: metrics and four-letter words show it. */
+/* Tests the ensemble statistics that inspect.h provides for metrics and
+ * four-letter commands. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -19,7 +20,7 @@ static void end(void)
 
 TestSuite(replica_ensemble, .init = begin, .fini = end);
 
-Test(replica_ensemble, a_leader_knows_its_learners)
+Test(replica_ensemble, a_leader_reports_the_state_of_its_learners)
 {
     struct inspect_learner learner;
     struct inspect_server view;
@@ -32,7 +33,7 @@ Test(replica_ensemble, a_leader_knows_its_learners)
     cr_assert_eq(view.synced_voters, 2);
     cr_assert_eq(view.synced_observers, 1);
 
-    cr_assert_not(inspect_learner(rig->replica, 0, &learner)); /* itself */
+    cr_assert_not(inspect_learner(rig->replica, 0, &learner)); /* the leader */
     cr_assert(inspect_learner(rig->replica, 1, &learner));
     cr_assert_eq(learner.id, 2);
     cr_assert(learner.voter);
@@ -50,7 +51,7 @@ Test(replica_ensemble, a_leader_knows_its_learners)
     cr_assert_str_eq(learner.stage, "away");
 }
 
-Test(replica_ensemble, a_leader_knows_how_far_its_learners_are)
+Test(replica_ensemble, a_leader_reports_the_lag_of_its_learners)
 {
     struct inspect_learner learner;
     struct test_client *client;
@@ -89,7 +90,7 @@ Test(replica_ensemble, proposals_are_counted_and_measured)
     cr_assert_eq(view.zab.diffs + view.zab.snaps + view.zab.truncs, 3);
 }
 
-Test(replica_ensemble, a_learner_counts_what_it_is_sent)
+Test(replica_ensemble, a_learner_counts_received_proposals_and_commits)
 {
     struct inspect_learner learner;
     struct inspect_server view;
@@ -105,7 +106,7 @@ Test(replica_ensemble, a_learner_counts_what_it_is_sent)
     cr_assert_not(inspect_learner(rig->replica, 1, &learner));
 }
 
-Test(replica_ensemble, syncs_that_wait_are_counted)
+Test(replica_ensemble, pending_syncs_are_counted)
 {
     struct test_client *client;
 
@@ -120,7 +121,7 @@ Test(replica_ensemble, syncs_that_wait_are_counted)
     cr_assert_eq(rig_view(rig).pending_syncs, 0);
 }
 
-Test(replica_ensemble, how_long_it_was_away_is_measured)
+Test(replica_ensemble, elections_and_unavailable_time_are_measured)
 {
     struct inspect_server view;
 
@@ -143,7 +144,7 @@ Test(replica_ensemble, how_long_it_was_away_is_measured)
                  view.unavailable.min + view.unavailable.max);
 }
 
-Test(replica_ensemble, a_leader_knows_since_when)
+Test(replica_ensemble, a_leader_reports_its_uptime_as_leader)
 {
     peers_lead(&peers);
     peers_pass(&peers, 100);

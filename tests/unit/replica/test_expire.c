@@ -1,4 +1,4 @@
-/* The leader's tick: sessions, containers, TTL nodes. */
+/* Tests how the leader expires sessions, containers and TTL znodes. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -19,7 +19,7 @@ static void end(void)
 
 TestSuite(replica_expire, .init = begin, .fini = end);
 
-Test(replica_expire, a_silent_session_goes_with_its_ephemerals)
+Test(replica_expire, a_silent_session_expires_and_loses_its_ephemerals)
 {
     struct test_client *client = rig_connect(&rig);
     struct test_client *other = rig_connect(&rig);
@@ -44,7 +44,7 @@ Test(replica_expire, a_silent_session_goes_with_its_ephemerals)
     cr_assert(client->refused);
 }
 
-Test(replica_expire, never_before_its_time_out)
+Test(replica_expire, a_session_does_not_expire_before_its_timeout)
 {
     rig_connect(&rig);
     rig_pass(&rig, 9980);
@@ -53,7 +53,7 @@ Test(replica_expire, never_before_its_time_out)
     cr_assert_eq(rig_view(&rig).sessions, 0);
 }
 
-Test(replica_expire, every_request_is_a_sign_of_life)
+Test(replica_expire, read_requests_keep_a_session_alive)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -64,8 +64,8 @@ Test(replica_expire, every_request_is_a_sign_of_life)
     cr_assert_eq(rig_view(&rig).sessions, 1);
 }
 
-/* Nobody could reach the server while it was stopped. */
-Test(replica_expire, the_servers_own_stall_counts_for_nobody)
+/* No client could reach the server while it was stalled. */
+Test(replica_expire, a_server_stall_does_not_count_toward_session_expiry)
 {
     rig_connect(&rig);
     rig_pass(&rig, 8000);
@@ -79,13 +79,13 @@ Test(replica_expire, the_servers_own_stall_counts_for_nobody)
     cr_assert_eq(rig_view(&rig).sessions, 0);
 }
 
-/* No ephemeral is created for a session whose close is proposed. */
-Test(replica_expire, a_create_behind_the_end_is_refused)
+/* No ephemeral znode is created once the session's close has been proposed. */
+Test(replica_expire, no_ephemeral_is_created_after_expiry_is_proposed)
 {
     struct test_client *client = rig_connect(&rig);
 
     rig.now_ms += 20000;
-    rig_tick(&rig, 0); /* its end is proposed, not durable */
+    rig_tick(&rig, 0); /* the close is proposed but not yet durable */
     rig_send(&rig, client, request_create("/e", "", ZK_EPHEMERAL));
     rig_settle(&rig);
     cr_assert(client->closed);
@@ -95,7 +95,7 @@ Test(replica_expire, a_create_behind_the_end_is_refused)
     cr_assert_eq(rig_view(&rig).outstanding, 0);
 }
 
-Test(replica_expire, a_create_before_the_end_goes_with_it)
+Test(replica_expire, an_ephemeral_created_just_before_expiry_is_deleted)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -108,7 +108,7 @@ Test(replica_expire, a_create_before_the_end_goes_with_it)
     cr_assert_eq(rig_view(&rig).ephemerals, 0);
 }
 
-Test(replica_expire, many_go_at_a_pace)
+Test(replica_expire, mass_session_expiry_is_spread_over_several_ticks)
 {
     for (int i = 0; i < 500; i++) {
         struct test_client client;
@@ -129,7 +129,7 @@ Test(replica_expire, many_go_at_a_pace)
     cr_assert_eq(rig_view(&rig).connections, 0);
 }
 
-Test(replica_expire, empty_containers_go)
+Test(replica_expire, empty_containers_are_deleted)
 {
     struct test_client *client = rig_connect(&rig);
     struct client_request container = request_create("/c", "", ZK_CONTAINER);
@@ -148,7 +148,7 @@ Test(replica_expire, empty_containers_go)
     rig_expect(client, "4 exists z5 -101\n");
 }
 
-Test(replica_expire, a_container_used_again_stays)
+Test(replica_expire, a_container_with_a_pending_child_is_not_deleted)
 {
     struct test_client *client = rig_connect(&rig);
     struct client_request container = request_create("/c", "", ZK_CONTAINER);
@@ -157,7 +157,7 @@ Test(replica_expire, a_container_used_again_stays)
     rig_ask(&rig, client, container);
     rig_make(&rig, client, "/c/a", "");
     rig_ask(&rig, client, request_delete("/c/a", -1));
-    /* The create is proposed when the garbage is looked for. */
+    /* The create is still uncommitted when the container check runs. */
     rig.now_ms += 61000;
     rig_send(&rig, client, request_create("/c/b", "", ZK_PERSISTENT));
     rig_tick(&rig, 0);
@@ -167,7 +167,7 @@ Test(replica_expire, a_container_used_again_stays)
     rig_expect(client, "5 exists z5 v0 c1\n");
 }
 
-Test(replica_expire, ttl_nodes_go_when_their_time_is_over)
+Test(replica_expire, ttl_znodes_are_deleted_after_their_ttl)
 {
     struct test_client *client = rig_connect(&rig);
     struct client_request ttl = request_create("/t", "", ZK_PERSISTENT_TTL);
@@ -185,13 +185,13 @@ Test(replica_expire, ttl_nodes_go_when_their_time_is_over)
     cr_assert_eq(rig_view(&rig).znodes, 5);
 }
 
-Test(replica_expire, garbage_goes_at_a_pace)
+Test(replica_expire, deletion_of_expired_ttl_znodes_is_rate_limited)
 {
     struct test_client *client;
     char path[16];
 
     rig_crash(&rig, 0);
-    rig.config.container_max_per_minute = 600; /* one in 100 ms */
+    rig.config.container_max_per_minute = 600; /* one per 100 ms */
     rig_serve(&rig);
     client = rig_connect(&rig);
     for (int i = 0; i < 20; i++) {
@@ -212,8 +212,9 @@ Test(replica_expire, garbage_goes_at_a_pace)
     cr_assert_eq(rig_view(&rig).znodes, 5);
 }
 
-/* The server itself does not read the pings: a slow disk expires no session. */
-Test(replica_expire, not_while_we_do_not_read)
+/* A slow disk must not expire a session whose pings the server is not
+ * reading. */
+Test(replica_expire, session_of_a_paused_connection_does_not_expire)
 {
     struct test_client *client;
 
@@ -225,25 +226,25 @@ Test(replica_expire, not_while_we_do_not_read)
     for (int i = 0; i < 4; i++) {
         rig_send(&rig, client, request_set("/", "x", -1));
     }
-    for (int i = 0; i < 3; i++) { /* the disk says nothing */
+    for (int i = 0; i < 3; i++) { /* the disk completes nothing */
         rig.now_ms += 8000;
         rig_tick(&rig, 0);
     }
     rig_settle(&rig);
     cr_assert(!client->closed, "%s", client->why);
     cr_assert_eq(rig_view(&rig).sessions_expired, 0);
-    rig_pass(&rig, 13000); /* now it could have said something */
+    rig_pass(&rig, 13000); /* now the client could have sent a ping */
     cr_assert(client->closed);
 }
 
-Test(replica_expire, not_while_its_resume_waits)
+Test(replica_expire, session_does_not_expire_while_its_resume_is_pending)
 {
     struct test_client *client = rig_connect(&rig);
     struct test_client *other = rig_connect(&rig);
 
     rig_hang_up(&rig, client);
     rig_send(&rig, other, request_set("/", "x", -1));
-    rig_resume(&rig, client); /* behind what the disk has not written */
+    rig_resume(&rig, client); /* waits for the pending disk write */
     for (int i = 0; i < 3; i++) {
         rig.now_ms += 8000;
         rig_send(&rig, other, request_plain(ZK_OP_PING));
@@ -254,9 +255,9 @@ Test(replica_expire, not_while_its_resume_waits)
     cr_assert_eq(rig_view(&rig).sessions_expired, 0);
 }
 
-/* A client on a slow line that reads long answers is there; so may be one whose
- * bytes we do not read. */
-Test(replica_expire, who_takes_answers_or_is_not_read_is_there)
+/* A client that reads long replies over a slow network is alive. A client whose
+ * input the server has not read may be alive too. */
+Test(replica_expire, drained_output_or_unread_input_keeps_a_session_alive)
 {
     struct test_client *client = rig_connect(&rig);
 

@@ -1,5 +1,6 @@
-/* Identities take turns, then the connections of one identity. The rig holds
- * effects, as the loop does during one wake-up. */
+/* Tests fair queuing, which alternates first between identities and then
+ * between the connections of each identity. The rig accumulates effects, as the
+ * event loop does during one wake-up. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/fair_queue_fixture.h"
@@ -16,7 +17,8 @@ static void end_alone(void)
 
 TestSuite(replica_turns, .init = begin_alone, .fini = end_alone);
 
-/* The loud ones have only their address, and have not asked yet. */
+/* Starts the server and connects the clients. The `loud` clients are identified
+ * only by their address, and have not sent any requests yet. */
 static void serve(void)
 {
     rig_serve(rig);
@@ -44,7 +46,7 @@ static size_t loud_answers(void)
     return sum;
 }
 
-/* In one wake-up. */
+/* Sends `count` reads from every `loud` client within one wake-up. */
 static void all_get(int count)
 {
     rig->hold = true;
@@ -54,7 +56,7 @@ static void all_get(int count)
     rig_flush(rig);
 }
 
-Test(replica_turns, writes_that_wait_are_done_when_their_client_hangs_up)
+Test(replica_turns, queued_writes_complete_after_their_client_disconnects)
 {
     uint64_t sessions;
 
@@ -72,7 +74,7 @@ Test(replica_turns, writes_that_wait_are_done_when_their_client_hangs_up)
     cr_expect_not_null(memmem(quiet->text.data, quiet->text.len, " v300 ", 6));
 }
 
-Test(replica_turns, requests_that_wait_get_no_turn_while_answers_are_unread)
+Test(replica_turns, queued_requests_wait_while_replies_are_unread)
 {
     size_t answers;
 
@@ -91,7 +93,7 @@ Test(replica_turns, requests_that_wait_get_no_turn_while_answers_are_unread)
     cr_expect_eq(loud[0]->answers, 200);
 }
 
-Test(replica_turns, an_identity_alone_has_no_limits)
+Test(replica_turns, a_single_identity_is_not_throttled)
 {
     serve();
     all_get(50);
@@ -100,7 +102,7 @@ Test(replica_turns, an_identity_alone_has_no_limits)
     cr_assert_eq(rig_view(rig).outstanding, 4 * FLIGHT);
 }
 
-Test(replica_turns, connections_that_authenticate_alike_are_one_identity)
+Test(replica_turns, connections_with_the_same_credentials_share_an_identity)
 {
     serve();
     for (size_t i = 0; i < LOUD; i++) {
@@ -110,7 +112,7 @@ Test(replica_turns, connections_that_authenticate_alike_are_one_identity)
     cr_assert_eq(loud_answers(), LOUD * 51);
 }
 
-Test(replica_turns, a_name_with_another_password_is_another_identity)
+Test(replica_turns, same_user_with_another_password_is_another_identity)
 {
     serve();
     for (size_t i = 0; i < LOUD; i++) {
@@ -123,7 +125,7 @@ Test(replica_turns, a_name_with_another_password_is_another_identity)
     cr_assert_lt(loud_answers(), 200);
 }
 
-Test(replica_turns, a_read_passes_the_reads_of_another_identity)
+Test(replica_turns, a_read_overtakes_the_reads_of_a_busy_identity)
 {
     serve();
     begin_turns();
@@ -135,7 +137,7 @@ Test(replica_turns, a_read_passes_the_reads_of_another_identity)
     cr_assert_eq(loud_answers(), LOUD * 50);
 }
 
-Test(replica_turns, one_connection_gets_as_much_as_twenty)
+Test(replica_turns, identities_get_equal_shares_regardless_of_connections)
 {
     serve();
     begin_turns();
@@ -165,7 +167,7 @@ Test(replica_turns, connections_of_an_identity_take_turns)
     cr_assert_lt(loud[0]->answers, 400);
 }
 
-Test(replica_turns, a_write_passes_the_writes_of_another_identity)
+Test(replica_turns, a_write_overtakes_the_writes_of_a_busy_identity)
 {
     serve();
     begin_turns();
@@ -180,7 +182,7 @@ Test(replica_turns, a_write_passes_the_writes_of_another_identity)
     cr_assert_eq(loud_answers(), LOUD * 200);
 }
 
-Test(replica_turns, reads_go_on_while_the_identity_s_writes_wait)
+Test(replica_turns, reads_are_served_while_the_identitys_writes_are_queued)
 {
     serve();
     begin_turns();
@@ -190,7 +192,7 @@ Test(replica_turns, reads_go_on_while_the_identity_s_writes_wait)
     cr_assert_eq(loud[0]->answers, 0);
 }
 
-Test(replica_turns, a_connection_keeps_its_order)
+Test(replica_turns, requests_of_a_connection_stay_in_order)
 {
     struct buf expected = {0};
 
@@ -211,7 +213,7 @@ Test(replica_turns, a_connection_keeps_its_order)
     buf_deinit(&expected);
 }
 
-Test(replica_turns, pings_are_answered_while_frames_wait)
+Test(replica_turns, pings_are_answered_while_requests_are_queued)
 {
     serve();
     begin_turns();
@@ -238,7 +240,7 @@ Test(replica_turns, a_full_inbox_pauses_its_connection)
     cr_assert_eq(loud[0]->answers, sent);
 }
 
-Test(replica_turns, others_reads_come_between_the_answers_of_a_batch)
+Test(replica_turns, replies_to_a_write_batch_are_spread_over_several_steps)
 {
     serve();
     begin_turns();
@@ -255,7 +257,7 @@ Test(replica_turns, others_reads_come_between_the_answers_of_a_batch)
     cr_assert_eq(loud_answers(), LOUD);
 }
 
-Test(replica_turns, large_writes_count_for_several)
+Test(replica_turns, a_large_write_fills_the_in_flight_limit_of_its_identity)
 {
     static char data[128 * 1024];
 
@@ -283,7 +285,7 @@ Test(replica_turns, a_slow_disk_allows_more_writes_in_flight)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT + 2 * 128);
 }
 
-Test(replica_turns, the_limit_of_all_requests_spares_a_quiet_connection)
+Test(replica_turns, global_request_limit_does_not_pause_a_quiet_connection)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -295,7 +297,7 @@ Test(replica_turns, the_limit_of_all_requests_spares_a_quiet_connection)
     cr_assert(!quiet->paused);
 }
 
-Test(replica_turns, the_limit_of_all_requests_releases_an_answered_connection)
+Test(replica_turns, answered_connection_resumes_despite_the_global_limit)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -351,7 +353,7 @@ Test(replica_turns, an_inbox_of_expensive_reads_does_not_starve_queued_writes)
     }
 }
 
-Test(replica_turns, turns_end_when_one_identity_is_left)
+Test(replica_turns, fair_queuing_stops_when_one_identity_is_left)
 {
     serve();
     begin_turns();
@@ -364,7 +366,7 @@ Test(replica_turns, turns_end_when_one_identity_is_left)
     cr_assert_eq(loud[0]->answers, 400);
 }
 
-Test(replica_turns, a_connection_changes_its_identity_behind_waiting_frames)
+Test(replica_turns, queued_writes_complete_across_an_identity_change)
 {
     serve();
     begin_turns();
@@ -376,7 +378,7 @@ Test(replica_turns, a_connection_changes_its_identity_behind_waiting_frames)
     cr_assert_eq(rig_view(rig).outstanding, 0);
 }
 
-Test(replica_turns, the_last_frame_before_a_hang_up_changes_the_identity)
+Test(replica_turns, disconnect_with_a_queued_auth_request_drains_the_queue)
 {
     uint64_t connections;
 
@@ -393,7 +395,7 @@ Test(replica_turns, the_last_frame_before_a_hang_up_changes_the_identity)
     cr_expect_eq(rig_view(rig).connections, connections - 1);
 }
 
-Test(replica_turns, closed_connections_leave_their_writes_in_flight)
+Test(replica_turns, writes_of_a_closed_connection_count_toward_the_limit)
 {
     serve();
     begin_turns();
@@ -516,7 +518,7 @@ Test(replica_turns, ten_reads_in_every_second_allow_large_batches)
     cr_assert(!end_wakeup());
 }
 
-Test(replica_turns, a_batch_has_replies_for_few_sockets)
+Test(replica_turns, a_batch_replies_to_at_most_eight_connections)
 {
     serve();
     begin_reading();

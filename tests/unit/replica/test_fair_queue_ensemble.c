@@ -27,7 +27,8 @@ static void report(uint64_t from, uint64_t identity, uint64_t writer)
     peers_say(&peers, from, &msg);
 }
 
-/* The leader sends a DIGEST after each 128th txn. */
+/* Returns true if the leader announces fair queuing in the DIGEST that it sends
+ * after every 128th transaction. */
 static bool digest_says_turns(void)
 {
     uint64_t session = peers_session(&peers, 1, 100);
@@ -41,7 +42,7 @@ static bool digest_says_turns(void)
     return peers.last[PEER_DIGEST].digest.turns;
 }
 
-Test(replica_turns_ensemble, one_identity_at_two_learners_is_alone)
+Test(replica_turns_ensemble, one_identity_on_two_learners_is_not_throttled)
 {
     peers_lead(&peers);
     report(1, 77, 0);
@@ -50,7 +51,7 @@ Test(replica_turns_ensemble, one_identity_at_two_learners_is_alone)
     cr_assert(!digest_says_turns());
 }
 
-Test(replica_turns_ensemble, the_leader_tells_of_identities_at_two_learners)
+Test(replica_turns_ensemble, two_remote_identities_enable_fair_queuing)
 {
     peers_lead(&peers);
     report(1, 77, 0);
@@ -59,7 +60,7 @@ Test(replica_turns_ensemble, the_leader_tells_of_identities_at_two_learners)
     cr_assert(!peers.last[PEER_DIGEST].digest.sole_writer);
 }
 
-Test(replica_turns_ensemble, a_round_handles_few_writes_of_a_sole_writer)
+Test(replica_turns_ensemble, leader_proposes_a_sole_writers_load_in_steps)
 {
     uint64_t session;
 
@@ -146,7 +147,7 @@ static zxid_t commit_many(int count)
     return last;
 }
 
-Test(replica_turns_ensemble, a_round_applies_few_writes_of_a_sole_writer)
+Test(replica_turns_ensemble, learner_applies_a_sole_writers_load_in_steps)
 {
     zxid_t first, last;
 
@@ -160,7 +161,7 @@ Test(replica_turns_ensemble, a_round_applies_few_writes_of_a_sole_writer)
 }
 
 /* The event loop sends replies to four-letter commands with the effects. */
-Test(replica_turns_ensemble, a_round_without_effects_defers_nothing)
+Test(replica_turns_ensemble, a_wakeup_without_effects_is_not_deferred)
 {
     follow();
     receive_digest(true);
@@ -183,7 +184,7 @@ Test(replica_turns_ensemble, a_learner_reports_who_is_active)
     cr_assert_eq(peers.last[PEER_STATUS].status.identity, 0);
 }
 
-Test(replica_turns_ensemble, a_learner_holds_writes_at_its_leader_s_word)
+Test(replica_turns_ensemble, learner_throttles_writes_if_the_leader_asks)
 {
     follow();
     receive_digest(false);
@@ -192,7 +193,7 @@ Test(replica_turns_ensemble, a_learner_holds_writes_at_its_leader_s_word)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
 }
 
-Test(replica_turns_ensemble, half_of_a_learner_s_limit_is_left_for_others)
+Test(replica_turns_ensemble, an_identity_gets_half_of_a_learners_limit)
 {
     rig->config.outstanding_max = 20;
     follow();

@@ -1,5 +1,5 @@
-/* Fences, as clients meet them. tests/system/security/test_fence_isolation.py
- * tries every operation; these are the rules behind that. */
+/* Tests the rules of subtree ACLs (fences) from a client's point of view.
+ * tests/system/security/test_fence_isolation.py covers every operation. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -117,7 +117,7 @@ static void serve(void)
     cr_assert_eq(code(super, with_acl(FENCES_PATH, &fence_parent_acl)), 0);
 }
 
-Test(replica_fences, an_outsider_gets_the_same_answer_with_a_node_or_without)
+Test(replica_fences, outsider_gets_no_auth_whether_or_not_the_znode_exists)
 {
     serve();
     cr_assert_eq(fence(SHOP, ZK_PERM_ALL), 0);
@@ -139,7 +139,7 @@ Test(replica_fences, an_outsider_gets_the_same_answer_with_a_node_or_without)
     cr_expect_eq(get(super, "/shop/a"), 0);
 }
 
-Test(replica_fences, every_level_and_the_node_have_to_allow_it)
+Test(replica_fences, access_needs_every_subtree_acl_and_the_znode_acl)
 {
     struct zk_acl nobody = entry(ZK_PERM_ALL, "ip", "192.0.2.1");
 
@@ -154,7 +154,7 @@ Test(replica_fences, every_level_and_the_node_have_to_allow_it)
     cr_expect_eq(create(bob, "/shop/a/b"), ZK_NO_AUTH, "the outer one");
 }
 
-Test(replica_fences, a_client_that_has_read_is_checked_again_after_a_change)
+Test(replica_fences, access_is_rechecked_after_a_subtree_acl_changes)
 {
     struct zk_acl other = entry(ZK_PERM_ALL, "ip", "192.0.2.1");
     struct client_request set_acl = {
@@ -171,7 +171,7 @@ Test(replica_fences, a_client_that_has_read_is_checked_again_after_a_change)
     cr_expect_eq(get(outsider, "/shop/a"), 0);
 }
 
-Test(replica_fences, the_root_can_be_fenced_but_for_the_list_of_members)
+Test(replica_fences, subtree_acl_on_the_root_exempts_zookeeper_config)
 {
     serve();
     cr_assert_eq(fence(FENCES_PATH "/%2F", ZK_PERM_ALL), 0);
@@ -183,7 +183,7 @@ Test(replica_fences, the_root_can_be_fenced_but_for_the_list_of_members)
     cr_expect_eq(get(bob, FENCES_PATH "/%2F"), ZK_NO_AUTH);
 }
 
-Test(replica_fences, a_write_behind_a_fence_in_flight_is_checked_against_it)
+Test(replica_fences, a_write_is_checked_against_an_uncommitted_subtree_acl)
 {
     struct zk_acl acl = entry(ZK_PERM_ALL, "digest", BOB);
 
@@ -195,7 +195,7 @@ Test(replica_fences, a_write_behind_a_fence_in_flight_is_checked_against_it)
     cr_expect_eq(code_in(lines_of(outsider)), ZK_NO_AUTH);
 }
 
-Test(replica_fences, changes_of_limits_in_a_row_let_other_writes_through)
+Test(replica_fences, consecutive_quota_changes_do_not_starve_other_writes)
 {
     static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
 
@@ -217,7 +217,7 @@ Test(replica_fences, changes_of_limits_in_a_row_let_other_writes_through)
     cr_expect_eq(outsider->answers, 20);
 }
 
-Test(replica_fences, a_long_series_of_such_changes_has_pauses)
+Test(replica_fences, a_long_series_of_quota_changes_is_rate_limited)
 {
     static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
 
@@ -237,7 +237,7 @@ Test(replica_fences, a_long_series_of_such_changes_has_pauses)
     cr_expect_eq(outsider->answers, 30);
 }
 
-Test(replica_fences, the_end_of_the_last_one_is_no_event_for_others)
+Test(replica_fences, deleting_the_last_subtree_acl_notifies_no_outsider)
 {
     struct client_request all =
         request_type(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
@@ -249,7 +249,7 @@ Test(replica_fences, the_end_of_the_last_one_is_no_event_for_others)
     cr_expect_str_eq(lines_of(outsider), "");
 }
 
-Test(replica_fences, events_stay_inside)
+Test(replica_fences, watch_events_are_hidden_from_outsiders)
 {
     struct client_request all =
         request_type(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
@@ -263,7 +263,7 @@ Test(replica_fences, events_stay_inside)
     cr_expect_not_null(strstr(lines_of(bob), "event created /shop/b"));
 }
 
-Test(replica_fences, a_count_from_above_leaves_out_what_is_behind)
+Test(replica_fences, descendant_count_excludes_inaccessible_subtrees)
 {
     struct client_request count =
         request_path(ZK_OP_GET_ALL_CHILDREN_NUMBER, "/");
@@ -278,7 +278,7 @@ Test(replica_fences, a_count_from_above_leaves_out_what_is_behind)
     cr_expect_not_null(strstr(answer(super, count), " 11\n"));
 }
 
-Test(replica_fences, a_trial_refuses_nobody_and_says_whom_it_would)
+Test(replica_fences, dry_run_reports_requests_instead_of_denying_them)
 {
     struct client_request report = {.op = ZK_OP_LOAD,
                                     .report.query = SLICE_LITERAL("fences")};
@@ -301,7 +301,7 @@ Test(replica_fences, a_trial_refuses_nobody_and_says_whom_it_would)
     cr_expect_not_null(strstr(answer(super, report), "\"refused\":0"));
 }
 
-Test(replica_fences, only_the_super_user_makes_them_and_only_as_they_are_read)
+Test(replica_fences, subtree_acl_changes_need_a_superuser_and_valid_znodes)
 {
     rig->config.administrators = SLICE_LITERAL("digest:" BOB "\n");
     serve();
@@ -320,7 +320,7 @@ Test(replica_fences, only_the_super_user_makes_them_and_only_as_they_are_read)
     cr_expect_eq(create(super, FENCES_PATH), ZK_INVALID_ACL);
 }
 
-Test(replica_fences, they_hold_with_skip_acl)
+Test(replica_fences, subtree_acls_are_enforced_despite_skip_acl)
 {
     rig->config.skip_acl = true;
     serve();
@@ -330,7 +330,7 @@ Test(replica_fences, they_hold_with_skip_acl)
     cr_expect_eq(code(outsider, request_delete(SHOP, -1)), ZK_NO_AUTH);
 }
 
-Test(replica_fences, closing_the_root_gives_an_outsider_no_powers)
+Test(replica_fences, root_acl_grants_no_admin_rights_with_a_subtree_acl)
 {
     struct zk_acl own = entry(ZK_PERM_ALL, "auth", "");
     struct client_request close_root = {
@@ -344,7 +344,7 @@ Test(replica_fences, closing_the_root_gives_an_outsider_no_powers)
     cr_expect_eq(create(outsider, "/zookeeper/quota/x"), ZK_NO_AUTH);
 }
 
-Test(replica_fences, none_is_made_while_a_member_does_not_know_them)
+Test(replica_fences, subtree_acls_are_unavailable_with_an_older_server)
 {
     peers.version = PEER_VERSION_FENCES - 1;
     peers_lead(&peers);
@@ -353,7 +353,7 @@ Test(replica_fences, none_is_made_while_a_member_does_not_know_them)
                  ZK_UNIMPLEMENTED);
 }
 
-Test(replica_fences, such_a_member_gets_no_link_once_there_is_one)
+Test(replica_fences, older_server_cannot_join_once_a_subtree_acl_exists)
 {
     struct zk_acl acl = entry(ZK_PERM_ALL, "digest", BOB);
 
@@ -369,7 +369,8 @@ Test(replica_fences, such_a_member_gets_no_link_once_there_is_one)
     cr_expect_eq(replica_min_peer_version(rig->replica), PEER_VERSION_FENCES);
 }
 
-/* A follower applies what its leader sends, of whichever release. */
+/* Delivers a create to the follower, which applies whatever a leader of any
+ * release sends. */
 static void deliver_create(const char *path, const char *data,
                            const struct zk_acl *acl)
 {
@@ -381,7 +382,7 @@ static void deliver_create(const char *path, const char *data,
     (void)peers_deliver(&peers, &txn);
 }
 
-Test(replica_fences, nodes_that_anybody_made_earlier_are_no_fences)
+Test(replica_fences, znodes_under_an_open_fences_parent_are_not_enforced)
 {
     struct zk_acl open = entry(ZK_PERM_ALL, "world", "anyone");
     struct zk_acl closed = entry(ZK_PERM_ALL, "digest", BOB);
@@ -393,7 +394,7 @@ Test(replica_fences, nodes_that_anybody_made_earlier_are_no_fences)
     cr_expect_eq(get(outsider, "/shop"), ZK_NO_NODE);
 }
 
-Test(replica_fences, a_fence_of_a_later_release_is_closed)
+Test(replica_fences, subtree_acl_in_an_unknown_format_denies_access)
 {
     struct zk_acl open = entry(ZK_PERM_ALL, "world", "anyone");
 

@@ -1,4 +1,5 @@
-/* The operation find: pages of nodes and of sums, and what clients may see. */
+/* Tests the find operation: paginated results, subtree totals and ACL
+ * checks. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -32,7 +33,7 @@ static struct client_request request_find(const char *path)
     return request;
 }
 
-/* The replica is started again with pages of this many nodes. */
+/* Restarts the replica with a page size of `nodes` znodes. */
 static void use_pages(uint32_t nodes)
 {
     rig_crash(&rig, 0);
@@ -50,7 +51,7 @@ static void make_tree(void)
     rig_make(&rig, client, "/e", "");
 }
 
-Test(replica_find, lists_nodes_with_their_kind_and_size)
+Test(replica_find, lists_znodes_with_their_type_and_size)
 {
     struct client_request request = request_find("/a");
 
@@ -70,7 +71,7 @@ Test(replica_find, lists_nodes_with_their_kind_and_size)
                        "10 find z7 -8\n");
 }
 
-Test(replica_find, sums_up_each_node_of_a_depth)
+Test(replica_find, returns_subtree_totals_at_the_requested_depth)
 {
     struct client_request request = request_find("/a");
 
@@ -87,7 +88,7 @@ Test(replica_find, sums_up_each_node_of_a_depth)
                        "8 find z6 /a/b:1:2:8 visited=4\n");
 }
 
-Test(replica_find, goes_on_where_the_last_page_ended)
+Test(replica_find, next_page_continues_where_the_previous_page_ended)
 {
     struct client_request request = request_find("/a");
 
@@ -98,7 +99,7 @@ Test(replica_find, goes_on_where_the_last_page_ended)
     rig_make(&rig, client, "/a/f", "");
     rig_ask(&rig, client, request_delete("/a/d", -1));
     rig_ask(&rig, client, request);
-    rig_ask(&rig, client, request); /* it was complete */
+    rig_ask(&rig, client, request); /* the walk has already finished */
     rig_expect(client,
                "6 find z6 /a:1:1:1 /a/b:1:1:2 /a/b/c:1:1:6 visited=3 walk=1\n"
                "8 delete z8\n"
@@ -106,7 +107,7 @@ Test(replica_find, goes_on_where_the_last_page_ended)
                "10 find z8 -7\n");
 }
 
-Test(replica_find, sums_of_a_subtree_may_come_in_parts)
+Test(replica_find, subtree_totals_can_be_split_across_pages)
 {
     struct client_request request = request_find("/a");
 
@@ -120,7 +121,7 @@ Test(replica_find, sums_of_a_subtree_may_come_in_parts)
                        "7 find z6 /a/b:1:1:6 /a/d:1:1:0 visited=2\n");
 }
 
-Test(replica_find, a_walk_belongs_to_its_connection)
+Test(replica_find, another_connection_cannot_continue_a_search)
 {
     struct client_request request = request_find("/");
     struct test_client *other;
@@ -134,9 +135,9 @@ Test(replica_find, a_walk_belongs_to_its_connection)
     rig_expect(other, "1 find z7 -7\n");
 }
 
-/* Each client may have several. A new one does not end those that go on, so
- * that some come to their end however many there are. */
-Test(replica_find, only_idle_walks_make_room)
+/* Each client may have several walks. A new walk does not evict active walks,
+ * so some walks always finish regardless of how many are started. */
+Test(replica_find, only_idle_searches_are_evicted_for_a_new_search)
 {
     struct client_request request = request_find("/");
 
@@ -177,7 +178,7 @@ Test(replica_find, shows_only_what_the_client_may_read)
     make_tree();
     rig_ask(&rig, client, close_b);
     buf_clear(&client->text);
-    rig_ask(&rig, client, request); /* its name, but not what is below */
+    rig_ask(&rig, client, request); /* shows /a/b but not its children */
     request.find.size_max = 1000;
     rig_ask(&rig, client, request);
     request.find.size_max = INT64_MAX;
@@ -192,7 +193,7 @@ Test(replica_find, shows_only_what_the_client_may_read)
                        "10 find z7 -102\n");
 }
 
-Test(replica_find, leaves_a_subtree_that_is_closed_meanwhile)
+Test(replica_find, skips_a_subtree_that_becomes_unreadable_between_pages)
 {
     static const struct zk_acl nobody[] = {
         {ZK_PERM_ALL, {SLICE_LITERAL("digest"), SLICE_LITERAL("x:y")}}};
@@ -210,8 +211,8 @@ Test(replica_find, leaves_a_subtree_that_is_closed_meanwhile)
     rig_expect(client, "8 find z7 /a/d:1:1:0 visited=1 unreadable=1\n");
 }
 
-/* A page searches some of the data only, and the text is where two parts
- * meet. */
+/* Each page searches only part of the data, and the search text straddles the
+ * boundary between two parts. */
 Test(replica_find, searches_large_data_in_parts)
 {
     enum { SIZE = 100000 };
@@ -227,7 +228,7 @@ Test(replica_find, searches_large_data_in_parts)
     do {
         buf_clear(&client->text);
         rig_ask(&rig, client, request);
-        rig_pass(&rig, 20); /* its turn may come later */
+        rig_pass(&rig, 20); /* the request may be deferred */
         request.find.walk = 1;
         pages++;
     } while (strstr(buf_text(&client->text), "walk=1") != NULL);

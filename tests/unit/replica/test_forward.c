@@ -1,5 +1,5 @@
-/* A server that follows: what its clients ask goes to the leader, and each
- * answer is given in its place, between the same two deliveries as there. */
+/* Tests how a follower forwards requests to the leader. The follower must send
+ * each reply between the same two transactions as the leader would. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -10,7 +10,7 @@ static struct peers peers;
 static struct rig *const rig = &peers.rig;
 static struct test_client *client;
 
-/* outstanding_max 0: as it is by default. */
+/* Starts a follower. An outstanding_max of 0 keeps the default. */
 static void begin_with(uint32_t outstanding_max)
 {
     peers_init(&peers, 1, 3, 0);
@@ -34,7 +34,7 @@ static void end(void)
 
 TestSuite(replica_forward, .init = begin, .fini = end);
 
-/* The number of the request that went to the leader last. */
+/* Returns the ID of the request that was last forwarded to the leader. */
 static uint64_t asked(void)
 {
     return peers.last[PEER_REQUEST].request.origin_request;
@@ -45,7 +45,7 @@ static zxid_t z(uint32_t counter)
     return zxid_make(peers.epoch, counter);
 }
 
-Test(replica_forward, a_write_is_answered_when_it_is_delivered_here)
+Test(replica_forward, a_write_is_answered_once_it_is_applied_locally)
 {
     const struct peer_msg *request = &peers.last[PEER_REQUEST];
     struct txn txn;
@@ -64,7 +64,7 @@ Test(replica_forward, a_write_is_answered_when_it_is_delivered_here)
     peers_expect_order(&peers, "3 ack z2\n");
 }
 
-Test(replica_forward, a_read_waits_behind_the_write_before_it)
+Test(replica_forward, a_read_waits_for_the_preceding_write)
 {
     struct txn txn;
 
@@ -78,14 +78,14 @@ Test(replica_forward, a_read_waits_behind_the_write_before_it)
     rig_expect(client, "1 create z2 /a\n2 exists z2 v0 c0\n");
 }
 
-Test(replica_forward, a_malformed_write_is_answered_here)
+Test(replica_forward, a_malformed_write_is_rejected_without_forwarding)
 {
     rig_raw(rig, client, ZK_OP_CREATE, SLICE_LITERAL("\xff"));
     rig_expect(client, "1 create z1 -5\n");
     peers_expect_order(&peers, "");
 }
 
-Test(replica_forward, what_an_old_leader_cannot_read_is_answered_here)
+Test(replica_forward, write_too_large_for_an_old_leader_is_not_forwarded)
 {
     static char data[PEER_FRAME_SIZE_OLD + 1];
 
@@ -95,8 +95,8 @@ Test(replica_forward, what_an_old_leader_cannot_read_is_answered_here)
     peers_expect_order(&peers, "");
 }
 
-/* The same number means another request when it comes from another server. */
-Test(replica_forward, another_servers_request_is_not_ours)
+/* Request IDs are unique only within the server that assigned them. */
+Test(replica_forward, same_request_id_from_another_server_is_not_matched)
 {
     struct txn txn;
 
@@ -112,7 +112,7 @@ Test(replica_forward, another_servers_request_is_not_ours)
     rig_expect(client, "1 create z3 /a\n");
 }
 
-Test(replica_forward, a_refusal_is_given_in_its_place)
+Test(replica_forward, a_rejection_is_returned_in_zxid_order)
 {
     struct test_client *other = peers_connect(&peers, 2); /* z2 */
     struct txn before, behind;
@@ -132,20 +132,20 @@ Test(replica_forward, a_refusal_is_given_in_its_place)
     peers_refuse(&peers, refused, ZK_NODE_EXISTS, z(3));
     peers_commit(&peers, z(4));
     rig_expect(client, "");
-    /* Both become durable, and so are delivered, at once. */
+    /* Both transactions become durable, and are therefore applied, together. */
     rig_settle(rig);
     rig_expect(client, "1 create z3 -110\n2 getChildren z3 (a zookeeper)\n");
     rig_expect(other, "1 create z3 /a\n2 create z4 /b\n");
 }
 
-Test(replica_forward, a_refusal_whose_place_is_here_already_is_given_at_once)
+Test(replica_forward, rejection_at_an_applied_zxid_is_returned_at_once)
 {
     rig_send(rig, client, request_delete("/nothing", -1));
     peers_refuse(&peers, asked(), ZK_NO_NODE, z(1));
     rig_expect(client, "1 delete z1 -101\n");
 }
 
-Test(replica_forward, an_answer_behind_its_place_ends_the_link)
+Test(replica_forward, rejection_with_a_stale_zxid_closes_the_leader_link)
 {
     struct txn txn;
 
@@ -160,7 +160,7 @@ Test(replica_forward, an_answer_behind_its_place_ends_the_link)
     rig_expect(client, "1 create z2 /a\n");
 }
 
-Test(replica_forward, a_refused_multi_names_the_part)
+Test(replica_forward, a_rejected_multi_identifies_the_failed_operation)
 {
     struct client_request ops[] = {request_delete("/x", -1),
                                    request_delete("/y", -1),
@@ -176,7 +176,7 @@ Test(replica_forward, a_refused_multi_names_the_part)
     rig_expect(client, "1 multi z1 [error 0][error -101][error -2]\n");
 }
 
-Test(replica_forward, a_refusal_that_cannot_be_ends_the_link)
+Test(replica_forward, an_invalid_rejection_closes_the_leader_link)
 {
     const struct {
         int32_t code;
@@ -203,13 +203,13 @@ Test(replica_forward, a_refusal_that_cannot_be_ends_the_link)
     }
 }
 
-Test(replica_forward, what_only_learners_say_ends_the_link)
+Test(replica_forward, a_learner_message_from_the_leader_closes_the_link)
 {
     peers_say(&peers, 3, &(struct peer_msg){.type = PEER_SYNC_REQUEST});
     cr_assert_not(peers.peer[3].up);
 }
 
-Test(replica_forward, an_answer_to_nobody_is_nothing)
+Test(replica_forward, a_reply_without_a_waiting_client_is_ignored)
 {
     peers_refuse(&peers, 12345, ZK_NO_NODE, z(1));
     peers_sync_reply(&peers, 12345, z(1));
@@ -220,7 +220,7 @@ Test(replica_forward, an_answer_to_nobody_is_nothing)
     cr_assert(peers.peer[3].up);
 }
 
-Test(replica_forward, no_more_answers_wait_than_questions)
+Test(replica_forward, too_many_queued_replies_close_the_leader_link)
 {
     uint32_t max = rig->config.outstanding_max;
 
@@ -232,7 +232,7 @@ Test(replica_forward, no_more_answers_wait_than_questions)
     cr_assert_not(peers.peer[3].up);
 }
 
-Test(replica_forward, a_sync_waits_for_the_leaders_word)
+Test(replica_forward, a_sync_waits_until_the_leaders_zxid_is_applied)
 {
     struct test_client *other = peers_connect(&peers, 2); /* z2 */
     uint64_t sync;
@@ -252,14 +252,14 @@ Test(replica_forward, a_sync_waits_for_the_leaders_word)
     rig_expect(client, "1 sync z3 /\n2 exists z3 v0 c0\n");
 }
 
-Test(replica_forward, a_sync_is_no_answer_to_a_write)
+Test(replica_forward, a_sync_reply_to_a_write_closes_the_leader_link)
 {
     rig_send(rig, client, request_delete("/x", -1));
     peers_sync_reply(&peers, asked(), z(1));
     cr_assert_not(peers.peer[3].up);
 }
 
-/* The leader answers in its place what it will not do, too. */
+/* The leader can reject a sync, and orders that rejection like any other. */
 Test(replica_forward, a_sync_can_be_refused)
 {
     rig_send(rig, client, request_path(ZK_OP_SYNC, "/"));
@@ -269,7 +269,7 @@ Test(replica_forward, a_sync_can_be_refused)
     rig_expect(client, "1 sync z1 -112\n");
 }
 
-Test(replica_forward, what_the_old_leader_answered_is_void_with_its_link)
+Test(replica_forward, a_pending_rejection_is_discarded_on_a_leader_change)
 {
     struct test_client *other = peers_connect(&peers, 2); /* z2 */
     struct txn txn;
@@ -284,7 +284,7 @@ Test(replica_forward, what_the_old_leader_answered_is_void_with_its_link)
     peers_settle(&peers);
     peers_refuse(&peers, asked(), ZK_NO_AUTH, peers_last(&peers));
     rig_expect(client, "1 delete z2 -102\n");
-    /* Its place is passed under the next one. */
+    /* The new leader advances past the zxid of the discarded rejection. */
     rig_send(rig, other, request_create("/a", "", ZK_PERSISTENT));
     txn = peers_create(&peers, "/a");
     peers_propose(&peers, &txn);
@@ -294,7 +294,7 @@ Test(replica_forward, what_the_old_leader_answered_is_void_with_its_link)
     rig_expect(other, "1 create z1 /a\n");
 }
 
-Test(replica_forward, no_more_is_in_flight_than_the_leader_keeps)
+Test(replica_forward, forwarded_requests_respect_the_outstanding_limit)
 {
     struct txn txn;
 
@@ -319,7 +319,7 @@ Test(replica_forward, no_more_is_in_flight_than_the_leader_keeps)
     rig_expect(client, "4 create z2 /a\n");
 }
 
-Test(replica_forward, a_close_is_the_leaders)
+Test(replica_forward, close_session_is_forwarded_and_later_writes_are_not)
 {
     struct txn txn = {.op = ZK_OP_CLOSE_SESSION,
                       .request_op = ZK_OP_CLOSE_SESSION,
@@ -329,7 +329,8 @@ Test(replica_forward, a_close_is_the_leaders)
     rig_send(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
     txn.origin_request = asked();
     peers_expect_order(&peers, "3 request\n");
-    rig_send(rig, client, request_delete("/x", -1)); /* nobody's any more */
+    /* ignored after the close */
+    rig_send(rig, client, request_delete("/x", -1));
     peers_expect_order(&peers, "");
     peers_propose(&peers, &txn);
     peers_commit(&peers, z(2));

@@ -31,7 +31,7 @@ Test(replica_handshake, a_new_session_is_answered_when_it_is_durable)
     cr_assert_eq(rig_view(&rig).sessions, 1);
 }
 
-Test(replica_handshake, the_answer_is_byte_for_byte_zookeepers)
+Test(replica_handshake, reply_has_a_read_only_byte_only_if_requested)
 {
     static const uint8_t old_client[44] = {[14] = 0x75, [15] = 0x30, [27] = 16};
     struct test_client *client = rig_open(&rig);
@@ -39,14 +39,14 @@ Test(replica_handshake, the_answer_is_byte_for_byte_zookeepers)
     rig_frame(&rig, client, slice_make(old_client, sizeof(old_client)));
     rig_settle(&rig);
     rig_expect(client, "session 30000\n");
-    cr_assert_eq(rig.bytes_max, 40); /* in kind: no read-only byte */
+    cr_assert_eq(rig.bytes_max, 40); /* no read-only byte, as in the request */
     client = rig_open(&rig);
     rig_handshake(&rig, client);
     rig_settle(&rig);
     cr_assert_eq(rig.bytes_max, 41);
 }
 
-Test(replica_handshake, time_outs_are_clamped)
+Test(replica_handshake, session_timeouts_are_clamped)
 {
     struct test_client *client = rig_open(&rig);
 
@@ -61,8 +61,8 @@ Test(replica_handshake, time_outs_are_clamped)
     rig_expect(client, "session 40000\n");
 }
 
-/* Java's client does not wait for the ConnectResponse. */
-Test(replica_handshake, frames_behind_the_first_are_held_not_dropped)
+/* The Java client sends requests without waiting for the ConnectResponse. */
+Test(replica_handshake, requests_sent_during_the_handshake_are_queued)
 {
     struct test_client *client = rig_open(&rig);
 
@@ -79,7 +79,7 @@ Test(replica_handshake, frames_behind_the_first_are_held_not_dropped)
     cr_assert(!client->paused);
 }
 
-Test(replica_handshake, before_the_tree_is_there_handshakes_wait)
+Test(replica_handshake, handshakes_wait_until_the_server_is_serving)
 {
     struct test_client *client;
 
@@ -123,8 +123,8 @@ Test(replica_handshake, a_resume_on_this_server_closes_the_old_connection)
     cr_assert_eq(rig_view(&rig).connections, 1);
 }
 
-/* ZooKeeper knows a session by a password that follows from its id. */
-Test(replica_handshake, passwords_may_be_zookeepers)
+/* ZooKeeper derives a session's password from the session ID. */
+Test(replica_handshake, passwords_are_zookeeper_compatible_if_configured)
 {
     struct test_client *client = rig_connect(&rig);
     uint8_t password[16];
@@ -163,9 +163,9 @@ Test(replica_handshake, derived_passwords_do_not_repeat_after_a_total_loss)
     cr_assert_eq(ids[0] >> 32, ids[1] >> 32, "the epoch is the same");
 }
 
-/* The client's first read after a resume shows what became of its last write:
- * a lock recipe looks for its node right then. */
-Test(replica_handshake, a_resume_waits_for_what_was_in_flight)
+/* The first read after a resume must show the outcome of the client's last
+ * write, because a lock recipe looks for its znode at that point. */
+Test(replica_handshake, a_resume_waits_for_in_flight_writes)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -215,7 +215,7 @@ Test(replica_handshake, a_closing_session_is_answered_as_expired)
     cr_assert_eq(rig_view(&rig).sessions, 0);
 }
 
-Test(replica_handshake, nonsense_closes_the_connection)
+Test(replica_handshake, a_malformed_handshake_closes_the_connection)
 {
     struct test_client *client = rig_open(&rig);
 
@@ -227,7 +227,7 @@ Test(replica_handshake, nonsense_closes_the_connection)
     rig_expect(client, "");
 }
 
-Test(replica_handshake, the_client_may_go_while_its_session_is_made)
+Test(replica_handshake, session_is_created_even_if_the_client_disconnects)
 {
     struct test_client *client = rig_open(&rig);
 
@@ -235,11 +235,11 @@ Test(replica_handshake, the_client_may_go_while_its_session_is_made)
     rig_hang_up(&rig, client);
     rig_settle(&rig);
     rig_expect(client, "");
-    cr_assert_eq(rig_view(&rig).sessions, 1); /* it expires in its time */
+    cr_assert_eq(rig_view(&rig).sessions, 1); /* the session expires later */
     cr_assert_eq(rig_view(&rig).connections, 0);
 }
 
-Test(replica_handshake, two_resumes_at_once_leave_one)
+Test(replica_handshake, only_the_later_of_two_concurrent_resumes_succeeds)
 {
     struct test_client *first = rig_connect(&rig);
     struct test_client *second = rig_open(&rig);

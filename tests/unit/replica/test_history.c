@@ -1,4 +1,4 @@
-/* Questions to the history keep their place among a connection's requests. */
+/* Tests that history queries are ordered with a connection's other requests. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/rig.h"
@@ -41,7 +41,7 @@ static void answer(int32_t xid)
     rig_settle(&rig);
 }
 
-Test(replica_history, it_follows_earlier_writes_and_holds_later_ones)
+Test(replica_history, query_waits_for_earlier_writes_and_blocks_later_ones)
 {
     struct test_client *other = rig_connect(&rig);
 
@@ -56,7 +56,7 @@ Test(replica_history, it_follows_earlier_writes_and_holds_later_ones)
     rig_expect(client, "2 history z3 outcome=0 zxid=0\n3 create z5 /b\n");
 }
 
-Test(replica_history, what_is_refused_never_reaches_the_history)
+Test(replica_history, invalid_or_unauthorized_query_is_rejected_unexecuted)
 {
     rig_ask(&rig, client, question(ZK_HISTORY_LOG, "/a/"));
     rig_ask(&rig, client, question(ZK_HISTORY_FORGET + 1, "/a"));

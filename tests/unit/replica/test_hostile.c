@@ -1,6 +1,7 @@
-/* Whatever the other servers say to replica/, it is answered or it costs their
- * link: a CHECK would end the process. What is said is decodable, and half of
- * it names requests and sessions that there are. */
+/* Tests that no message from another server triggers a CHECK, which would
+ * terminate the process. replica/ must either handle the message or close the
+ * link. The messages are random but decodable, and about half of them refer to
+ * existing requests and sessions. */
 #include <criterion/criterion.h>
 
 #include "base/prng.h"
@@ -37,7 +38,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-/* Ids and attachments of sessions, as they come to be known. */
+/* The IDs and attachments of the sessions that have been opened so far. */
 static uint64_t ids[4], attachments[4];
 
 static uint64_t some_session(uint64_t *attachment)
@@ -131,7 +132,7 @@ static zxid_t some_place(void)
     return below(4) == 0 ? zxid + below(3) - below(3) : zxid;
 }
 
-/* Of any type that is replica/'s. */
+/* Sends a random message of any type that replica/ handles. */
 static void say_anything(uint64_t id)
 {
     const struct zk_auth auth[2] = {
@@ -211,7 +212,7 @@ static void keep_link(uint64_t id)
     }
 }
 
-Test(replica_hostile, a_leader_goes_on_whatever_its_learners_say)
+Test(replica_hostile, a_leader_survives_random_messages_from_learners)
 {
     for (uint64_t seed = 1; seed <= ROUNDS; seed++) {
         begin(true, seed);
@@ -241,7 +242,7 @@ Test(replica_hostile, a_leader_goes_on_whatever_its_learners_say)
     }
 }
 
-/* Its clients ask; one that was sent away comes again. */
+/* Makes a random client send a request, or reconnect if it was disconnected. */
 static void clients_ask(struct test_client **clients)
 {
     struct test_client *client = clients[below(2)];
@@ -260,7 +261,7 @@ static void clients_ask(struct test_client **clients)
     }
 }
 
-Test(replica_hostile, a_learner_goes_on_whatever_its_leader_says)
+Test(replica_hostile, a_learner_survives_random_messages_from_the_leader)
 {
     for (uint64_t seed = 1; seed <= ROUNDS; seed++) {
         struct test_client *clients[2];

@@ -1,4 +1,5 @@
-/* Tests of what a replica shows of itself. */
+/* Tests the state and the statistics that a replica exposes through
+ * inspect.h. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -21,7 +22,7 @@ static void end(void)
 
 TestSuite(replica_inspect, .init = begin, .fini = end);
 
-Test(replica_inspect, the_server_counts_what_it_does)
+Test(replica_inspect, server_statistics_reflect_the_requests_served)
 {
     struct inspect_server view;
 
@@ -58,7 +59,7 @@ Test(replica_inspect, the_server_counts_what_it_does)
     cr_assert_eq(view.ops[CLIENT_OP_GET_ALL_CHILDREN_NUMBER], 0);
 }
 
-Test(replica_inspect, srst_and_crst)
+Test(replica_inspect, srst_and_crst_reset_server_and_connection_statistics)
 {
     struct replica_input reset = {.type = REPLICA_RESET_STATS};
     struct inspect_conn conn;
@@ -75,7 +76,7 @@ Test(replica_inspect, srst_and_crst)
     cr_assert_eq(conn.received, 0);
 }
 
-Test(replica_inspect, connections_are_seen_in_order)
+Test(replica_inspect, connections_are_listed_in_the_order_of_opening)
 {
     struct test_client *second = rig_connect(&rig);
     struct test_client *third = rig_open(&rig);
@@ -92,7 +93,8 @@ Test(replica_inspect, connections_are_seen_in_order)
     cr_assert_eq(conn.last_cxid, 1);
     cr_assert_eq(conn.last_zxid, zxid_make(1, 3));
     cr_assert_str_eq(conn.last_op, "CREA");
-    /* The walk goes on when the one it stands on has gone. */
+    /* The iteration continues even if the connection at the cursor is
+     * closed. */
     rig_hang_up(&rig, client);
     cr_assert(inspect_conn_next(rig.replica, &cursor, &conn));
     cr_assert_eq(conn.conn_id, second->conn_id);
@@ -105,7 +107,7 @@ Test(replica_inspect, connections_are_seen_in_order)
     cr_assert(!inspect_conn_find(rig.replica, client->conn_id, &conn));
 }
 
-Test(replica_inspect, sessions_and_their_ephemerals)
+Test(replica_inspect, sessions_and_their_ephemerals_are_listed)
 {
     struct inspect_session session;
     struct arena *arena = arena_create(256);
@@ -134,7 +136,7 @@ Test(replica_inspect, sessions_and_their_ephemerals)
     arena_destroy(arena);
 }
 
-Test(replica_inspect, watches_are_walked_both_ways)
+Test(replica_inspect, watches_are_listed_by_connection_and_by_path)
 {
     struct inspect_watch watch;
 
@@ -153,7 +155,7 @@ Test(replica_inspect, watches_are_walked_both_ways)
     }
 }
 
-Test(replica_inspect, one_digest_in_128_txns_and_1024_of_them)
+Test(replica_inspect, digest_history_keeps_every_128th_zxid_up_to_1024)
 {
     const struct inspect_digest *digests;
 
@@ -179,7 +181,7 @@ Test(replica_inspect, one_digest_in_128_txns_and_1024_of_them)
                  1023 * 128);
 }
 
-Test(replica_inspect, outstanding_is_what_has_no_answer_yet)
+Test(replica_inspect, outstanding_counts_unanswered_requests)
 {
     rig_send(&rig, client, request_set("/", "", -1));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/", false));

@@ -164,7 +164,7 @@ Test(replica_keeper_reads, an_oversized_list_sets_no_watch)
     cr_assert_eq(rig_view(&rig).watches, 0);
 }
 
-Test(replica_keeper_reads, lists_that_return_nothing_have_a_work_limit)
+Test(replica_keeper_reads, lists_with_empty_results_count_toward_the_work_limit)
 {
     struct client_request none = list(ZK_LIST_EPHEMERAL, false, false);
 
@@ -178,7 +178,7 @@ Test(replica_keeper_reads, lists_that_return_nothing_have_a_work_limit)
 
 /* Moves the point at which the server starts to measure through every field of
  * the reply, including the header of a list that is then denied. */
-Test(replica_keeper_reads, a_measured_reply_equals_a_stored_reply)
+Test(replica_keeper_reads, reply_is_the_same_if_its_size_is_measured_first)
 {
     struct client_request ops[] = {
         request_watch(ZK_OP_GET_DATA, "/p", true),

@@ -64,7 +64,7 @@ Test(replica_keeper_writes, standalone_operations_have_plain_replies)
     "session=0x100000100000001\tuser=127.0.0.1\tip=127.0.0." \
     "1\toperation=" fields "\tresult=success\n"
 
-Test(replica_keeper_writes, results_follow_operations_and_audit_follows_changes)
+Test(replica_keeper_writes, multi_has_a_result_per_op_and_audits_changes)
 {
     struct client_request ops[] = {make_op(ZK_OP_CREATE_IF_NOT_EXISTS, "/a"),
                                    make_op(ZK_OP_CREATE_IF_NOT_EXISTS, "/c"),

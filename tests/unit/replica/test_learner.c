@@ -1,5 +1,6 @@
-/* A server that leads: what its learners ask for their clients is decided in
- * the order in which it came, and answered by the txn or in its place. */
+/* Tests how a leader handles the requests that its learners forward. The leader
+ * processes them in the order of arrival, and answers each one either with a
+ * transaction or with a reply that is ordered among the commits. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -48,7 +49,7 @@ static void proposed(struct txn *txn)
         txn_decode(blob_bytes(peers.payloads[PEER_PROPOSE]), arena, txn), 0);
 }
 
-Test(replica_learner, a_request_is_proposed_for_who_asked)
+Test(replica_learner, a_forwarded_request_is_proposed_with_its_origin)
 {
     struct txn txn;
 
@@ -63,7 +64,8 @@ Test(replica_learner, a_request_is_proposed_for_who_asked)
     peers_expect_order(&peers, "12 commit z2\n");
 }
 
-/* A client's create of over 4 MiB, among learners of this version. */
+/* Sends a create of over 4 MiB to a leader whose learners use the given
+ * protocol version, and checks the reply. */
 static void create_long(uint32_t version, const char *answer)
 {
     static char data[PEER_FRAME_SIZE_OLD + 1];
@@ -86,7 +88,7 @@ static void create_long(uint32_t version, const char *answer)
     rig_expect(client, answer);
 }
 
-/* Older ones would drop their leader again and again. */
+/* Older learners would repeatedly disconnect from the leader. */
 Test(replica_learner, a_long_txn_is_refused_while_a_learner_cannot_read_it)
 {
     create_long(PEER_VERSION_LONG - 1, "1 create z1 -5\n");
@@ -99,15 +101,16 @@ Test(replica_learner, a_long_txn_is_proposed_when_all_can_read_it)
     peers_expect_order(&peers, "12 propose z2 x1\n12 commit z2\n");
 }
 
-/* The ACL is checked with what the connection proved at its own server. */
+/* The leader checks the ACL against the IDs that the connection authenticated
+ * with on its own server. */
 
-Test(replica_learner, a_request_carries_its_connections_ids)
+Test(replica_learner, acls_are_checked_against_the_forwarded_auth_ids)
 {
     const struct zk_acl acl = {
         .perms = ZK_PERM_ALL,
         .id = {SLICE_LITERAL("ip"), SLICE_LITERAL("10.0.0.1")}};
     struct client_request request = request_create("/a", "", ZK_PERSISTENT);
-    struct test_client *local = rig_open(rig); /* of 127.0.0.1 */
+    struct test_client *local = rig_open(rig); /* connects from 127.0.0.1 */
 
     rig_handshake(rig, local); /* z2 */
     peers_settle(&peers);
@@ -121,7 +124,7 @@ Test(replica_learner, a_request_carries_its_connections_ids)
     rig_expect(local, "session 10000\n1 setData z4 -102\n");
 }
 
-Test(replica_learner, a_refusal_stands_between_the_commits_around_it)
+Test(replica_learner, a_rejection_is_ordered_between_adjacent_commits)
 {
     ask(101, request_create("/a", "", ZK_PERSISTENT));
     ask(102, request_create("/a", "", ZK_PERSISTENT));
@@ -135,7 +138,7 @@ Test(replica_learner, a_refusal_stands_between_the_commits_around_it)
     cr_assert_eq(peers.last[PEER_REFUSED].refused.origin_request, 102);
 }
 
-Test(replica_learner, a_sync_is_answered_behind_a_quorums_word)
+Test(replica_learner, a_sync_is_answered_after_a_quorum_responds)
 {
     struct peer_msg msg = {.type = PEER_SYNC_REQUEST};
 
@@ -152,7 +155,7 @@ Test(replica_learner, a_sync_is_answered_behind_a_quorums_word)
     cr_assert_eq(peers.last[PEER_SYNC_REPLY].sync_reply.origin_request, 101);
 }
 
-Test(replica_learner, what_cannot_be_proposed_yet_waits_in_order)
+Test(replica_learner, requests_over_the_proposal_limit_wait_in_order)
 {
     end();
     begin_with(2);
@@ -175,8 +178,8 @@ Test(replica_learner, what_cannot_be_proposed_yet_waits_in_order)
                                "1 refused z5 -101\n");
 }
 
-/* While somebody walks the tree, too. */
-Test(replica_learner, one_that_asks_for_more_than_its_share_is_dropped)
+/* The limit also applies while the state is frozen for inspection. */
+Test(replica_learner, a_learner_that_exceeds_the_request_limit_is_dropped)
 {
     inspect_freeze_state(rig->replica);
     for (uint64_t i = 0; i < 5; i++) {
@@ -188,10 +191,10 @@ Test(replica_learner, one_that_asks_for_more_than_its_share_is_dropped)
     cr_assert(peers.peer[2].up);
     inspect_unfreeze_state(rig->replica);
     peers_settle(&peers);
-    peers_expect_order(&peers, ""); /* what it asked is void with its link */
+    peers_expect_order(&peers, ""); /* its requests were discarded */
 }
 
-Test(replica_learner, what_was_asked_on_a_link_that_is_gone_is_void)
+Test(replica_learner, queued_requests_of_a_lost_learner_are_discarded)
 {
     inspect_freeze_state(rig->replica);
     ask(101, request_create("/a", "", ZK_PERSISTENT));
@@ -201,7 +204,7 @@ Test(replica_learner, what_was_asked_on_a_link_that_is_gone_is_void)
     peers_expect_order(&peers, "");
 }
 
-Test(replica_learner, who_comes_again_is_not_answered_for_its_last_life)
+Test(replica_learner, reconnected_learner_gets_no_replies_to_old_requests)
 {
     peers_mute(&peers, true);
     ask(101, request_create("/a", "", ZK_PERSISTENT));
@@ -213,13 +216,13 @@ Test(replica_learner, who_comes_again_is_not_answered_for_its_last_life)
     cr_assert_eq(peers.last[PEER_REFUSED].type, 0);
 }
 
-Test(replica_learner, a_frame_that_is_no_write_ends_the_link)
+Test(replica_learner, an_invalid_forwarded_request_closes_the_link)
 {
     const struct slice frames[] = {
         SLICE_LITERAL(""),
         SLICE_LITERAL("\0\0\0\1\0\0\0\1"),   /* create without a body */
         SLICE_LITERAL("\0\0\0\1\0\0\0\x65"), /* setWatches */
-        SLICE_LITERAL("\0\0\0\1\x7f\0\0\0"), /* no op at all */
+        SLICE_LITERAL("\0\0\0\1\x7f\0\0\0"), /* unknown opcode */
     };
 
     for (size_t i = 0; i < sizeof(frames) / sizeof(frames[0]); i++) {
@@ -239,23 +242,23 @@ Test(replica_learner, a_frame_that_is_no_write_ends_the_link)
     }
 }
 
-Test(replica_learner, what_only_leaders_say_ends_the_link)
+Test(replica_learner, a_leader_message_from_a_learner_closes_the_link)
 {
     peers_say(&peers, 2, &(struct peer_msg){.type = PEER_DIGEST});
     cr_assert_not(peers.peer[2].up);
 }
 
-Test(replica_learner, one_that_is_not_synced_may_not_ask)
+Test(replica_learner, a_request_from_an_unsynced_learner_closes_the_link)
 {
     peers_cut(&peers, 1);
     peers_join(&peers, 1);
-    peers_next(&peers); /* the link alone */
+    peers_next(&peers); /* only brings up the link */
     ask(101, request_create("/a", "", ZK_PERSISTENT));
     cr_assert_not(peers.peer[1].up);
     peers_expect_order(&peers, "");
 }
 
-Test(replica_learner, a_session_that_speaks_elsewhere_is_refused_here)
+Test(replica_learner, request_through_another_server_gets_session_moved)
 {
     peers_request(&peers, 2, session, 900, 901,
                   request_create("/a", "", ZK_PERSISTENT));
@@ -263,7 +266,7 @@ Test(replica_learner, a_session_that_speaks_elsewhere_is_refused_here)
     peers_expect_order(&peers, "2 session-moved\n2 refused z1 -118\n");
 }
 
-Test(replica_learner, a_session_that_is_not_there_is_refused_in_its_place)
+Test(replica_learner, request_of_an_unknown_session_gets_session_expired)
 {
     peers_request(&peers, 1, session + 1, ATTACHMENT, 101,
                   request_create("/a", "", ZK_PERSISTENT));
@@ -271,8 +274,7 @@ Test(replica_learner, a_session_that_is_not_there_is_refused_in_its_place)
     peers_expect_order(&peers, "1 refused z1 -112\n");
 }
 
-/* A close is proposed once; what comes behind it is refused. */
-Test(replica_learner, nothing_comes_behind_a_close)
+Test(replica_learner, a_request_after_close_session_is_rejected)
 {
     ask(101, request_plain(ZK_OP_CLOSE_SESSION));
     ask(102, request_create("/a", "", ZK_PERSISTENT));
@@ -281,7 +283,7 @@ Test(replica_learner, nothing_comes_behind_a_close)
                        "12 propose z2 x1\n12 commit z2\n1 refused z2 -112\n");
 }
 
-Test(replica_learner, what_a_leader_was_asked_is_void_when_it_leads_no_more)
+Test(replica_learner, queued_requests_are_discarded_on_losing_leadership)
 {
     peers_mute(&peers, true);
     inspect_freeze_state(rig->replica);

@@ -1,5 +1,5 @@
-/* Sessions of a learner's clients: what it asks its leader, and what it does
- * when it is answered. */
+/* Tests the sessions of a learner's clients: the requests that the learner
+ * sends to the leader, and how it handles the replies. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -41,7 +41,7 @@ static void say_revalidated(uint64_t request, zxid_t place, bool ok)
     peers_say(&peers, peers.leader, &msg);
 }
 
-Test(replica_guests, a_learner_asks_for_a_session)
+Test(replica_guests, a_learner_opens_a_session_through_the_leader)
 {
     struct test_client *client;
     struct txn txn;
@@ -64,8 +64,9 @@ Test(replica_guests, a_learner_asks_for_a_session)
     cr_assert_arr_eq(client->password, peers.password, 16);
 }
 
-/* What the session's old connection had in flight is delivered by then. */
-Test(replica_guests, a_resume_is_answered_in_its_place)
+/* By the time of the reply, the in-flight writes of the session's old
+ * connection have been applied. */
+Test(replica_guests, a_resume_waits_until_the_leaders_zxid_is_applied)
 {
     struct test_client *client;
     struct txn txn;
@@ -91,7 +92,7 @@ Test(replica_guests, a_resume_is_answered_in_its_place)
     rig_expect(client, "1 exists z2 v0 c0\n");
 }
 
-Test(replica_guests, a_refused_resume_is_told_as_expired)
+Test(replica_guests, a_rejected_resume_is_reported_as_expired)
 {
     struct test_client *client;
 
@@ -103,11 +104,11 @@ Test(replica_guests, a_refused_resume_is_told_as_expired)
     rig_settle(rig);
     cr_assert(client->refused);
     cr_assert(client->closed);
-    cr_assert_eq(rig_view(rig).sessions, 1); /* it says so, no more */
+    cr_assert_eq(rig_view(rig).sessions, 1); /* the session is not closed */
 }
 
-/* It answers what it was not asked: nothing it says can be relied on. */
-Test(replica_guests, a_write_is_not_answered_like_a_resume)
+/* A leader that sends the wrong kind of reply cannot be trusted. */
+Test(replica_guests, a_revalidate_reply_to_a_write_starts_an_election)
 {
     struct test_client *client;
 
@@ -121,7 +122,7 @@ Test(replica_guests, a_write_is_not_answered_like_a_resume)
     cr_assert_eq(rig_view(rig).outstanding, 1); /* The write is retained. */
 }
 
-Test(replica_guests, with_half_a_password_it_is_nobodys_session)
+Test(replica_guests, a_short_password_is_revalidated_as_session_zero)
 {
     static const uint8_t hello[] = {
         [14] = 0x27, [15] = 0x10, [16] = 1, [23] = 1, [27] = 4, [31] = 0};
@@ -134,8 +135,9 @@ Test(replica_guests, with_half_a_password_it_is_nobodys_session)
     peers_expect(&peers, "2 revalidate session=0x0 timeout=10000 request=1\n");
 }
 
-/* The leader does not know of it, and has said so to the wrong one. */
-Test(replica_guests, a_resume_here_closes_the_old_connection_here)
+/* The learner must close the old connection itself, because it cannot rely on a
+ * SESSION_MOVED from the leader. */
+Test(replica_guests, a_resume_closes_the_old_connection_once_revalidated)
 {
     struct test_client *old, *new;
 
@@ -145,7 +147,7 @@ Test(replica_guests, a_resume_here_closes_the_old_connection_here)
     new->session_id = old->session_id;
     memcpy(new->password, old->password, 16);
     rig_handshake(rig, new);
-    cr_assert_not(old->closed); /* anybody could say so */
+    cr_assert_not(old->closed); /* the resume is not yet verified */
     say_revalidated(peers.asked, peers_last(&peers), true);
     rig_settle(rig);
     cr_assert(old->closed);
@@ -153,8 +155,8 @@ Test(replica_guests, a_resume_here_closes_the_old_connection_here)
     cr_assert_not(new->closed);
 }
 
-/* ZOOKEEPER-710 and kin. */
-Test(replica_guests, a_session_that_moved_closes_its_connection_only)
+/* Covers ZOOKEEPER-710 and related bugs. */
+Test(replica_guests, session_moved_closes_only_the_matching_connection)
 {
     uint64_t first, second;
     struct test_client *client;
@@ -166,7 +168,7 @@ Test(replica_guests, a_session_that_moved_closes_its_connection_only)
     say_moved(client->session_id + 1, first);
     cr_assert_not(client->closed);
     rig_hang_up(rig, client);
-    rig_resume(rig, client); /* back again */
+    rig_resume(rig, client); /* the client returns to this server */
     second = peers.asked;
     say_moved(client->session_id, first);
     say_revalidated(second, peers_last(&peers), true);
@@ -178,7 +180,7 @@ Test(replica_guests, a_session_that_moved_closes_its_connection_only)
     cr_assert(client->closed);
 }
 
-Test(replica_guests, a_session_may_move_before_its_resume_is_answered)
+Test(replica_guests, session_moved_aborts_a_pending_resume)
 {
     struct test_client *client;
 
@@ -194,7 +196,7 @@ Test(replica_guests, a_session_may_move_before_its_resume_is_answered)
 }
 
 /* ZOOKEEPER-417: the old leader is lost, and sends no SESSION_MOVED. */
-Test(replica_guests, a_txn_of_it_from_elsewhere_shows_that_it_moved)
+Test(replica_guests, session_write_via_another_server_closes_the_connection)
 {
     struct test_client *client;
     struct txn txn;
@@ -213,8 +215,9 @@ Test(replica_guests, a_txn_of_it_from_elsewhere_shows_that_it_moved)
     peers_expect(&peers, "");
 }
 
-/* We were away, and a machine that was to replace us had the session. */
-Test(replica_guests, so_does_a_txn_of_another_machine_with_our_number)
+/* While this server was away, the session moved to a replacement machine with
+ * the same server ID. */
+Test(replica_guests, session_write_via_a_replacement_closes_the_connection)
 {
     struct test_client *client;
     struct txn txn;
@@ -235,7 +238,7 @@ Test(replica_guests, so_does_a_txn_of_another_machine_with_our_number)
     cr_assert(client->closed);
 }
 
-Test(replica_guests, each_session_heard_of_is_said_once_in_100_ms)
+Test(replica_guests, active_sessions_are_reported_once_per_100_ms)
 {
     struct test_client *one, *two;
 
@@ -259,9 +262,9 @@ Test(replica_guests, each_session_heard_of_is_said_once_in_100_ms)
     peers_expect(&peers, "2 status bytes=8 0x100000000000002\n");
 }
 
-/* The leader can distinguish it from an older connection of the same
- * session. */
-Test(replica_guests, to_a_newer_leader_the_connection_is_named_too)
+/* The attachment lets the leader distinguish the connection from an older
+ * connection of the same session. */
+Test(replica_guests, status_identifies_the_connection_to_a_newer_leader)
 {
     struct test_client *client;
     uint32_t attachment;
@@ -286,8 +289,9 @@ Test(replica_guests, to_a_newer_leader_the_connection_is_named_too)
     peers_expect(&peers, "3 status bytes=8 0x100000000000001\n");
 }
 
-/* Its pings stand in its socket: that is our doing, or the leader's. */
-Test(replica_guests, whom_we_do_not_read_is_not_silent)
+/* The client's pings are unread in its socket, which is the fault of this
+ * server or of the leader. */
+Test(replica_guests, a_paused_connection_is_reported_as_active)
 {
     struct test_client *client;
 
@@ -305,13 +309,13 @@ Test(replica_guests, whom_we_do_not_read_is_not_silent)
                          "2 status bytes=8 0x100000000000001\n");
 }
 
-Test(replica_guests, a_full_disk_is_told_until_it_has_room)
+Test(replica_guests, low_disk_space_is_reported_until_space_is_freed)
 {
     struct replica_input disk = {.type = REPLICA_DISK_SPACE};
 
     peers_follow(&peers, 2);
     peers_pass(&peers, 100);
-    peers_expect(&peers, "2 status\n"); /* also that there is room */
+    peers_expect(&peers, "2 status\n"); /* free space is reported too */
     disk.disk.low = true;
     rig_step(rig, &disk);
     peers_pass(&peers, 100);

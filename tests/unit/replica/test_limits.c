@@ -1,4 +1,5 @@
-/* Back-pressure, with limits of one (ZOOKEEPER-3072), and a full disk. */
+/* Tests backpressure with limits of one (ZOOKEEPER-3072), size and memory
+ * limits, and a full disk. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -25,7 +26,7 @@ static struct test_client *serve(void)
     return rig_connect(&rig);
 }
 
-Test(replica_limits, outstanding_of_one_pauses_who_sends)
+Test(replica_limits, outstanding_limit_of_one_pauses_every_sender)
 {
     struct test_client *client, *other;
 
@@ -46,7 +47,7 @@ Test(replica_limits, outstanding_of_one_pauses_who_sends)
     cr_assert_eq(other->answers, 3);
 }
 
-Test(replica_limits, who_goes_gives_its_share_back)
+Test(replica_limits, disconnect_releases_the_outstanding_request_count)
 {
     struct test_client *client, *other;
 
@@ -67,7 +68,7 @@ Test(replica_limits, who_goes_gives_its_share_back)
     cr_assert(!client->paused);
 }
 
-Test(replica_limits, one_held_read_pauses_its_connection_alone)
+Test(replica_limits, queued_read_limit_pauses_only_its_own_connection)
 {
     struct test_client *client, *other;
 
@@ -87,8 +88,8 @@ Test(replica_limits, one_held_read_pauses_its_connection_alone)
     cr_assert_eq(client->answers, 6);
 }
 
-/* Frames that were read already are not lost, and keep their order. */
-Test(replica_limits, a_window_of_one_holds_writes_back)
+/* Requests that the server has already read are kept, and stay in order. */
+Test(replica_limits, proposal_limit_of_one_delays_writes_in_order)
 {
     struct test_client *client, *other;
     char expected[256];
@@ -117,7 +118,7 @@ Test(replica_limits, a_window_of_one_holds_writes_back)
     cr_assert(!client->paused);
 }
 
-Test(replica_limits, a_window_of_one_holds_handshakes_and_refusals_back)
+Test(replica_limits, proposal_limit_delays_handshakes_and_rejections)
 {
     struct test_client *client, *late;
 
@@ -137,8 +138,8 @@ Test(replica_limits, a_window_of_one_holds_handshakes_and_refusals_back)
     cr_assert(!late->paused && !client->paused);
 }
 
-/* The reads behind a write run as far as the client takes their answers. */
-Test(replica_limits, held_reads_wait_for_a_slow_reader)
+/* The reads after a write run only as fast as the client consumes replies. */
+Test(replica_limits, queued_reads_wait_for_a_slow_reader)
 {
     struct replica_input drained = {.type = REPLICA_CLIENT_DRAINED};
     struct test_client *client;
@@ -154,7 +155,7 @@ Test(replica_limits, held_reads_wait_for_a_slow_reader)
         rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", false));
     }
     rig_settle(&rig);
-    /* An answer of the write, 88 bytes, and one of 102. */
+    /* The write's reply has 88 bytes, and the first read's reply has 102. */
     cr_assert_eq(client->answers, 2);
     drained.conn_id = client->conn_id;
     for (size_t answers = 3; answers <= 5; answers++) {
@@ -164,7 +165,7 @@ Test(replica_limits, held_reads_wait_for_a_slow_reader)
     cr_assert_eq(rig_view(&rig).outstanding, 0);
 }
 
-Test(replica_limits, reads_of_a_slow_reader_show_no_later_write_of_its_own)
+Test(replica_limits, a_delayed_read_does_not_see_its_clients_later_write)
 {
     struct test_client *client;
 
@@ -181,7 +182,7 @@ Test(replica_limits, reads_of_a_slow_reader_show_no_later_write_of_its_own)
                        "4 setData z4 v2 c0\n");
 }
 
-Test(replica_limits, answers_over_the_limit_become_an_error)
+Test(replica_limits, an_oversized_reply_becomes_an_error)
 {
     struct test_client *client;
 
@@ -198,8 +199,9 @@ Test(replica_limits, answers_over_the_limit_become_an_error)
     rig_expect_log(&rig, "path=\"/a\"");
 }
 
-/* As if ZooKeeper's client had refused it; each node alone can be read. */
-Test(replica_limits, a_batch_of_reads_over_the_limit_is_a_lost_connection)
+/* The error is the same as if a ZooKeeper client had rejected the reply. Each
+ * znode can still be read individually. */
+Test(replica_limits, an_oversized_multi_read_returns_connection_loss)
 {
     struct client_request parts[3000];
     struct test_client *client;
@@ -218,8 +220,8 @@ Test(replica_limits, a_batch_of_reads_over_the_limit_is_a_lost_connection)
     rig_expect_log(&rig, "reply_too_big session=0x");
 }
 
-/* Closing the connection frees what is counted, and nothing else is. */
-Test(replica_limits, what_is_held_for_a_client_is_counted)
+/* A connection is charged only for the memory that closing it would free. */
+Test(replica_limits, client_memory_is_accounted_per_connection)
 {
     struct test_client *client = serve(), *other = rig_connect(&rig);
     uint64_t id = client->conn_id;
@@ -251,8 +253,8 @@ Test(replica_limits, what_is_held_for_a_client_is_counted)
     cr_assert_eq(inspect_client_memory(rig.replica), 0);
 }
 
-/* In its turn, and the session goes on. */
-Test(replica_limits, a_request_over_the_limit_is_refused_in_its_turn)
+/* The session remains usable after the rejection. */
+Test(replica_limits, an_oversized_request_is_rejected_in_request_order)
 {
     struct test_client *client = serve();
 
@@ -266,7 +268,7 @@ Test(replica_limits, a_request_over_the_limit_is_refused_in_its_turn)
                        "4 exists z2 v0 c0\n");
 }
 
-/* ZOOKEEPER-3496: what could not be loaded is never let in. */
+/* ZOOKEEPER-3496: never accept a transaction that could not be loaded again. */
 Test(replica_limits, a_txn_over_the_limit_is_refused)
 {
     struct test_client *client;
@@ -279,7 +281,7 @@ Test(replica_limits, a_txn_over_the_limit_is_refused)
     rig_expect(client, "1 create z1 -5\n");
 }
 
-Test(replica_limits, a_nearly_full_disk_takes_no_data_but_lets_delete)
+Test(replica_limits, a_nearly_full_disk_rejects_data_but_allows_deletes)
 {
     struct replica_input space = {.type = REPLICA_DISK_SPACE};
     struct test_client *client = serve(), *other;
@@ -312,7 +314,7 @@ Test(replica_limits, a_nearly_full_disk_takes_no_data_but_lets_delete)
                        "8 create z6 /b\n");
 }
 
-Test(replica_limits, a_key_restores_the_quota_error)
+Test(replica_limits, a_full_tree_returns_quota_exceeded_if_configured)
 {
     struct client_request create = request_create("/a", "", ZK_PERSISTENT);
     struct test_client *client;
@@ -409,7 +411,7 @@ Test(replica_limits, exemptions_end_far_above_the_memory_limit)
     cr_assert_eq(rig_view(&rig).ephemerals, 1);
 }
 
-Test(replica_limits, a_list_that_grows_too_long_is_warned_of_once)
+Test(replica_limits, child_limit_is_enforced_and_a_long_list_is_logged)
 {
     struct test_client *client;
     char path[64];

@@ -1,5 +1,6 @@
-/* linearizableReads=all: a read waits until its leader is known to lead, and
- * until all that was committed by then is here. */
+/* Tests linearizableReads=all. A read waits until a quorum has confirmed the
+ * leader, and until this server has applied everything that was committed at
+ * that time. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -26,7 +27,7 @@ static struct client_request exists(const char *path)
     return request_watch(ZK_OP_EXISTS, path, false);
 }
 
-/* The leader's answer to the round that was asked last. */
+/* Delivers the leader's reply to the most recent sync round. */
 static void answer_round(zxid_t zxid)
 {
     peers_sync_reply(&peers, peers.asked, zxid);
@@ -63,7 +64,7 @@ Test(replica_linear, a_leaders_read_waits_for_a_quorum)
     rig_send(rig, client, exists("/"));
     rig_settle(rig);
     rig_expect(client, "");
-    rig_send(rig, client, request_plain(ZK_OP_PING)); /* this one does not */
+    rig_send(rig, client, request_plain(ZK_OP_PING)); /* a ping does not wait */
     cr_assert_eq(client->answers, 1);
     peers.peer[2].mute = false;
     peers_answer_round(&peers);
@@ -71,10 +72,10 @@ Test(replica_linear, a_leaders_read_waits_for_a_quorum)
     rig_expect(client, "-2 ping z0\n1 exists z1 v0 c1\n");
 }
 
-/* A client that takes a ping's zxid as seen would miss the event for good if
- * the connection broke now: its next setWatches would ask for what came later.
- */
-Test(replica_linear, a_ping_tells_nothing_that_set_watches_is_to_tell)
+/* If the client recorded the ping's zxid and the connection then broke, the
+ * client would lose the event, because its next setWatches would request only
+ * later changes. */
+Test(replica_linear, a_ping_has_no_zxid_while_set_watches_is_pending)
 {
     static const struct slice paths[] = {{(const uint8_t *)"/a", 2}};
     struct client_request set = {
@@ -100,7 +101,7 @@ Test(replica_linear, a_ping_tells_nothing_that_set_watches_is_to_tell)
     rig_expect(client, "-2 ping z2\n");
 }
 
-Test(replica_linear, alone_there_is_nobody_to_ask)
+Test(replica_linear, a_standalone_server_reads_without_a_quorum)
 {
     struct test_client *client;
     struct rig alone;
@@ -115,7 +116,7 @@ Test(replica_linear, alone_there_is_nobody_to_ask)
     rig_finish(&alone);
 }
 
-Test(replica_linear, a_learners_read_waits_for_its_place)
+Test(replica_linear, a_learners_read_waits_for_the_leaders_sync_reply)
 {
     struct test_client *client;
     struct txn txn;
@@ -126,7 +127,8 @@ Test(replica_linear, a_learners_read_waits_for_its_place)
     rig_settle(rig);
     rig_expect(client, "");
     expect_rounds(1);
-    /* What was committed before the leader took the round up comes first. */
+    /* The read must see what was committed before the leader began the
+     * round. */
     txn = peers_create(&peers, "/a");
     txn.origin_id = 2;
     txn.origin_request = 0;
@@ -136,7 +138,7 @@ Test(replica_linear, a_learners_read_waits_for_its_place)
     rig_expect(client, "1 exists z2 v0 c0\n");
 }
 
-Test(replica_linear, many_reads_share_a_round)
+Test(replica_linear, many_reads_share_one_sync_request)
 {
     struct test_client *clients[3];
 
@@ -146,7 +148,7 @@ Test(replica_linear, many_reads_share_a_round)
     }
     rig_send(rig, clients[0], exists("/"));
     expect_rounds(1);
-    /* These came when it was out. */
+    /* These reads arrive while the first round is in flight. */
     for (int i = 0; i < 3; i++) {
         rig_send(rig, clients[i], exists("/"));
         rig_send(rig, clients[i], exists("/"));
@@ -163,8 +165,9 @@ Test(replica_linear, many_reads_share_a_round)
     expect_rounds(0);
 }
 
-/* The leader knows the session elsewhere: another one asks. */
-Test(replica_linear, a_refused_round_is_asked_again)
+/* The leader rejects the round because the session has moved, so the learner
+ * retries with another session. */
+Test(replica_linear, a_rejected_sync_request_is_retried)
 {
     struct test_client *one, *two;
 
@@ -182,9 +185,9 @@ Test(replica_linear, a_refused_round_is_asked_again)
     rig_expect(two, "1 exists z2 v0 c1\n");
 }
 
-/* Nobody answers the round that is out; the reads themselves are no writes in
- * doubt: their connections stay. */
-Test(replica_linear, a_new_leader_is_asked_anew)
+/* The round in flight is never answered. A read has no uncertain outcome, so
+ * its connection stays open. */
+Test(replica_linear, a_pending_read_is_retried_with_the_new_leader)
 {
     struct test_client *client;
 
@@ -202,7 +205,7 @@ Test(replica_linear, a_new_leader_is_asked_anew)
     rig_expect(client, "1 exists z1 v0 c1\n");
 }
 
-Test(replica_linear, order_is_kept_with_writes)
+Test(replica_linear, reads_and_writes_stay_in_request_order)
 {
     struct test_client *client;
 
@@ -218,7 +221,7 @@ Test(replica_linear, order_is_kept_with_writes)
     cr_assert(client->closed);
 }
 
-/* The second read's round is not even begun when the write is committed. */
+/* The write commits before the round for the second read has begun. */
 Test(replica_linear, a_read_does_not_see_a_later_write_of_its_client)
 {
     struct test_client *client;
@@ -238,7 +241,7 @@ Test(replica_linear, a_read_does_not_see_a_later_write_of_its_client)
     rig_expect(client, "");
 }
 
-Test(replica_linear, who_reads_and_goes_leaves_nothing)
+Test(replica_linear, disconnect_during_a_read_leaves_nothing_outstanding)
 {
     struct test_client *one, *two;
 
@@ -256,8 +259,8 @@ Test(replica_linear, who_reads_and_goes_leaves_nothing)
     cr_assert_eq(rig_view(rig).outstanding, 0);
 }
 
-/* Plain reads, too, however little is done in a step: all is committed at once.
- */
+/* Checks that ordinary reads do not see the client's later write, even if both
+ * writes commit at once and the work budget of a step is small. */
 static void expect_reads_before_writes(uint32_t units)
 {
     struct test_client *client;
@@ -287,14 +290,14 @@ static void expect_reads_before_writes(uint32_t units)
                        "5 create z3 /b\n6 exists z3 v0 c0\n");
 }
 
-Test(replica_linear, nor_does_a_plain_read)
+Test(replica_linear, an_ordinary_read_does_not_see_a_later_write)
 {
     for (uint32_t units = 4; units < 60; units++) {
         expect_reads_before_writes(units);
     }
 }
 
-Test(replica_linear, writes_and_rounds_take_turns_at_the_outstanding_limit)
+Test(replica_linear, writes_and_syncs_alternate_at_the_outstanding_limit)
 {
     struct test_client *reader, *writer;
     struct txn txn;

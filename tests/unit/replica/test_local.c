@@ -1,4 +1,4 @@
-/* Sessions that only their server knows, and leaders that take no clients. */
+/* Tests local sessions, and leaders that do not accept clients. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/peers.h"
@@ -30,7 +30,7 @@ static void follow(void)
     peers_expect(&peers, "");
 }
 
-/* What the leader makes of the upgrade that was asked last. */
+/* Returns the leader's transaction for the most recent upgrade request. */
 static struct txn upgraded(void)
 {
     struct txn txn = peers_opened(&peers, 0);
@@ -47,7 +47,7 @@ static void pass_with_pings(int64_t ms)
     }
 }
 
-Test(replica_local, a_session_opens_and_ends_without_the_leader)
+Test(replica_local, a_local_session_opens_and_closes_without_the_leader)
 {
     follow();
     cr_assert_eq(client->session_id >> 56, 1);
@@ -59,13 +59,14 @@ Test(replica_local, a_session_opens_and_ends_without_the_leader)
     cr_assert(client->closed);
     cr_assert_eq(rig_view(rig).local_sessions, 0);
     peers_expect(&peers, "");
-    /* If it exists at all, the others know it. */
+    /* The session can now exist only as a global session, so the server asks
+     * the leader. */
     rig_resume(rig, client);
     cr_assert_eq(peers.last[PEER_REVALIDATE].revalidate.session_id,
                  client->session_id);
 }
 
-Test(replica_local, ids_are_not_those_of_an_earlier_start)
+Test(replica_local, local_session_ids_are_not_reused_after_a_restart)
 {
     uint64_t id;
 
@@ -79,7 +80,7 @@ Test(replica_local, ids_are_not_those_of_an_earlier_start)
     cr_assert_gt(client->session_id, id);
 }
 
-Test(replica_local, a_write_names_no_connection)
+Test(replica_local, a_local_sessions_write_carries_no_connection_id)
 {
     struct txn txn;
 
@@ -91,7 +92,7 @@ Test(replica_local, a_write_names_no_connection)
     rig_expect(client, "1 create z1 /a\n");
 }
 
-Test(replica_local, its_server_alone_expires_it)
+Test(replica_local, a_local_session_is_expired_by_its_own_server)
 {
     follow();
     pass_with_pings(20000);
@@ -112,7 +113,7 @@ static void confirm(zxid_t place)
     peers_settle(&peers);
 }
 
-Test(replica_local, it_is_resumed_here_with_its_password)
+Test(replica_local, resuming_a_local_session_requires_its_password)
 {
     struct test_client *thief;
 
@@ -129,7 +130,7 @@ Test(replica_local, it_is_resumed_here_with_its_password)
     cr_assert_not(client->closed);
 }
 
-Test(replica_local, it_goes_on_behind_what_its_old_connection_sent)
+Test(replica_local, a_resume_waits_for_the_writes_of_the_old_connection)
 {
     struct txn txn;
 
@@ -143,7 +144,7 @@ Test(replica_local, it_goes_on_behind_what_its_old_connection_sent)
     rig_expect(client, "session 10000\n");
 }
 
-Test(replica_local, it_outlives_its_leader)
+Test(replica_local, a_local_session_survives_a_leader_change)
 {
     follow();
     peers_change_leader(&peers, 2);
@@ -153,7 +154,7 @@ Test(replica_local, it_outlives_its_leader)
     rig_expect(client, "1 exists z0 -101\n");
 }
 
-Test(replica_local, the_first_ephemeral_makes_it_known_to_all)
+Test(replica_local, the_first_ephemeral_upgrades_a_session_to_global)
 {
     struct txn txn;
     uint64_t id;
@@ -163,7 +164,7 @@ Test(replica_local, the_first_ephemeral_makes_it_known_to_all)
     rig_send(rig, client, request_create("/e", "", ZK_EPHEMERAL));
     rig_send(rig, client, request_watch(ZK_OP_EXISTS, "/e", false));
     rig_send(rig, client, request_plain(ZK_OP_PING));
-    rig_expect(client, "-2 ping z0\n"); /* the others wait */
+    rig_expect(client, "-2 ping z0\n"); /* the other requests wait */
     cr_assert_eq(peers.last[PEER_OPEN_SESSION].open_session.session_id, id);
     txn = upgraded();
     peers_deliver(&peers, &txn);
@@ -189,7 +190,7 @@ Test(replica_local, an_ephemeral_create_if_not_exists_upgrades_the_session)
                  client->session_id);
 }
 
-Test(replica_local, who_comes_back_during_an_upgrade_waits_for_it)
+Test(replica_local, a_resume_waits_for_a_pending_session_upgrade)
 {
     struct txn txn;
 
@@ -206,7 +207,7 @@ Test(replica_local, who_comes_back_during_an_upgrade_waits_for_it)
     cr_assert_eq(rig_view(rig).local_sessions, 0);
 }
 
-Test(replica_local, an_upgrade_is_lost_with_its_leader)
+Test(replica_local, a_leader_change_during_an_upgrade_closes_the_session)
 {
     follow();
     rig_send(rig, client, request_create("/e", "", ZK_EPHEMERAL));
@@ -215,7 +216,7 @@ Test(replica_local, an_upgrade_is_lost_with_its_leader)
     cr_assert_eq(rig_view(rig).local_sessions, 0);
 }
 
-Test(replica_local, an_older_leader_gets_global_sessions)
+Test(replica_local, sessions_are_global_under_an_older_leader)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);
@@ -224,7 +225,7 @@ Test(replica_local, an_older_leader_gets_global_sessions)
     peers_lose_leader(&peers);
 }
 
-Test(replica_local, a_leader_has_them_too)
+Test(replica_local, a_leader_supports_local_sessions_and_upgrades)
 {
     peers_lead(&peers);
     client = rig_connect(rig);
@@ -236,7 +237,7 @@ Test(replica_local, a_leader_has_them_too)
     cr_assert_eq(rig_view(rig).ephemerals, 0);
 }
 
-Test(replica_local, without_upgrades_it_owns_no_ephemerals)
+Test(replica_local, ephemerals_are_rejected_if_upgrades_are_disabled)
 {
     struct client_request parts[] = {
         request_create("/b", "", ZK_PERSISTENT),
@@ -251,8 +252,8 @@ Test(replica_local, without_upgrades_it_owns_no_ephemerals)
     rig_expect(client, "1 create z0 -120\n2 multi z0 [error 0][error -120]\n");
 }
 
-/* A learner's client, whose session nobody else knows. */
-Test(replica_local, the_leader_takes_writes_of_learners_sessions)
+/* The session is local to the learner, so the leader does not know it. */
+Test(replica_local, leader_accepts_local_session_writes_except_ephemerals)
 {
     uint64_t id = UINT64_C(2) << 56 | UINT64_C(1) << 55 | 7;
 
@@ -267,7 +268,7 @@ Test(replica_local, the_leader_takes_writes_of_learners_sessions)
                  zxid_make(2, 1));
 }
 
-Test(replica_local, alone_every_session_is_everybodys)
+Test(replica_local, sessions_of_a_standalone_server_are_global)
 {
     struct rig one;
 
@@ -279,7 +280,7 @@ Test(replica_local, alone_every_session_is_everybodys)
     rig_finish(&one);
 }
 
-Test(replica_local, a_leader_may_take_no_clients)
+Test(replica_local, leader_rejects_clients_if_leader_serves_is_off)
 {
     rig->config.local_sessions = false;
     rig->config.leads_only = true;
@@ -288,7 +289,7 @@ Test(replica_local, a_leader_may_take_no_clients)
     peers_lose_leader(&peers);
     peers_be_led(&peers);
     cr_assert(client->closed);
-    cr_assert_eq(rig_view(rig).sessions, 1); /* it goes on elsewhere */
+    cr_assert_eq(rig_view(rig).sessions, 1); /* the session stays open */
     rig_reopen(rig, client);
     rig_handshake(rig, client);
     cr_assert(client->closed);

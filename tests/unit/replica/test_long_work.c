@@ -1,5 +1,5 @@
-/* Long work goes in slices: every step is bounded, pings are answered between
- * them, nobody sees half of a txn. */
+/* Tests that long operations run in slices. Every step is bounded, pings are
+ * answered between steps, and no client sees a partly applied transaction. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -52,7 +52,7 @@ static void fill(const char *parent, int count, int32_t flags)
     cr_assert_eq(client->asked_count, 0);
 }
 
-/* Steps of CONTINUE until all is done. */
+/* Runs CONTINUE steps until no work remains, and returns their number. */
 static size_t go_on(void)
 {
     size_t steps = rig.steps;
@@ -63,14 +63,14 @@ static size_t go_on(void)
     return rig.steps - steps;
 }
 
-Test(replica_slices, a_session_with_many_ephemerals_closes)
+Test(replica_slices, a_session_with_many_ephemerals_closes_in_small_steps)
 {
     fill("", MANY, ZK_EPHEMERAL);
-    rig_pass(&rig, 1500); /* its checkpoint is not in the way */
+    rig_pass(&rig, 1500); /* let the checkpoint finish */
     rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
     rig_disk(&rig);
     cr_assert(replica_has_work(rig.replica));
-    /* Half of them are gone: reads wait, pings do not. */
+    /* While the znodes are partly deleted, reads wait but pings do not. */
     rig_continue(&rig);
     rig_send(&rig, other, request_watch(ZK_OP_GET_CHILDREN, "/", false));
     rig_send(&rig, other, request_plain(ZK_OP_PING));
@@ -85,9 +85,9 @@ Test(replica_slices, a_session_with_many_ephemerals_closes)
     cr_assert_eq(rig_view(&rig).ephemerals, 0);
 }
 
-/* However many operators ask, one page runs in a step, and others are served
- * between them. */
-Test(replica_slices, questions_take_a_tenth_of_the_time)
+/* Regardless of the number of queries, each step produces one page, and other
+ * clients are served between the pages. */
+Test(replica_slices, find_queries_are_throttled_and_do_not_block_reads)
 {
     enum { ASKED = 32 };
     struct client_request request = {.op = ZK_OP_FIND};
@@ -196,9 +196,9 @@ Test(replica_slices, a_backup_reply_waits_for_the_events_of_a_transaction)
     expect_reply_after_events();
 }
 
-/* Caches watch the data and the children of a node: a delete sends a connection
- * one event, but removes both watches. */
-Test(replica_slices, watches_of_those_who_were_told)
+/* Client caches watch both the data and the children of a znode. A delete sends
+ * one event to each connection, but removes both watches. */
+Test(replica_slices, triggered_watches_are_removed_in_small_steps)
 {
     size_t left = 2 * (size_t)MANY;
 
@@ -219,7 +219,7 @@ Test(replica_slices, watches_of_those_who_were_told)
     }
 }
 
-/* The tick must not prepare anything against half of a txn either. */
+/* A tick must not prepare a request against a partly applied transaction. */
 Test(replica_slices, a_session_expires_while_another_closes)
 {
     fill("", 20000, ZK_EPHEMERAL);
@@ -242,7 +242,7 @@ static void expect_part(const struct test_client *of, const char *part)
                        "the client did not receive \"%s\"", part);
 }
 
-Test(replica_slices, a_long_list_of_children)
+Test(replica_slices, a_long_child_list_restarts_if_the_children_change)
 {
     struct test_client *third = rig_connect(&rig);
 
@@ -279,9 +279,9 @@ static void write_and_commit(struct client_request request)
     rig_continue(&rig);
 }
 
-/* Only a list that had to start again makes writes wait, and then all writes
- * wait in their order. */
-Test(replica_slices, other_writes_go_on_beside_a_long_list)
+/* Writes wait only for a list that has already been restarted, and they then
+ * wait in order. */
+Test(replica_slices, writes_proceed_until_a_long_list_has_restarted)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/q", "");
@@ -310,7 +310,7 @@ Test(replica_slices, other_writes_go_on_beside_a_long_list)
                       "8 create z60009 /q/b\n");
 }
 
-Test(replica_slices, lists_as_long_as_the_limit_give_the_same_answer)
+Test(replica_slices, lists_of_10000_and_10001_children_are_consistent)
 {
     char *all;
 
@@ -328,7 +328,7 @@ Test(replica_slices, lists_as_long_as_the_limit_give_the_same_answer)
     mem_free(all);
 }
 
-Test(replica_slices, a_list_over_the_limit_is_an_error)
+Test(replica_slices, a_child_list_over_the_reply_limit_is_an_error)
 {
     rig_make(&rig, other, "/p", "");
     fill("/p", 12000, ZK_PERSISTENT);
@@ -368,7 +368,7 @@ Test(replica_slices, many_ephemerals_are_listed)
         memmem(client->text.data, client->text.len, "/n009999)", 9));
 }
 
-Test(replica_slices, a_long_multi_read)
+Test(replica_slices, a_long_multi_read_completes_over_several_steps)
 {
     static struct client_request parts[3000];
 
@@ -392,7 +392,7 @@ Test(replica_slices, a_long_multi_read)
 }
 
 /* ZOOKEEPER-706 */
-Test(replica_slices, set_watches_of_many_paths)
+Test(replica_slices, a_large_set_watches_runs_in_small_steps)
 {
     struct slice *paths = MEM_ARRAY(struct slice, MANY);
     char *text = mem_alloc(MANY * 12);
@@ -417,7 +417,7 @@ Test(replica_slices, set_watches_of_many_paths)
     cr_assert_eq(client->events, 2);
     cr_assert_eq(client->answers, 1);
     cr_assert_eq(rig_view(&rig).watches, MANY - 2);
-    /* And they go in slices too. */
+    /* The watches are also removed in slices. */
     rig_hang_up(&rig, client);
     cr_assert_gt(go_on(), 20);
     cr_assert_eq(rig_view(&rig).watches, 0);
@@ -425,7 +425,7 @@ Test(replica_slices, set_watches_of_many_paths)
     mem_free(text);
 }
 
-Test(replica_slices, a_long_read_dies_with_its_connection)
+Test(replica_slices, a_long_read_is_cancelled_when_its_connection_closes)
 {
     rig_make(&rig, other, "/p", "");
     fill("/p", 30000, ZK_PERSISTENT);
@@ -437,7 +437,7 @@ Test(replica_slices, a_long_read_dies_with_its_connection)
     cr_assert_eq(rig_view(&rig).outstanding, 0);
 }
 
-Test(replica_slices, one_change_tells_many_connections)
+Test(replica_slices, reads_wait_while_many_watchers_are_notified_in_steps)
 {
     struct test_client many;
 
@@ -474,7 +474,7 @@ Test(replica_slices, one_change_tells_many_connections)
     test_client_finish(&many);
 }
 
-Test(replica_slices, a_checkpoint_is_taken_between_deliveries)
+Test(replica_slices, checkpoint_stays_consistent_with_concurrent_requests)
 {
     struct inspect_server view;
 
@@ -488,7 +488,7 @@ Test(replica_slices, a_checkpoint_is_taken_between_deliveries)
     rig.now_ms += 2000;
     rig_tick(&rig, 0);
     cr_assert(replica_has_work(rig.replica));
-    /* Meanwhile reads are answered and writes proposed. */
+    /* Requests are accepted while the checkpoint is being collected. */
     rig_resume(&rig, other);
     rig_send(&rig, other, request_create("/late", "", ZK_PERSISTENT));
     cr_assert_gt(go_on(), 10);
@@ -499,8 +499,9 @@ Test(replica_slices, a_checkpoint_is_taken_between_deliveries)
     cr_assert_eq(rig_view(&rig).tree_digest, view.tree_digest);
 }
 
-/* inspect.h: a walk over many turns of the loop sees one state. */
-Test(replica_slices, a_hold_stops_the_world_but_pings)
+/* Freezing lets an inspection that spans many loop iterations see one
+ * consistent state (see inspect.h). */
+Test(replica_slices, freezing_the_state_blocks_everything_except_pings)
 {
     rig_send(&rig, other, request_create("/a", "", ZK_PERSISTENT));
     inspect_freeze_state(rig.replica);
@@ -528,9 +529,9 @@ static char *letters(size_t count)
     return text;
 }
 
-/* Else the checkpoints of a disk that is slower than its writers would grow
- * until the memory ends. */
-Test(replica_slices, deliveries_wait_for_a_checkpoint_far_behind)
+/* Otherwise, if the disk is slower than the writers, the pending checkpoints
+ * would grow until the server runs out of memory. */
+Test(replica_slices, writes_wait_when_checkpoints_fall_far_behind)
 {
     enum { NODES = 50 };
     char *megabyte = letters(1000000);
@@ -544,7 +545,7 @@ Test(replica_slices, deliveries_wait_for_a_checkpoint_far_behind)
         snprintf(path, sizeof(path), "/n%06d", i);
         rig_send(&rig, client, request_set(path, megabyte, -1));
     }
-    /* The log goes on, as it does on a disk; the checkpoint does not. */
+    /* Log appends complete, as on a real disk, while the checkpoint stalls. */
     for (; log_ops < NODES; log_ops++) {
         cr_assert(rig_disk(&rig));
         go_on();
@@ -553,14 +554,14 @@ Test(replica_slices, deliveries_wait_for_a_checkpoint_far_behind)
     cr_assert_lt(client->answers, 40);
     cr_assert(!replica_has_work(rig.replica));
     rig_send(&rig, other, request_watch(ZK_OP_EXISTS, "/", false));
-    cr_assert_eq(other->answers, 1); /* reads go on */
+    cr_assert_eq(other->answers, 1); /* reads are still served */
     rig_settle(&rig);
     cr_assert_eq(client->answers, NODES);
     cr_assert_eq(client->asked_count, 0);
     mem_free(megabyte);
 }
 
-Test(replica_slices, large_data_have_a_step_of_their_own)
+Test(replica_slices, a_large_write_is_applied_in_a_step_of_its_own)
 {
     char *text = letters(4000000);
 
@@ -574,14 +575,14 @@ Test(replica_slices, large_data_have_a_step_of_their_own)
     rig_send(&rig, client, request_set("/n", text, -1));
     rig_send(&rig, client, request_set("/n", text, -1));
     rig_disk(&rig);
-    cr_assert(replica_has_work(rig.replica)); /* before it looks for more */
+    cr_assert(replica_has_work(rig.replica)); /* the step ended early */
     rig_settle(&rig);
     cr_assert_eq(client->asked_count, 0);
     mem_free(text);
 }
 
-/* In the order of names, whatever the order in which they were made; with
- * names of every length, and one that no page has room for. */
+/* Pages are sorted by name, regardless of the order of creation. The names vary
+ * in length, and one of them exceeds the page size. */
 Test(replica_slices, a_long_list_is_read_in_pages)
 {
     enum { COUNT = 700 };
@@ -636,8 +637,9 @@ Test(replica_slices, a_long_list_is_read_in_pages)
     cr_assert_not_null(strstr((const char *)client->text.data, " -101\n"));
 }
 
-/* Even an empty list is read by a job, and its node could go. */
-Test(replica_slices, a_node_stays_while_its_page_is_read)
+/* Even an empty list is read by a job, during which the znode could be
+ * deleted. */
+Test(replica_slices, a_delete_waits_while_a_page_of_children_is_read)
 {
     struct client_request page = {.op = ZK_OP_CHILDREN_PAGE,
                                   .page = {.path = SLICE_LITERAL("/p")}};

@@ -1,4 +1,4 @@
-/* /zookeeper/config shows the membership of an ensemble. */
+/* Tests that /zookeeper/config shows the membership of the ensemble. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/peers.h"
@@ -24,7 +24,7 @@ static void end(void)
 
 TestSuite(replica_members, .init = begin, .fini = end);
 
-Test(replica_members, who_leads_shows_them)
+Test(replica_members, the_leader_publishes_the_membership_in_config)
 {
     rig_serve(&rig);
     rig_settle(&rig);
@@ -33,8 +33,9 @@ Test(replica_members, who_leads_shows_them)
     rig_expect(client, "1 getData z2 '" TEXT "' v1 c0\n");
 }
 
-/* So that servers with a first configuration of their own come behind it. */
-Test(replica_members, where_they_may_change_the_first_ones_have_a_version)
+/* As in ZooKeeper, the version makes the published configuration newer than any
+ * server's own initial configuration. */
+Test(replica_members, initial_config_has_a_version_if_reconfig_is_enabled)
 {
     rig.config.reconfig = true;
     rig_serve(&rig);
@@ -44,7 +45,7 @@ Test(replica_members, where_they_may_change_the_first_ones_have_a_version)
     rig_expect(client, "1 getData z2 '" LINE "version=100000000' v1 c0\n");
 }
 
-Test(replica_members, what_is_shown_is_not_written_again)
+Test(replica_members, an_unchanged_membership_is_not_written_again)
 {
     zxid_t before;
 
@@ -57,7 +58,7 @@ Test(replica_members, what_is_shown_is_not_written_again)
     cr_assert_eq(rig_view(&rig).zxid, before);
 }
 
-Test(replica_members, another_membership_replaces_it)
+Test(replica_members, a_changed_membership_replaces_the_config_data)
 {
     rig_serve(&rig);
     rig_settle(&rig);
@@ -67,7 +68,7 @@ Test(replica_members, another_membership_replaces_it)
     client = rig_connect(&rig);
     rig_ask(&rig, client, request_watch(ZK_OP_GET_DATA, PATH, false));
     rig_expect(client, "1 getData z2 '" OTHER "' v2 c0\n");
-    /* A server that runs alone again shows no members. */
+    /* A server that becomes standalone again shows no members. */
     rig.config.members_text = (struct slice){NULL, 0};
     rig_restart(&rig);
     rig_settle(&rig);
@@ -76,7 +77,7 @@ Test(replica_members, another_membership_replaces_it)
     rig_expect(client, "1 getData z2 '' v3 c0\n");
 }
 
-Test(replica_members, without_any_nothing_is_written)
+Test(replica_members, nothing_is_written_without_a_configured_membership)
 {
     rig.config.members_text = (struct slice){NULL, 0};
     rig_serve(&rig);
@@ -84,7 +85,7 @@ Test(replica_members, without_any_nothing_is_written)
     cr_assert_eq(rig_view(&rig).zxid, 0);
 }
 
-Test(replica_members, nobody_but_who_leads_writes_them)
+Test(replica_members, a_follower_takes_the_config_data_from_its_leader)
 {
     struct txn txn = {.op = ZK_OP_SET_DATA, .request_op = ZK_OP_SET_DATA};
     struct peers peers;

@@ -263,7 +263,7 @@ Test(replica_members_auto, leadership_transfer_tolerates_a_failed_voter)
 
 /* If the leader crashed with that JOINT record in its log, an election would
  * need both machines of server 2. */
-Test(replica_members_auto, vote_does_not_move_without_a_quorum)
+Test(replica_members_auto, a_voter_is_not_replaced_without_a_quorum)
 {
     zxid_t first;
 
@@ -310,7 +310,7 @@ static void expect_differing_voters(const char *voters)
     buf_deinit(&text);
 }
 
-Test(replica_members_auto, edit_is_adopted_if_both_quorums_agree)
+Test(replica_members_auto, zoo_cfg_edit_is_adopted_if_both_quorums_agree)
 {
     lead_with_two_observers();
     restart_with_edit(VOTERS_1_4_5, BIT(2) | BIT(4));
@@ -325,14 +325,14 @@ Test(replica_members_auto, edit_is_adopted_if_both_quorums_agree)
         VOTERS_1_4_5));
 }
 
-Test(replica_members_auto, edit_needs_a_quorum_of_the_old_voters)
+Test(replica_members_auto, zoo_cfg_edit_needs_a_quorum_of_the_old_voters)
 {
     lead_with_two_observers();
     restart_with_edit(VOTERS_1_4_5, BIT(4) | BIT(5));
     expect_differing_voters("1, 2, 3");
 }
 
-Test(replica_members_auto, edit_needs_a_quorum_of_the_new_voters)
+Test(replica_members_auto, zoo_cfg_edit_needs_a_quorum_of_the_new_voters)
 {
     lead_with_two_observers();
     restart_with_edit(VOTERS_1_4_5, BIT(2) | BIT(3));
@@ -391,7 +391,7 @@ Test(replica_members_auto, standalone_server_ignores_a_joint_record)
 }
 
 /* With joinEnsemble, the file may list only some of the members. */
-Test(replica_members_auto, file_with_join_ensemble_is_not_an_edit)
+Test(replica_members_auto, zoo_cfg_edit_is_ignored_with_join_ensemble)
 {
     zxid_t first;
 
@@ -404,7 +404,7 @@ Test(replica_members_auto, file_with_join_ensemble_is_not_an_edit)
 }
 
 /* The new voters could not commit the change without server 2. */
-Test(replica_members_auto, edit_waits_until_a_replacement_has_its_vote)
+Test(replica_members_auto, zoo_cfg_edit_waits_until_a_replacement_can_vote)
 {
     lead(PEER_VERSION_MAX);
     peers.peer[2].data = 23;
@@ -568,7 +568,7 @@ static void add_too_many_observers(void)
     buf_deinit(&text);
 }
 
-Test(replica_members_auto, emptied_voter_needs_no_record_that_cannot_exist)
+Test(replica_members_auto, emptied_voter_syncs_if_too_many_servers_to_record)
 {
     prepare(0, THREE_VOTERS, PEER_VERSION_MAX);
     add_too_many_observers();

@@ -49,7 +49,7 @@ static void become_super(void)
     rig_ask(&rig, client, request_auth("digest", "super:test"));
 }
 
-/* The code of the answer. */
+/* Sends the request and returns the error code of the reply. */
 static int ask(struct client_request request)
 {
     char name[32];
@@ -65,7 +65,7 @@ static int ask(struct client_request request)
     return code;
 }
 
-/* NULL: not given. */
+/* Converts text to a slice, which is absent if text is NULL. */
 static struct slice given(const char *text)
 {
     return text != NULL ? slice_from_text(text) : (struct slice){NULL, 0};
@@ -93,7 +93,7 @@ Test(replica_members_change, reconfig_must_be_enabled)
     cr_expect_eq(reconfig("2=b:1:2;3", NULL, NULL, ANY), ZK_RECONFIG_DISABLED);
 }
 
-Test(replica_members_change, reconfig_is_not_for_a_standalone_server)
+Test(replica_members_change, reconfig_is_rejected_by_a_standalone_server)
 {
     rig.config.standalone_enabled = true;
     serve();
@@ -101,7 +101,7 @@ Test(replica_members_change, reconfig_is_not_for_a_standalone_server)
     cr_expect_eq(reconfig("2=b:1:2;3", NULL, NULL, ANY), ZK_UNIMPLEMENTED);
 }
 
-Test(replica_members_change, reconfig_refuses_in_zookeepers_order)
+Test(replica_members_change, reconfig_errors_have_zookeepers_precedence)
 {
     static const struct {
         const char *joining, *leaving, *members;
@@ -111,9 +111,10 @@ Test(replica_members_change, reconfig_refuses_in_zookeepers_order)
         {"nonsense", NULL, NULL, 77, ZK_BAD_VERSION},
         {"nonsense", NULL, NULL, ANY, ZK_BAD_ARGUMENTS},
         {"server.2=b:1:2", NULL, NULL, ANY, ZK_BAD_ARGUMENTS},   /* no port */
-        {"server.2=a:1:2;4", NULL, NULL, ANY, ZK_BAD_ARGUMENTS}, /* ours */
+        {"server.2=a:1:2;4", NULL, NULL, ANY, ZK_BAD_ARGUMENTS}, /* in use */
         {NULL, "one", NULL, ANY, ZK_MARSHALLING_ERROR},
-        {NULL, " 1 ,", NULL, ANY, ZK_BAD_ARGUMENTS}, /* nobody is left */
+        /* no server would remain */
+        {NULL, " 1 ,", NULL, ANY, ZK_BAD_ARGUMENTS},
         {NULL, NULL, "", ANY, ZK_BAD_ARGUMENTS},
         {NULL, NULL, "server.1=a:1", ANY, ZK_BAD_ARGUMENTS},
         {"server.2=b:1:2;3", NULL, NULL, ANY, ZK_NEW_CONFIG_NO_QUORUM},
@@ -135,7 +136,7 @@ Test(replica_members_change, reconfig_refuses_in_zookeepers_order)
     cr_expect_eq(reconfig(NULL, "2", NULL, ANY), ZK_OK);
 }
 
-Test(replica_members_change, what_cannot_be_is_refused)
+Test(replica_members_change, invalid_membership_requests_are_rejected)
 {
     static const struct {
         int action;
@@ -145,13 +146,13 @@ Test(replica_members_change, what_cannot_be_is_refused)
         {0, "", ZK_BAD_ARGUMENTS},
         {6, "", ZK_BAD_ARGUMENTS},
         {ZK_MEMBERS_ADD, "2", ZK_BAD_ARGUMENTS},
-        {ZK_MEMBERS_ADD, "2=b:1:2;3", ZK_NEW_CONFIG_NO_QUORUM}, /* no copy */
+        {ZK_MEMBERS_ADD, "2=b:1:2;3", ZK_NEW_CONFIG_NO_QUORUM}, /* unsynced */
         {ZK_MEMBERS_REMOVE, "2", ZK_NO_NODE},
         {ZK_MEMBERS_REMOVE, "1", ZK_BAD_ARGUMENTS}, /* the last voter */
         {ZK_MEMBERS_LEAD, "2", ZK_NO_NODE},
         {ZK_MEMBERS_ADD, " 2=b:1:2:observer;3 , ", ZK_OK},
-        {ZK_MEMBERS_LEAD, "2", ZK_BAD_ARGUMENTS}, /* it has no vote */
-        {ZK_MEMBERS_LEAD, "1", ZK_OK},            /* it does already */
+        {ZK_MEMBERS_LEAD, "2", ZK_BAD_ARGUMENTS}, /* not a voter */
+        {ZK_MEMBERS_LEAD, "1", ZK_OK},            /* already the leader */
         {ZK_MEMBERS_REMOVE, "1", ZK_BAD_ARGUMENTS},
         {ZK_MEMBERS_REMOVE, "2", ZK_OK},
     };
@@ -194,7 +195,7 @@ static void commit_without_applying(struct client_request request)
 }
 
 /* The leader may have committed the first change without having applied it. */
-Test(replica_members_change, only_one_change_of_a_version_is_accepted)
+Test(replica_members_change, only_one_change_per_config_version_is_accepted)
 {
     struct client_request first = {
         .op = ZK_OP_RECONFIG, .reconfig.joining = given("2=b:1:2:observer;3")};
@@ -220,7 +221,7 @@ Test(replica_members_change, only_one_change_of_a_version_is_accepted)
 }
 
 /* The leader may have committed the removal without having applied it. */
-Test(replica_members_change, reconfig_is_rejected_right_after_the_last_removal)
+Test(replica_members_change, reconfig_fails_right_after_becoming_standalone)
 {
     struct client_request removal = {
         .op = ZK_OP_MEMBERS, .members = {ZK_MEMBERS_REMOVE, given("2"), ANY}};
@@ -245,7 +246,8 @@ Test(replica_members_change, reconfig_is_rejected_right_after_the_last_removal)
                        buf_text(&other->text));
 }
 
-/* Observers from this number on, beside the voter. */
+/* Reconfigures to the voter and `count` observers, whose IDs start at
+ * `from`. */
 static int reconfig_to(unsigned from, unsigned count)
 {
     char text[8192];
@@ -258,8 +260,9 @@ static int reconfig_to(unsigned from, unsigned count)
     return reconfig(NULL, NULL, text, ANY);
 }
 
-/* One record names the old and the new ones. */
-Test(replica_members_change, a_change_names_62_servers_at_most)
+/* The limit covers the old and the new servers, because one record lists
+ * both. */
+Test(replica_members_change, a_change_involves_at_most_62_servers)
 {
     serve();
     become_super();
@@ -272,7 +275,7 @@ Test(replica_members_change, a_change_names_62_servers_at_most)
     cr_expect_eq(reconfig_to(100, 30), ZK_OK);
 }
 
-Test(replica_members_change, who_has_no_address_takes_nobody_in)
+Test(replica_members_change, server_without_an_address_cannot_add_members)
 {
     rig.config.own_address = (struct slice){NULL, 0};
     serve();
@@ -281,7 +284,7 @@ Test(replica_members_change, who_has_no_address_takes_nobody_in)
                  ZK_BAD_ARGUMENTS);
 }
 
-Test(replica_members_change, old_data_wait_for_the_end_of_the_upgrade)
+Test(replica_members_change, changes_on_old_data_require_a_finished_upgrade)
 {
     rig.config.data_is_new = false;
     serve();
@@ -296,7 +299,8 @@ Test(replica_members_change, old_data_wait_for_the_end_of_the_upgrade)
     cr_expect_eq(replica_min_peer_version(rig.replica), 3);
 }
 
-/* This member by the last record that was proposed, a FINAL; no address. */
+/* Returns a server's entry, without its address, from the last proposed record,
+ * which must be a FINAL record. */
 static struct member named(const struct peers *peers, uint64_t id)
 {
     struct arena *arena = arena_create(4096);
@@ -363,8 +367,9 @@ static void add(struct peers *peers, const char *server)
     ask_leader(peers, ZK_MEMBERS_ADD, server);
 }
 
-/* The first change needs all members: the replaced one must have returned. */
-Test(replica_members_change, a_replaced_machine_is_waited_for)
+/* The first change requires all members, so the replacement must be
+ * connected. */
+Test(replica_members_change, replace_fails_until_the_new_machine_connects)
 {
     struct peers peers;
 
@@ -383,8 +388,8 @@ Test(replica_members_change, a_replaced_machine_is_waited_for)
     peers_finish(&peers);
 }
 
-/* The first change needs the members that stay. */
-Test(replica_members_change, a_dead_server_can_be_removed_first)
+/* The first change requires only the members that remain. */
+Test(replica_members_change, the_first_change_can_remove_a_dead_server)
 {
     struct peers peers;
 
@@ -397,9 +402,9 @@ Test(replica_members_change, a_dead_server_can_be_removed_first)
     peers_finish(&peers);
 }
 
-/* A server that was removed may have the session's old connection, and be added
- * again before it has closed that. */
-Test(replica_members_change, who_is_left_alone_records_that_a_session_moves)
+/* A removed server may still have the session's old connection, and may be
+ * added again before it has closed that connection. */
+Test(replica_members_change, last_remaining_server_still_logs_session_moves)
 {
     rig.config.standalone_enabled = true;
     serve();
@@ -463,8 +468,8 @@ Test(replica_members_change, a_promotion_ignores_the_previous_machines_vote)
     peers_finish(&peers);
 }
 
-/* Else a machine that was replaced would have its vote again. */
-Test(replica_members_change, zookeepers_lists_leave_the_data_named)
+/* Otherwise, a machine that was replaced would regain its vote. */
+Test(replica_members_change, non_incremental_reconfig_keeps_the_data_ids)
 {
     struct peers peers;
 
@@ -498,7 +503,7 @@ static void reconnect_with_other_data(struct peers *peers, uint64_t id)
     peers_say(peers, id, &info);
 }
 
-Test(replica_members_change, voters_with_other_data_are_not_full_disks)
+Test(replica_members_change, replaced_voters_do_not_count_as_full_disks)
 {
     struct peers peers;
 
@@ -512,7 +517,7 @@ Test(replica_members_change, voters_with_other_data_are_not_full_disks)
     peers_finish(&peers);
 }
 
-Test(replica_members_change, a_new_machine_has_the_old_ones_weight)
+Test(replica_members_change, a_replacement_inherits_the_voting_weight)
 {
     struct peers peers;
 
@@ -523,7 +528,7 @@ Test(replica_members_change, a_new_machine_has_the_old_ones_weight)
     ask_leader(&peers, ZK_MEMBERS_REPLACE, "4=d:1:2");
     rig_expect(client, "2 members z4 -101\n");
     peers_cut(&peers, 2);
-    add(&peers, "2=new:1:2"); /* the old one, until there is another */
+    add(&peers, "2=new:1:2"); /* keeps the old data ID for now */
     rig_expect(client, "3 members z6\n");
     cr_expect_eq(named(&peers, 2).data, 21);
     ask_leader(&peers, ZK_MEMBERS_REPLACE, "2=new:1:2");
@@ -531,7 +536,7 @@ Test(replica_members_change, a_new_machine_has_the_old_ones_weight)
     peers.peer[2].data = 23;
     peers_join(&peers, 2);
     ask_leader(&peers, ZK_MEMBERS_REPLACE, "2=new:1:2");
-    rig_expect(client, "5 members z6 -13\n"); /* not before it has the vote */
+    rig_expect(client, "5 members z6 -13\n"); /* not a voter yet */
     peers_pass(&peers, 1000);
     ask_leader(&peers, ZK_MEMBERS_REPLACE, "2=new:1:2");
     rig_expect(client, "6 members z10\n");
@@ -540,9 +545,9 @@ Test(replica_members_change, a_new_machine_has_the_old_ones_weight)
     peers_finish(&peers);
 }
 
-/* So a client that removes the server it is connected to can read the remaining
+/* The delay lets a client that removes its own server read the remaining
  * members. */
-Test(replica_members_change, who_was_removed_reads_for_a_moment)
+Test(replica_members_change, a_removed_server_briefly_keeps_serving_reads)
 {
     struct peers peers;
 
@@ -565,9 +570,9 @@ Test(replica_members_change, who_was_removed_reads_for_a_moment)
     peers_finish(&peers);
 }
 
-/* The client has lost its connection, and asks again as the outcome is
- * unknown. */
-Test(replica_members_change, nobody_takes_over_from_a_later_leader)
+/* The client loses its connection, and sends another request because the
+ * outcome is unknown. */
+Test(replica_members_change, pending_leader_transfer_is_dropped_on_election)
 {
     struct peers peers;
 
@@ -581,12 +586,12 @@ Test(replica_members_change, nobody_takes_over_from_a_later_leader)
     rig_ask(&peers.rig, client, request_auth("digest", "super:test"));
     add(&peers, "2=b:1:2");
     peers_pass(&peers, 200);
-    cr_expect_eq(named(&peers, 2).weight, 1); /* a change has ended */
+    cr_expect_eq(named(&peers, 2).weight, 1); /* a change has completed */
     cr_expect_eq(peers.last[PEER_RESIGN].type, 0);
     peers_finish(&peers);
 }
 
-/* It comes back with a copy, as other data than those that have the vote. */
+/* The voter resynchronizes, but its data ID differs from the recorded ID. */
 Test(replica_members_change, an_emptied_voter_gets_its_vote_back)
 {
     struct peers peers;
@@ -601,7 +606,7 @@ Test(replica_members_change, an_emptied_voter_gets_its_vote_back)
     cr_assert_eq(named(&peers, 2).data, 21);
     peers.peer[2].data = 23;
     peers_join(&peers, 2);
-    peers_pass(&peers, 100); /* not before the others did without it */
+    peers_pass(&peers, 100); /* too soon after the old voter's loss */
     cr_assert_eq(named(&peers, 2).data, 21);
     peers_pass(&peers, 1000);
     cr_expect_eq(named(&peers, 2).data, 23);
@@ -609,8 +614,8 @@ Test(replica_members_change, an_emptied_voter_gets_its_vote_back)
     peers_finish(&peers);
 }
 
-/* Its own configuration may name few members (joinEnsemble). */
-Test(replica_members_change, a_new_machine_gets_a_record_of_members)
+/* With joinEnsemble, the machine's own zoo.cfg may list only some members. */
+Test(replica_members_change, a_joining_machine_triggers_a_membership_record)
 {
     struct peers peers;
 
@@ -640,7 +645,7 @@ Test(replica_members_change, a_request_may_name_the_mzxid_as_the_version)
     cr_expect_eq(reconfig(NULL, "2", NULL, published), ZK_BAD_VERSION);
 }
 
-Test(replica_members_change, a_server_that_must_stay_alone_shares_no_vote)
+Test(replica_members_change, must_stay_alone_allows_observers_but_no_voters)
 {
     static const char *const lists[] = {
         "server.1=a:1:2;3,server.2=b:1:2;3",

@@ -1,5 +1,6 @@
-/* Messages of zab's that go out together become one, but never across one of
- * replica/'s: what stands between two commits stays there. */
+/* Tests that ZAB messages that are sent together are merged. They are never
+ * merged across a message from replica/, which must keep its position between
+ * two commits. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -53,7 +54,7 @@ static void acked(uint32_t counter)
                                  .zxid = zxid_make(peers.epoch_seen, counter)});
 }
 
-Test(replica_merge, proposals_of_one_wake_up_are_one_message, .init = lead)
+Test(replica_merge, proposals_of_one_wakeup_are_merged, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
     char path[16];
@@ -69,7 +70,7 @@ Test(replica_merge, proposals_of_one_wake_up_are_one_message, .init = lead)
     cr_assert_eq(rig_view(rig).zxid, zxid_make(peers.epoch_seen, 6));
 }
 
-Test(replica_merge, a_message_is_not_merged_beyond_its_size, .init = lead)
+Test(replica_merge, merging_stops_at_the_message_size_limit, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
     static char data[100 * 1024 + 1];
@@ -86,7 +87,7 @@ Test(replica_merge, a_message_is_not_merged_beyond_its_size, .init = lead)
                                "12 propose z6 x1\n");
 }
 
-Test(replica_merge, what_went_out_is_not_merged_with, .init = lead)
+Test(replica_merge, already_sent_proposals_are_not_merged, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 
@@ -95,7 +96,7 @@ Test(replica_merge, what_went_out_is_not_merged_with, .init = lead)
     peers_expect_order(&peers, "12 propose z2 x1\n12 propose z3 x1\n");
 }
 
-Test(replica_merge, commits_of_one_wake_up_are_one, .init = lead)
+Test(replica_merge, commits_of_one_wakeup_are_merged, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 
@@ -110,7 +111,8 @@ Test(replica_merge, commits_of_one_wake_up_are_one, .init = lead)
     peers_expect_order(&peers, "12 commit z3\n");
 }
 
-/* One learner would deliver z3 before the refusal that stands behind z2. */
+/* Otherwise, the learner would apply z3 before the rejection that follows
+ * z2. */
 Test(replica_merge, commits_are_not_merged_across_a_refusal, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
@@ -128,7 +130,7 @@ Test(replica_merge, commits_are_not_merged_across_a_refusal, .init = lead)
                        "12 commit z2\n1 refused z2 -110\n12 commit z3\n");
 }
 
-Test(replica_merge, acks_of_one_wake_up_are_one, .init = follow)
+Test(replica_merge, acks_of_one_wakeup_are_merged, .init = follow)
 {
     struct test_client *client = peers_connect(&peers, 1);
     struct txn txn;
@@ -143,14 +145,14 @@ Test(replica_merge, acks_of_one_wake_up_are_one, .init = follow)
     peers_forget(&peers);
     rig->hold = true;
     while (rig_disk(rig)) {
-        /* one result each */
+        /* Each iteration delivers one disk result. */
     }
     rig_flush(rig);
     peers_expect_order(&peers, "3 ack z3\n");
 }
 
-/* What is said on a new link must not go out on the old one. */
-Test(replica_merge, nothing_is_merged_across_a_link_that_breaks, .init = lead)
+/* A message for a new link must not be sent on the old link. */
+Test(replica_merge, a_proposal_is_still_sent_when_a_link_breaks, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 

@@ -1,5 +1,6 @@
-/* Observers behind a follower: their history comes from it, and what they and
- * the leader have to say to each other goes through it, in its place. */
+/* Tests observer masters. An observer receives its transactions from a
+ * follower, which also relays the messages between the observer and the leader
+ * in order. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -39,7 +40,7 @@ static void say(struct peer_msg msg)
     peers_say(&peers, OBSERVER, &msg);
 }
 
-/* It has nothing, and gets all that the follower has. */
+/* Connects an empty observer and synchronizes it from the follower. */
 static void synchronize(void)
 {
     struct peer_msg ack = {.type = PEER_ACK_EPOCH};
@@ -69,7 +70,7 @@ static void ask(uint64_t number)
                   request_create("/a", "", ZK_PERSISTENT));
 }
 
-Test(replica_feed, an_observer_gets_what_is_delivered)
+Test(replica_feed, an_observer_receives_committed_transactions)
 {
     peers_follow(&peers, 3);
     deliver("/x");
@@ -78,7 +79,7 @@ Test(replica_feed, an_observer_gets_what_is_delivered)
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
 }
 
-Test(replica_feed, requests_go_to_the_leader_by_name)
+Test(replica_feed, requests_are_forwarded_with_the_observers_id)
 {
     peers_follow(&peers, 3);
     synchronize();
@@ -90,8 +91,8 @@ Test(replica_feed, requests_go_to_the_leader_by_name)
     peers_expect_order(&peers, "3 request\n");
 }
 
-/* The answer stands behind the next transaction. */
-Test(replica_feed, answers_wait_for_their_place)
+/* The reply is ordered after the next transaction. */
+Test(replica_feed, a_reply_is_relayed_only_after_its_zxid_commits)
 {
     struct peer_msg reply = {.type = PEER_SYNC_REPLY, .observer = OBSERVER};
     struct txn txn = rig_txn_create("/x");
@@ -111,7 +112,7 @@ Test(replica_feed, answers_wait_for_their_place)
     cr_assert_eq(peers.last[PEER_SYNC_REPLY].observer, 0);
 }
 
-/* An observer asks while an older release leads. */
+/* Checks the reply to an observer's request while an older release leads. */
 static void ask_older_leader(struct client_request request, const char *answer)
 {
     peers.version = PEER_VERSION_LONG - 1;
@@ -169,7 +170,7 @@ Test(replica_feed, an_older_leader_gets_no_long_request)
     mem_free(data);
 }
 
-Test(replica_feed, it_ends_with_the_leader)
+Test(replica_feed, observers_are_disconnected_on_a_leader_change)
 {
     peers_follow(&peers, 3);
     synchronize();
@@ -179,7 +180,7 @@ Test(replica_feed, it_ends_with_the_leader)
     synchronize();
 }
 
-Test(replica_feed, who_leads_others_feeds_nobody)
+Test(replica_feed, a_leader_does_not_act_as_an_observer_master)
 {
     peers_lead(&peers);
     peers.peer[OBSERVER].up = true;
@@ -187,7 +188,7 @@ Test(replica_feed, who_leads_others_feeds_nobody)
     cr_assert_not(peers.peer[OBSERVER].up);
 }
 
-Test(replica_feed, nor_does_a_follower_of_an_older_leader)
+Test(replica_feed, a_follower_of_an_older_leader_is_no_observer_master)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);
@@ -215,7 +216,7 @@ static void ask_through(uint64_t follower, uint64_t session, uint64_t number,
     peers_settle(&peers);
 }
 
-Test(replica_feed, the_leader_answers_by_the_follower_that_asked)
+Test(replica_feed, the_leader_replies_through_the_forwarding_follower)
 {
     struct client_request remove = request_path(ZK_OP_DELETE, "/none");
 
@@ -227,7 +228,7 @@ Test(replica_feed, the_leader_answers_by_the_follower_that_asked)
     ask_through(3, 0x99, 52, remove);
     peers_expect(&peers,
                  "3 refused zxid=2.1 observer=9 code=-101 request=52\n");
-    /* What was on its way through the earlier follower is void. */
+    /* A delayed request from the previous follower is ignored. */
     ask_through(2, 0x99, 51, request_create("/b", "", ZK_PERSISTENT));
     cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
                  zxid_make(2, 1));
@@ -302,7 +303,7 @@ Test(replica_feed, nothing_is_sent_to_an_observer_without_a_member_index)
     peers_lose_leader(&peers);
 }
 
-Test(replica_feed, nobody_speaks_for_a_voter)
+Test(replica_feed, forwarding_on_behalf_of_a_voter_closes_the_link)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION, .observer = 1};
 

@@ -1,4 +1,4 @@
-/* Every operation's answer. */
+/* Tests the reply to each operation. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -27,7 +27,7 @@ static struct client_request kind(enum zk_op op, struct client_request request)
     return request;
 }
 
-Test(replica_ops, creates_answer_by_their_kind)
+Test(replica_ops, each_create_variant_returns_its_own_reply_format)
 {
     struct client_request ttl =
         kind(ZK_OP_CREATE_TTL, request_create("/t", "", ZK_PERSISTENT_TTL));
@@ -50,7 +50,7 @@ Test(replica_ops, creates_answer_by_their_kind)
                        "7 create z6 -101\n");
 }
 
-Test(replica_ops, reads_answer_from_the_tree)
+Test(replica_ops, reads_return_the_current_data_children_and_acls)
 {
     rig_make(&rig, client, "/a", "x");
     rig_make(&rig, client, "/a/b", "y");
@@ -82,7 +82,7 @@ Test(replica_ops, reads_answer_from_the_tree)
                        "16 getChildren z5 (a zookeeper)\n");
 }
 
-Test(replica_ops, set_and_delete)
+Test(replica_ops, set_data_and_delete_check_version_and_existence)
 {
     rig_make(&rig, client, "/a", "x");
     rig_ask(&rig, client, request_set("/a", "y", 0));
@@ -134,7 +134,7 @@ Test(replica_ops, multi_is_all_or_nothing)
                        "4 exists z3 -101\n");
 }
 
-Test(replica_ops, multi_read_answers_each_part)
+Test(replica_ops, multi_read_returns_a_result_for_each_operation)
 {
     struct client_request parts[] = {
         request_watch(ZK_OP_GET_DATA, "/a", false),
@@ -151,7 +151,7 @@ Test(replica_ops, multi_read_answers_each_part)
                        "4 multiRead z3\n");
 }
 
-Test(replica_ops, ephemerals_are_the_sessions_own)
+Test(replica_ops, ephemerals_have_no_children_and_are_listed_by_prefix)
 {
     rig_make(&rig, client, "/a", "");
     rig_ask(&rig, client, request_create("/a/e", "", ZK_EPHEMERAL));
@@ -168,7 +168,7 @@ Test(replica_ops, ephemerals_are_the_sessions_own)
                        "7 getEphemerals z4 (/a/e /f)\n");
 }
 
-Test(replica_ops, auth_adds_ids_and_passes_the_queue_by)
+Test(replica_ops, auth_adds_an_id_and_overtakes_pending_requests)
 {
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig_send(&rig, client, request_auth("digest", "user:password"));
@@ -179,7 +179,7 @@ Test(replica_ops, auth_adds_ids_and_passes_the_queue_by)
                        "2 whoAmI z2 ip:127.0.0.1 digest:user\n");
 }
 
-Test(replica_ops, the_super_user_is_told_that_he_is_it)
+Test(replica_ops, who_am_i_shows_the_super_id_to_a_superuser)
 {
     rig.config.super_digest =
         SLICE_LITERAL("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
@@ -191,7 +191,7 @@ Test(replica_ops, the_super_user_is_told_that_he_is_it)
                        "1 whoAmI z1 ip:127.0.0.1 super: digest:super\n");
 }
 
-Test(replica_ops, a_refused_auth_closes)
+Test(replica_ops, failed_auth_closes_the_connection)
 {
     rig_send(&rig, client, request_auth("no-such-scheme", "x"));
     rig_expect(client, "-4 auth z0 -115\n");
@@ -199,8 +199,8 @@ Test(replica_ops, a_refused_auth_closes)
     cr_assert_eq(rig_view(&rig).auth_failed, 1);
 }
 
-/* As Apache's server without SASL: a null token and no error. */
-Test(replica_ops, sasl_gets_no_token)
+/* Like ZooKeeper without SASL, the server returns a null token and no error. */
+Test(replica_ops, sasl_request_gets_a_null_token_if_sasl_is_disabled)
 {
     rig_raw(&rig, client, ZK_OP_SASL, SLICE_LITERAL("\0\0\0\1x"));
     rig_expect(client, "1 sasl z0\n");
@@ -224,7 +224,7 @@ Test(replica_ops, reconfig_is_disabled)
     rig_expect(client, "1 reconfig z1 -123\n");
 }
 
-Test(replica_ops, what_no_client_may_send)
+Test(replica_ops, internal_and_unknown_opcodes_return_errors)
 {
     static const int ops[] = {-10, 20, 0, -1, 13, 10, 99, 1000, INT32_MIN};
 
@@ -245,7 +245,7 @@ Test(replica_ops, what_no_client_may_send)
     cr_assert(!client->closed);
 }
 
-Test(replica_ops, bodies_that_do_not_decode_get_an_error_in_their_turn)
+Test(replica_ops, malformed_bodies_get_an_error_in_request_order)
 {
     static const int ops[] = {1,  2,  3,   4,   5,   6,   7,  8,
                               9,  12, 14,  15,  16,  17,  18, 19,
@@ -269,7 +269,7 @@ Test(replica_ops, bodies_that_do_not_decode_get_an_error_in_their_turn)
     cr_assert(!client->closed);
 }
 
-Test(replica_ops, a_request_without_a_header_closes)
+Test(replica_ops, a_request_without_a_header_closes_the_connection)
 {
     rig_frame(&rig, client, SLICE_LITERAL("short"));
     cr_assert(client->closed);
@@ -329,7 +329,7 @@ Test(replica_ops, acl_guards_reads_and_get_acl_hides_hashes)
                       "2 getACL z3 1:digest:user:x v0 c0\n");
 }
 
-Test(replica_ops, close_session_answers_then_closes)
+Test(replica_ops, close_session_replies_and_then_closes_the_connection)
 {
     struct test_client *other = rig_connect(&rig);
 

@@ -1,4 +1,5 @@
-/* Answers in the order of the requests; header zxids that never go back. */
+/* Tests that replies are sent in request order, and that the zxids in their
+ * headers never decrease. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -21,7 +22,7 @@ static void end(void)
 
 TestSuite(replica_order, .init = begin, .fini = end);
 
-Test(replica_order, reads_behind_a_write_see_it)
+Test(replica_order, reads_see_the_preceding_write)
 {
     rig_send(&rig, client, request_create("/a", "1", ZK_PERSISTENT));
     rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", false));
@@ -45,8 +46,8 @@ Test(replica_order, another_sessions_reads_do_not_wait)
     rig_settle(&rig);
 }
 
-/* A refusal has no record, but a place: behind the writes before it. */
-Test(replica_order, a_refusal_waits_for_the_writes_before_it)
+/* A rejection has no log record, but is ordered after the preceding writes. */
+Test(replica_order, a_rejection_waits_for_the_preceding_writes)
 {
     rig_send(&rig, client, request_create("/a", "1", ZK_PERSISTENT));
     rig_send(&rig, client, request_create("/a", "1", ZK_PERSISTENT));
@@ -58,7 +59,7 @@ Test(replica_order, a_refusal_waits_for_the_writes_before_it)
     rig_expect(client, "3 create z3 /b\n");
 }
 
-Test(replica_order, a_refusal_with_nothing_before_it_is_answered_at_once)
+Test(replica_order, a_rejection_without_pending_writes_is_sent_at_once)
 {
     size_t appended = fake_disk_waiting(rig.disk);
 
@@ -67,7 +68,7 @@ Test(replica_order, a_refusal_with_nothing_before_it_is_answered_at_once)
     cr_assert_eq(fake_disk_waiting(rig.disk), appended);
 }
 
-Test(replica_order, local_errors_wait_their_turn)
+Test(replica_order, decoding_errors_are_returned_in_request_order)
 {
     rig_send(&rig, client, request_create("/a", "1", ZK_PERSISTENT));
     rig_raw(&rig, client, 999, SLICE_LITERAL(""));
@@ -81,14 +82,14 @@ Test(replica_order, local_errors_wait_their_turn)
                        "4 create z3 /b\n");
 }
 
-/* Nor does it say how far the server is: what it passes by comes first. */
-Test(replica_order, a_ping_that_passes_answers_by_is_no_newer_than_they)
+/* The ping must not report the server's zxid before the overtaken replies. */
+Test(replica_order, a_ping_that_overtakes_pending_replies_has_no_zxid)
 {
     struct test_client *other = rig_connect(&rig);
 
     rig_send(&rig, other, request_create("/a", "", ZK_PERSISTENT));
     rig_send(&rig, client, request_create("/b", "", ZK_PERSISTENT));
-    rig_raw(&rig, client, 999, SLICE_LITERAL("")); /* stamped now */
+    rig_raw(&rig, client, 999, SLICE_LITERAL("")); /* rejected on arrival */
     rig_disk(&rig);
     rig_send(&rig, client, request_plain(ZK_OP_PING));
     rig_expect(client, "-2 ping z0\n");
@@ -119,9 +120,9 @@ Test(replica_order, a_session_may_repeat_its_xids)
     rig_expect(client, "1 create z2 /a\n1 create z3 /b\n1 exists z3 v0 c0\n");
 }
 
-/* kazoo starts its xids from 1 at each connection: the reply to the old
- * connection's write must not go to the new one's. */
-Test(replica_order, an_old_connections_answer_is_nobodys)
+/* kazoo restarts its xids at 1 on each connection, so the reply to the old
+ * connection's write must not be sent on the new connection. */
+Test(replica_order, a_reply_for_an_old_connection_is_dropped)
 {
     rig_send(&rig, client, request_create("/old", "", ZK_PERSISTENT));
     rig_hang_up(&rig, client);
@@ -132,8 +133,8 @@ Test(replica_order, an_old_connections_answer_is_nobodys)
     rig_expect(client, "session 10000\n1 create z3 /new\n");
 }
 
-/* Nor may an answer of this server's last life. */
-Test(replica_order, an_answer_from_before_a_restart_is_nobodys)
+/* Likewise, a reply from before a restart must not reach the new connection. */
+Test(replica_order, a_reply_from_before_a_restart_is_dropped)
 {
     rig_send(&rig, client, request_create("/old", "", ZK_PERSISTENT));
     rig_crash(&rig, 1); /* durable, never answered */
@@ -146,7 +147,7 @@ Test(replica_order, an_answer_from_before_a_restart_is_nobodys)
     rig_expect(client, "session 10000\n1 create z2 -110\n");
 }
 
-Test(replica_order, five_hundred_in_flight_come_back_in_order)
+Test(replica_order, five_hundred_pipelined_writes_are_answered_in_order)
 {
     char expected[20000], path[16];
     size_t len = 0;

@@ -1,7 +1,7 @@
-/* Everything at once, by seeds: requests of all kinds from several clients,
- * tiny limits, a disk that answers when it likes, holds, slow readers, lost
- * connections, crashes. Each client checks the order of its answers and that no
- * zxid goes back; at the end nothing may be left waiting. */
+/* A seeded random test that combines all kinds of requests from several clients
+ * with tiny limits, random disk timing, frozen state, slow readers, lost
+ * connections and crashes. Each client checks that its replies are in order and
+ * that zxids never decrease. No request may be pending at the end. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -17,7 +17,7 @@
 static struct rig rig;
 static struct prng prng;
 static unsigned holds;
-static char texts[3][16]; /* paths of the request being made */
+static char texts[3][16]; /* paths of the request being built */
 
 static uint64_t draw(uint64_t bound)
 {
@@ -150,7 +150,7 @@ static void use_client(struct test_client *client)
     } else if (draw(150) == 0) {
         rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
     } else if (draw(40) == 0) {
-        /* Without a ping, which is answered to another xid. */
+        /* The range excludes ping, whose reply has a different xid. */
         rig_raw(&rig, client, 12 + (int32_t)draw(110), SLICE_LITERAL("\1\2\3"));
     } else if (!client->paused || draw(10) == 0) {
         rig_send(&rig, client, draw_request());
@@ -199,14 +199,15 @@ static void crash(void)
     rig_start(&rig);
 }
 
-/* All that waits is answered, and what is on the disk is what was served. */
+/* Checks that every pending request is answered, and that the state on disk
+ * equals the state that was served. */
 static void finish(void)
 {
     struct inspect_server before, after;
 
     let_go();
     for (int i = 0; i < 200; i++) {
-        rig.now_ms++; /* questions of operators wait for their share of it */
+        rig.now_ms++; /* operator queries get only a share of the time */
         for (int k = 0; k < CLIENTS; k++) {
             drain(&rig.clients[k]);
         }
@@ -257,7 +258,7 @@ static void storm(uint64_t seed)
     rig_finish(&rig);
 }
 
-Test(replica_storm, nothing_is_lost_or_left_waiting)
+Test(replica_storm, random_load_loses_no_data_and_leaves_nothing_pending)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed += test_step()) {
         storm(seed);

@@ -1,4 +1,4 @@
-/* A server that has no leader, and clients that want to read all the same. */
+/* Tests read-only mode, in which a server without a leader serves reads. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -20,7 +20,7 @@ static void end(void)
 
 TestSuite(replica_readonly, .init = begin, .fini = end);
 
-/* It has /a, and no leader for so long. */
+/* Creates /a, and then leaves the server without a leader for `ms`. */
 static void lose_leader(int64_t ms)
 {
     struct txn txn;
@@ -45,7 +45,7 @@ static struct test_client *open(bool read_only)
     return client;
 }
 
-Test(replica_readonly, begins_two_seconds_after_the_leader_is_lost)
+Test(replica_readonly, mode_begins_two_seconds_after_the_leader_is_lost)
 {
     struct test_client *client;
 
@@ -61,7 +61,7 @@ Test(replica_readonly, begins_two_seconds_after_the_leader_is_lost)
     rig_expect_log(rig, "read_only_begins");
 }
 
-Test(replica_readonly, is_for_those_that_ask_for_it)
+Test(replica_readonly, clients_without_the_read_only_flag_are_not_served)
 {
     struct test_client *client;
 
@@ -73,7 +73,7 @@ Test(replica_readonly, is_for_those_that_ask_for_it)
     rig_expect(client, "");
 }
 
-Test(replica_readonly, is_off_unless_configured)
+Test(replica_readonly, mode_is_off_unless_configured)
 {
     struct test_client *client;
 
@@ -84,7 +84,7 @@ Test(replica_readonly, is_off_unless_configured)
     rig_expect(client, "");
 }
 
-Test(replica_readonly, shows_what_there_is_and_takes_no_change)
+Test(replica_readonly, reads_are_served_and_writes_are_rejected)
 {
     struct client_request parts[1] = {request_create("/b", "", 0)};
     struct test_client *client;
@@ -110,8 +110,9 @@ Test(replica_readonly, shows_what_there_is_and_takes_no_change)
     cr_assert_not(client->closed);
 }
 
-/* An id that no transaction made: nobody's, at any time. */
-Test(replica_readonly, a_new_session_stands_for_nothing)
+/* No transaction creates the session, so its ID can never belong to a global
+ * session. */
+Test(replica_readonly, read_only_session_is_local_and_ends_when_closed)
 {
     struct test_client *one, *two;
 
@@ -125,7 +126,7 @@ Test(replica_readonly, a_new_session_stands_for_nothing)
     cr_assert_eq(one->answers, 1);
     cr_assert(one->closed);
     cr_assert_not(two->closed);
-    /* It died with its connection, wherever it is shown. */
+    /* The session ended with its connection, and cannot be resumed. */
     rig_expect(one, "read-only 10000\n1 closeSession z2\n");
     rig_reopen(rig, one);
     rig_handshake(rig, one);
@@ -133,7 +134,7 @@ Test(replica_readonly, a_new_session_stands_for_nothing)
     rig_expect(one, "refused\n");
 }
 
-/* The other servers may have expired it, and given its locks to others. */
+/* The other servers may have expired the session and released its locks. */
 Test(replica_readonly, a_global_session_is_not_resumed)
 {
     struct test_client *client;
@@ -152,8 +153,8 @@ Test(replica_readonly, a_global_session_is_not_resumed)
                      "cannot resume a global session in read-only mode");
 }
 
-/* It may be open, or have ended: others know. */
-Test(replica_readonly, of_an_unknown_session_nothing_is_said)
+/* Only the other servers know whether the session is still open. */
+Test(replica_readonly, an_unknown_session_is_not_reported_as_expired)
 {
     struct test_client *client;
 
@@ -169,7 +170,7 @@ Test(replica_readonly, of_an_unknown_session_nothing_is_said)
                      "cannot resume a global session in read-only mode");
 }
 
-Test(replica_readonly, who_has_seen_more_is_not_shown_less)
+Test(replica_readonly, a_client_with_a_later_zxid_is_disconnected)
 {
     struct test_client *client;
 
@@ -183,8 +184,9 @@ Test(replica_readonly, who_has_seen_more_is_not_shown_less)
     cr_assert(client->closed);
 }
 
-/* So that they get a session, and their watches a server that changes. */
-Test(replica_readonly, its_connections_end_with_it)
+/* Reconnecting gives the clients a real session, and moves their watches to a
+ * server that receives changes. */
+Test(replica_readonly, read_only_connections_close_when_the_mode_ends)
 {
     struct test_client *held, *reads;
 
@@ -196,7 +198,7 @@ Test(replica_readonly, its_connections_end_with_it)
     rig_expect(reads, "read-only 10000\n");
     rig_send(rig, held, request_watch(ZK_OP_EXISTS, "/", false));
     rig_settle(rig);
-    rig_expect(held, ""); /* it has a session: it waits for the leader */
+    rig_expect(held, ""); /* a global session waits for the leader */
     peers_gain_leader(&peers, 3);
     rig_settle(rig);
     cr_assert(reads->closed);
@@ -207,7 +209,7 @@ Test(replica_readonly, its_connections_end_with_it)
     rig_expect_log(rig, "read_only_ends");
 }
 
-Test(replica_readonly, who_is_silent_is_let_go)
+Test(replica_readonly, a_silent_read_only_client_is_disconnected)
 {
     struct test_client *silent, *pings;
 
@@ -222,8 +224,8 @@ Test(replica_readonly, who_is_silent_is_let_go)
     cr_assert_not(pings->closed);
 }
 
-/* Whose history is empty, or was lost, has nothing to show. */
-Test(replica_readonly, an_empty_server_shows_nothing)
+/* A server whose data is empty or was lost has nothing to serve. */
+Test(replica_readonly, an_empty_server_does_not_enter_read_only_mode)
 {
     peers.leaderless = true;
     rig_start(rig);
@@ -233,7 +235,7 @@ Test(replica_readonly, an_empty_server_shows_nothing)
     cr_assert_not(rig_view(rig).read_only);
 }
 
-Test(replica_readonly, a_server_that_starts_alone_shows_what_it_has)
+Test(replica_readonly, server_restarted_without_a_quorum_serves_its_data)
 {
     struct test_client *client;
 
@@ -241,7 +243,7 @@ Test(replica_readonly, a_server_that_starts_alone_shows_what_it_has)
 
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 9);
-    for (int i = 0; i < 2; i++) { /* the second says that the first is */
+    for (int i = 0; i < 2; i++) { /* the second records the first's commit */
         rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
         txn = peers_create(&peers, i == 0 ? "/a" : "/b");
         peers_deliver(&peers, &txn);

@@ -128,7 +128,7 @@ static void commit_create(const char *path)
 
 /* ---- The normal cases */
 
-Test(replica_resend, a_write_in_the_new_history_is_answered_and_not_resent)
+Test(replica_resend, a_write_kept_by_the_new_leader_is_not_resent)
 {
     struct txn txn;
 
@@ -391,7 +391,7 @@ Test(replica_resend, a_write_is_resent_with_its_original_credentials)
 
 /* Schedule h: a leader checks the ownership of the session by the attachment.
  * The leader's rejection of the barrier is as good as a reply. */
-Test(replica_resend, a_resent_write_names_its_original_connection)
+Test(replica_resend, a_resent_write_identifies_its_original_connection)
 {
     uint64_t attachment;
 
@@ -466,7 +466,7 @@ Test(replica_resend, lost_replies_are_reconstructed_before_the_later_commit)
 }
 
 /* The next zxid of a learner can decrease while the learner synchronizes. */
-Test(replica_resend, a_reconstruction_may_be_followed_by_one_at_a_lower_zxid)
+Test(replica_resend, reply_reconstruction_tolerates_a_decreasing_zxid)
 {
     const struct client_request request = request_delete("/missing", -1);
     struct replica *r;
@@ -553,7 +553,7 @@ Test(replica_resend, a_voter_resends_although_observer_masters_are_enabled)
     cr_assert_eq(writes_sent(), 1);
 }
 
-Test(replica_resend, a_former_leader_keeps_to_the_limit_of_a_learner)
+Test(replica_resend, a_former_leader_resends_within_the_outstanding_limit)
 {
     struct test_client *others[3];
 
@@ -617,7 +617,7 @@ Test(replica_resend, fair_queuing_counts_a_resent_write_once)
     cr_assert_eq(identity->in_flight, 0);
 }
 
-Test(replica_resend, an_administrative_request_closes_the_connection)
+Test(replica_resend, leader_loss_in_an_admin_request_closes_the_connection)
 {
     static const enum zk_op ops[] = {ZK_OP_RECONFIG, ZK_OP_MEMBERS,
                                      ZK_OP_END_SESSION};
@@ -639,7 +639,7 @@ Test(replica_resend, an_administrative_request_closes_the_connection)
     peers_expect(&peers, "3 reclaim bytes=20 (0x100000000000001 0 10000)\n");
 }
 
-Test(replica_resend, a_local_session_that_is_closing_loses_its_connection)
+Test(replica_resend, leader_loss_disconnects_a_closing_local_session)
 {
     rig->config.local_sessions = true;
     peers_follow(&peers, 2);
@@ -690,7 +690,7 @@ Test(replica_resend, a_write_that_the_third_leader_proposed_is_answered)
     rig_expect(client, "1 create z1 /fatal\n");
 }
 
-Test(replica_resend, leaders_that_never_received_a_write_do_not_count)
+Test(replica_resend, resend_limit_counts_only_leaders_that_got_the_write)
 {
     follow();
     send_create("/a");
@@ -737,13 +737,13 @@ static void expect_release_after(int64_t limit_ms)
     cr_assert_str_eq(client->why, "no contact with a leader");
 }
 
-Test(replica_resend, a_follower_releases_its_clients_despite_grown_timeouts)
+Test(replica_resend, isolated_follower_disconnects_clients_despite_backoff)
 {
     begin_with_grown_timeouts(false);
     expect_release_after(2800);
 }
 
-Test(replica_resend, a_leader_releases_its_clients_despite_grown_timeouts)
+Test(replica_resend, isolated_leader_disconnects_clients_despite_backoff)
 {
     begin_with_grown_timeouts(true);
     expect_release_after(700 + 2800);

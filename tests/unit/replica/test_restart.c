@@ -1,4 +1,5 @@
-/* What survives, what ends the process, what is refused at a start. */
+/* Tests what survives a restart, which errors are fatal, and which corruption
+ * prevents a start. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -52,13 +53,13 @@ static void expect_same_after_restart(void)
     cr_assert_gt(after.epoch, before.epoch);
 }
 
-Test(replica_restart, an_empty_server_starts_again)
+Test(replica_restart, an_empty_server_restarts_with_the_same_state)
 {
     expect_same_after_restart();
     expect_same_after_restart();
 }
 
-Test(replica_restart, the_log_alone_gives_the_same_tree)
+Test(replica_restart, the_tree_is_recovered_from_the_log_alone)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -67,7 +68,7 @@ Test(replica_restart, the_log_alone_gives_the_same_tree)
     expect_same_after_restart();
 }
 
-Test(replica_restart, checkpoint_and_log_give_the_same_tree)
+Test(replica_restart, the_tree_is_recovered_from_checkpoint_and_log)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -75,7 +76,7 @@ Test(replica_restart, checkpoint_and_log_give_the_same_tree)
     rig_ask(&rig, client, request_delete("/n0001", -1));
     rig_ask(&rig, client, request_set("/n0002", "new", -1));
     cr_assert_geq(fake_disk_checkpoints(rig.disk), 2);
-    /* What is below the checkpoint is purged. */
+    /* The log records that the checkpoint covers have been purged. */
     cr_assert_lt(disk_model_log_count(fake_disk_model(rig.disk)), 1100);
     expect_same_after_restart();
 }
@@ -96,7 +97,7 @@ Test(replica_restart, an_idle_server_checkpoints_after_a_second)
     expect_same_after_restart();
 }
 
-Test(replica_restart, a_znode_that_fills_the_log_makes_one_too)
+Test(replica_restart, log_growth_triggers_a_checkpoint)
 {
     struct test_client *client;
     static char data[50001];
@@ -118,7 +119,7 @@ Test(replica_restart, a_znode_that_fills_the_log_makes_one_too)
     expect_same_after_restart();
 }
 
-Test(replica_restart, changed_bytes_make_a_checkpoint_too)
+Test(replica_restart, the_volume_of_changed_data_triggers_a_checkpoint)
 {
     struct test_client *client = rig_connect(&rig);
     static char data[100001];
@@ -134,7 +135,7 @@ Test(replica_restart, changed_bytes_make_a_checkpoint_too)
     expect_same_after_restart();
 }
 
-/* Acknowledged is durable; what was not may be there or not. */
+/* Acknowledged writes must be durable. Other writes may or may not survive. */
 Test(replica_restart, nothing_acknowledged_is_lost_at_any_point)
 {
     struct test_client *client = rig_connect(&rig);
@@ -169,7 +170,7 @@ Test(replica_restart, nothing_acknowledged_is_lost_at_any_point)
     }
 }
 
-Test(replica_restart, sessions_survive_and_expire_only_in_their_time)
+Test(replica_restart, sessions_survive_a_restart_with_a_fresh_timeout)
 {
     struct test_client *client = rig_connect(&rig);
     struct test_client *gone = rig_connect(&rig);
@@ -178,7 +179,7 @@ Test(replica_restart, sessions_survive_and_expire_only_in_their_time)
     rig_ask(&rig, gone, request_create("/g", "", ZK_EPHEMERAL));
     rig_pass(&rig, 8000);
     rig_restart(&rig);
-    rig_pass(&rig, 8000); /* a new leader gives the whole time-out */
+    rig_pass(&rig, 8000); /* a new leader restarts the timeout */
     cr_assert_eq(rig_view(&rig).sessions, 2);
     rig_resume(&rig, client);
     rig_settle(&rig);
@@ -190,7 +191,7 @@ Test(replica_restart, sessions_survive_and_expire_only_in_their_time)
     cr_assert(gone->refused);
 }
 
-Test(replica_restart, sequence_numbers_go_on)
+Test(replica_restart, sequence_numbers_continue_after_a_restart)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -229,7 +230,7 @@ Test(replica_restart, the_tree_loads_in_chunks)
     rig_expect_log(&rig, "loaded zxid=0x100000fa1");
 }
 
-Test(replica_restart, a_lost_record_is_found)
+Test(replica_restart, a_missing_checkpoint_record_is_fatal_corruption)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -246,8 +247,8 @@ Test(replica_restart, a_lost_record_is_found)
     rig_expect_log(&rig, "fatal reason=\"checkpoint is corrupt");
 }
 
-/* In an ensemble the next start sets it aside. */
-Test(replica_restart, a_gap_in_the_log_is_damage)
+/* In an ensemble, the next start quarantines the corrupt data. */
+Test(replica_restart, a_gap_in_the_log_is_fatal_corruption)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -262,7 +263,7 @@ Test(replica_restart, a_gap_in_the_log_is_damage)
     rig_expect_log(&rig, "fatal reason=\"the transaction log has a gap\"");
 }
 
-Test(replica_restart, a_forged_record_is_found)
+Test(replica_restart, an_altered_checkpoint_record_fails_the_digest_check)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -277,7 +278,7 @@ Test(replica_restart, a_forged_record_is_found)
     rig_expect_log(&rig, "digest mismatch");
 }
 
-Test(replica_restart, a_failing_disk_ends_everything)
+Test(replica_restart, a_failed_log_write_is_fatal_and_stops_all_replies)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -286,16 +287,16 @@ Test(replica_restart, a_failing_disk_ends_everything)
     fake_disk_fail_next(rig.disk, ERR_IO);
     rig_disk(&rig);
     cr_assert(rig.fatal);
-    cr_assert_not(rig.damaged); /* what it has given before may be right */
+    cr_assert_not(rig.damaged); /* the existing data may be intact */
     rig_expect_log(&rig, "fatal reason=\"disk operation failed");
-    /* Nothing is acknowledged after it, whatever comes. */
+    /* No later input causes a reply. */
     rig_settle(&rig);
     rig_tick(&rig, 0);
     rig_send(&rig, client, request_plain(ZK_OP_PING));
     rig_expect(client, "");
 }
 
-Test(replica_restart, a_failing_checkpoint_ends_everything)
+Test(replica_restart, a_failed_checkpoint_is_fatal)
 {
     struct test_client *client = rig_connect(&rig);
 
@@ -308,7 +309,7 @@ Test(replica_restart, a_failing_checkpoint_ends_everything)
 }
 
 /* Every request that was accepted can be replayed without an error. */
-Test(replica_restart, odd_requests_replay)
+Test(replica_restart, edge_case_requests_replay_to_the_same_state)
 {
     struct test_client *client = rig_connect(&rig);
 

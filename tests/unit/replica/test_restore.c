@@ -1,4 +1,4 @@
-/* Backups that clients read, and trees that they put in the place of ours. */
+/* Tests reading a backup, and restoring a backup in place of the tree. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -60,7 +60,7 @@ static void put(const char *path, zxid_t zxid, uint64_t owner)
                                             .acl_count = 1});
 }
 
-/* The answer's line, without its xid and zxid. */
+/* Sends the request and returns the reply without its xid and zxid. */
 static const char *answer(struct client_request request)
 {
     static char line[128];
@@ -75,7 +75,7 @@ static const char *answer(struct client_request request)
     return line;
 }
 
-Test(replica_restore, a_backup_has_what_its_client_has_seen)
+Test(replica_restore, a_backup_waits_until_earlier_writes_are_checkpointed)
 {
     rig_make(&rig, client, "/a", "1");
     rig_send(&rig, client, backup(1));
@@ -85,8 +85,9 @@ Test(replica_restore, a_backup_has_what_its_client_has_seen)
     cr_assert_eq(client->asked_count, 0);
 }
 
-/* Its connection was lost when the backup began, or this is another server. */
-Test(replica_restore, a_backup_has_what_its_client_has_seen_before)
+/* The client may have lost its connection when the backup began, or may have
+ * moved from another server. */
+Test(replica_restore, a_backup_waits_for_writes_from_before_a_reconnect)
 {
     rig_make(&rig, client, "/a", "1");
     rig_hang_up(&rig, client);
@@ -128,7 +129,7 @@ Test(replica_restore, a_read_after_a_backup_does_not_see_half_of_a_multi)
     cr_assert_not_null(strstr(buf_text(&client->text), "new"));
 }
 
-/* At once, not when there is a checkpoint. */
+/* Returns true if a backup is denied without waiting for a checkpoint. */
 static bool backup_is_refused(void)
 {
     buf_clear(&client->text);
@@ -137,7 +138,7 @@ static bool backup_is_refused(void)
     return strstr((const char *)client->text.data, " -102\n") != NULL;
 }
 
-Test(replica_restore, who_may_not_read_everything_gets_no_backup)
+Test(replica_restore, backup_and_restore_require_access_to_every_znode)
 {
     struct client_request request = request_create("/mine", "", 0);
     static const struct zk_acl closed = {
@@ -164,7 +165,7 @@ Test(replica_restore, who_may_not_read_everything_gets_no_backup)
     cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), " -102");
 }
 
-Test(replica_restore, parts_come_in_their_order)
+Test(replica_restore, backup_parts_must_be_requested_in_order)
 {
     rig_pass(&rig, 2000);
     buf_clear(&client->text);
@@ -173,7 +174,7 @@ Test(replica_restore, parts_come_in_their_order)
     cr_assert(strstr((const char *)client->text.data, " -8\n") != NULL);
 }
 
-Test(replica_restore, another_tree_takes_the_place_of_ours)
+Test(replica_restore, a_restore_replaces_the_tree_and_closes_all_sessions)
 {
     zxid_t before;
 
@@ -188,7 +189,7 @@ Test(replica_restore, another_tree_takes_the_place_of_ours)
     rig_pass(&rig, 1000);
     cr_assert(client->closed);
     cr_assert_gt(rig_view(&rig).zxid, before);
-    /* Zxids go on above those of the restored znodes. */
+    /* New zxids are higher than those of the restored znodes. */
     cr_assert_gt(rig_view(&rig).zxid, UINT64_C(0x900000001));
     cr_assert_eq(rig_view(&rig).sessions, 0);
     client = rig_connect(&rig);
@@ -245,7 +246,7 @@ Test(replica_restore, a_concurrent_redaction_is_kept)
     cr_assert_not_null(tree_find(rig.replica->tree, ops[1].create.path));
 }
 
-Test(replica_restore, what_is_no_tree_changes_nothing)
+Test(replica_restore, an_invalid_backup_is_rejected_and_changes_nothing)
 {
     static const struct {
         const char *path;
@@ -261,7 +262,7 @@ Test(replica_restore, what_is_no_tree_changes_nothing)
                          wrong[i].path);
         cr_assert_str_eq(answer(restore(ZK_RESTORE_END)), " -8");
     }
-    /* A checksum that is wrong, and the half of a record. */
+    /* Try a wrong checksum, and then a truncated record. */
     buf_clear(&records);
     put("/a", 1, 0);
     records.data[records.len - 1] ^= 1;
@@ -276,7 +277,7 @@ Test(replica_restore, what_is_no_tree_changes_nothing)
     cr_assert_eq(rig_view(&rig).znodes, 6);
 }
 
-Test(replica_restore, a_record_may_come_in_pieces)
+Test(replica_restore, a_record_may_be_split_across_requests)
 {
     struct buf all = {0};
 
@@ -296,7 +297,7 @@ Test(replica_restore, a_record_may_come_in_pieces)
     cr_assert_eq(rig_view(&rig).znodes, 7);
 }
 
-Test(replica_restore, one_client_at_a_time_and_the_next_when_it_is_gone)
+Test(replica_restore, second_restore_is_rejected_until_the_first_is_gone)
 {
     struct test_client *other = rig_connect(&rig);
     struct test_client *first = client;
@@ -502,7 +503,7 @@ Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)
     cr_assert(exists("/later"));
 }
 
-Test(replica_restore, the_next_waits_while_one_takes_its_place)
+Test(replica_restore, a_second_restore_does_not_disturb_a_finishing_one)
 {
     struct test_client *first = client;
     struct test_client *other = rig_connect(&rig);
@@ -510,7 +511,7 @@ Test(replica_restore, the_next_waits_while_one_takes_its_place)
     put("/new", 1, 0);
     cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
     cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), "");
-    /* A write that is not on the disk yet holds up the change-over. */
+    /* A write that is not yet durable delays the replacement of the tree. */
     rig_send(&rig, other, request_create("/late", "", 0));
     rig_send(&rig, first, restore(ZK_RESTORE_END));
     rig_send(&rig, other, restore(ZK_RESTORE_BEGIN));

@@ -1,4 +1,4 @@
-/* Begin and end of roles, and their effect on connected clients. */
+/* Tests role changes and their effect on connected clients. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-/* Its first deadline in the table; 0: none. */
+/* Returns the expiry deadline of the first session, or 0 if it has none. */
 static int64_t deadline(void)
 {
     struct inspect_session session;
@@ -31,7 +31,7 @@ static int64_t deadline(void)
 
 TestSuite(replica_role, .init = begin, .fini = end);
 
-Test(replica_role, a_server_that_leads_serves)
+Test(replica_role, a_leader_serves_clients)
 {
     peers_lead(&peers);
     cr_assert_eq(rig_view(rig).role, ZAB_LEADING);
@@ -40,7 +40,7 @@ Test(replica_role, a_server_that_leads_serves)
     peers_expect(&peers, "");
 }
 
-Test(replica_role, a_server_that_follows_serves)
+Test(replica_role, a_follower_serves_clients)
 {
     peers_follow(&peers, 2);
     cr_assert_eq(rig_view(rig).role, ZAB_FOLLOWING);
@@ -58,9 +58,9 @@ Test(replica_role, an_observer_serves)
     rig_expect_log(rig, "observing leader=2 epoch=2");
 }
 
-/* Apache closes all connections: docs/internals/decisions.md#change-of-leader.
- */
-Test(replica_role, idle_connections_stay_and_are_reclaimed_before_all_else)
+/* ZooKeeper closes all connections instead. See
+ * docs/internals/decisions.md#change-of-leader. */
+Test(replica_role, open_sessions_are_reported_first_to_a_new_leader)
 {
     struct test_client *one, *two;
 
@@ -82,7 +82,7 @@ Test(replica_role, idle_connections_stay_and_are_reclaimed_before_all_else)
     peers_expect(&peers, "3 status\n");
 }
 
-Test(replica_role, the_same_leader_in_a_later_epoch_is_another_one)
+Test(replica_role, a_reelected_leader_is_treated_as_a_new_leader)
 {
     struct test_client *client;
 
@@ -93,14 +93,14 @@ Test(replica_role, the_same_leader_in_a_later_epoch_is_another_one)
     peers_expect(&peers, "2 reclaim bytes=20 (0x100000000000001 0 10000)\n");
 }
 
-/* What stood between is not seen when the replica gets to it. */
-Test(replica_role, a_change_that_is_over_when_it_is_noticed)
+/* The replica notices the change only after the new role has begun. */
+Test(replica_role, a_leader_change_while_frozen_is_handled_afterwards)
 {
     struct test_client *client;
 
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 1);
-    inspect_freeze_state(rig->replica); /* nothing is taken up */
+    inspect_freeze_state(rig->replica); /* defers the role change */
     peers_cut(&peers, 2);
     peers.epoch++;
     for (int i = 0; i < 100 && !peers.peer[2].synced; i++) {
@@ -118,7 +118,7 @@ Test(replica_role, a_change_that_is_over_when_it_is_noticed)
                          " request=1 bytes=49\n");
 }
 
-Test(replica_role, only_a_handshake_in_flight_closes_a_connection)
+Test(replica_role, leader_loss_closes_only_connections_in_a_handshake)
 {
     struct test_client *idle, *writes, *syncs, *opens;
 
@@ -175,14 +175,14 @@ Test(replica_role, without_a_leader_handshakes_are_held_for_a_second)
     cr_assert_not(client->closed);
     peers_pass(&peers, 300);
     cr_assert(client->closed);
-    rig_expect(client, ""); /* every client takes it as "try the next" */
+    rig_expect(client, ""); /* clients then try the next server */
     client = rig_open(rig);
     rig_handshake(rig, client);
     peers_gain_leader(&peers, 3);
     peers_expect(&peers, "3 open-session timeout=10000 request=0\n");
 }
 
-Test(replica_role, pings_are_answered_until_held_connections_are_closed)
+Test(replica_role, leaderless_server_answers_pings_until_it_disconnects)
 {
     struct test_client *client;
 
@@ -200,7 +200,7 @@ Test(replica_role, pings_are_answered_until_held_connections_are_closed)
     cr_assert_str_eq(client->why, "no contact with a leader");
 }
 
-/* A server that stood still comes to itself: the tick is not the first. */
+/* After a stall, the server may receive a ping before its next tick. */
 Test(replica_role, no_ping_is_answered_when_the_session_may_be_gone)
 {
     struct test_client *client;
@@ -213,7 +213,7 @@ Test(replica_role, no_ping_is_answered_when_the_session_may_be_gone)
     rig_expect(client, "");
 }
 
-Test(replica_role, reads_wait_for_a_leader_too)
+Test(replica_role, reads_wait_until_there_is_a_leader)
 {
     struct test_client *client;
 
@@ -226,7 +226,7 @@ Test(replica_role, reads_wait_for_a_leader_too)
     rig_expect(client, "1 exists z1 v0 c1\n");
 }
 
-Test(replica_role, a_leader_that_loses_its_quorum_gives_up_what_it_proposed)
+Test(replica_role, a_deposed_leader_discards_its_uncommitted_proposals)
 {
     struct test_client *idle, *writes;
 
@@ -246,17 +246,17 @@ Test(replica_role, a_leader_that_loses_its_quorum_gives_up_what_it_proposed)
     cr_assert_eq(deadline(), 0);
     cr_assert_eq(rig_view(rig).role, ZAB_LOOKING);
     peers_gain_leader(&peers, 2);
-    cr_assert_eq(rig_view(rig).znodes, 5); /* / and zookeeper's own */
+    cr_assert_eq(rig_view(rig).znodes, 5); /* only the built-in znodes */
     cr_assert_eq(rig_view(rig).sessions, 2);
     peers_expect(&peers, "2 reclaim bytes=20 (0x100000200000001 0 10000)\n");
-    /* And when it leads again, nothing is left of it. */
+    /* No trace of the proposal remains when the server leads again. */
     peers_lose_leader(&peers);
     peers_be_led(&peers);
     rig_ask(rig, idle, request_create("/a", "", ZK_PERSISTENT));
     rig_expect(idle, "1 create z1 /a\n");
 }
 
-Test(replica_role, a_new_leader_gives_all_sessions_their_time_afresh)
+Test(replica_role, a_new_leader_restarts_all_session_timeouts)
 {
     struct test_client *client;
 
@@ -273,8 +273,8 @@ Test(replica_role, a_new_leader_gives_all_sessions_their_time_afresh)
     rig_expect(client, "1 create z1 /a\n");
 }
 
-/* A close that may never be committed binds nobody. */
-Test(replica_role, closes_that_were_proposed_are_forgotten)
+/* A close that was never committed must have no effect. */
+Test(replica_role, an_uncommitted_expiry_is_forgotten_on_a_leader_change)
 {
     struct test_client *client;
 
@@ -284,7 +284,7 @@ Test(replica_role, closes_that_were_proposed_are_forgotten)
     peers.peer[2].mute = true;
     peers.peer[3].mute = true;
     rig->now_ms += 20000;
-    rig_tick(rig, 0); /* its close is proposed */
+    rig_tick(rig, 0); /* proposes the session's close */
     rig_settle(rig);
     cr_assert_eq(rig_view(rig).sessions_expired, 1);
     peers.peer[2].mute = false;

@@ -1,4 +1,4 @@
-/* The requests that stand for all of a period. */
+/* Tests the sampling of the requests in a period. */
 #include <criterion/criterion.h>
 
 #include "replica/stats/samples.h"
@@ -36,7 +36,7 @@ static uint64_t requests_at(const char *path)
     return sum;
 }
 
-Test(replica_samples, a_few_are_all_kept)
+Test(replica_samples, all_requests_are_kept_up_to_the_sample_limit)
 {
     offer("/a", SAMPLES_MAX - 1);
     offer("/b", 1);
@@ -44,7 +44,7 @@ Test(replica_samples, a_few_are_all_kept)
     cr_expect_eq(requests_at("/b"), 3);
 }
 
-Test(replica_samples, early_and_late_requests_count_alike)
+Test(replica_samples, early_and_late_requests_have_equal_weight)
 {
     offer("/early", 70000);
     offer("/late", 30000);
@@ -54,7 +54,7 @@ Test(replica_samples, early_and_late_requests_count_alike)
     cr_expect_geq(requests_at("/late"), 90000 - 300000 / (SAMPLES_MAX / 2));
 }
 
-Test(replica_samples, a_long_path_is_cut)
+Test(replica_samples, a_long_path_is_truncated)
 {
     char path[2 * SAMPLE_PATH_MAX] = "/";
 

@@ -279,12 +279,12 @@ static size_t answers_before(struct client_request busy,
     return answers;
 }
 
-Test(replica_scheduler, a_long_read_passes_the_long_reads_of_another_identity)
+Test(replica_scheduler, a_long_read_overtakes_those_of_a_busy_identity)
 {
     cr_expect_leq(answers_before(list("/p"), list("/p")), 1);
 }
 
-Test(replica_scheduler, a_write_passes_the_large_multis_of_another_identity)
+Test(replica_scheduler, a_write_overtakes_large_multis_of_a_busy_identity)
 {
     cr_expect_leq(answers_before(large_multi(request_set("/p", "", -1)),
                                  request_set("/n000", "", -1)),
@@ -311,7 +311,7 @@ Test(replica_scheduler, a_list_before_a_write_does_not_delay_another_identity)
     cr_expect_eq(readers[0]->asked_count, 0);
 }
 
-Test(replica_scheduler, identities_share_the_job_by_work_and_not_by_reads)
+Test(replica_scheduler, identities_share_long_reads_by_cost_not_by_count)
 {
     rig_send(&rig, writer, request_auth("digest", "other:secret"));
     rig_make(&rig, writer, "/q", "");
@@ -331,7 +331,7 @@ Test(replica_scheduler, identities_share_the_job_by_work_and_not_by_reads)
     rig_settle(&rig);
 }
 
-Test(replica_scheduler, a_waiting_read_leaves_the_budget_to_the_running_job)
+Test(replica_scheduler, a_waiting_read_does_not_slow_down_the_running_read)
 {
     struct client_request read =
         large_multi(request_watch(ZK_OP_GET_DATA, "/p", false));
@@ -410,7 +410,7 @@ Test(replica_scheduler, multis_and_long_reads_do_not_starve_another_writer)
     }
 }
 
-Test(replica_scheduler, a_pipeline_of_long_reads_lets_others_in)
+Test(replica_scheduler, pipelined_long_reads_do_not_starve_other_work)
 {
     uint64_t checkpoints = rig.replica->counts.checkpoints;
     int steps = 0;
@@ -427,7 +427,7 @@ Test(replica_scheduler, a_pipeline_of_long_reads_lets_others_in)
     }
 }
 
-Test(replica_scheduler, sessions_expire_although_every_tick_meets_a_multi)
+Test(replica_scheduler, sessions_expire_despite_continuous_large_multis)
 {
     struct client_request multi = large_multi(request_set("/p", "", -1));
 
@@ -442,7 +442,7 @@ Test(replica_scheduler, sessions_expire_although_every_tick_meets_a_multi)
     cr_assert(!writer->closed);
 }
 
-Test(replica_scheduler, a_list_of_the_empty_path_notices_deletions)
+Test(replica_scheduler, a_list_of_the_empty_path_sees_a_concurrent_delete)
 {
     rig_send(&rig, readers[0], list(""));
     rig_send(&rig, writer, request_delete("/n000", -1));
@@ -452,7 +452,7 @@ Test(replica_scheduler, a_list_of_the_empty_path_notices_deletions)
     cr_assert_not_null(strstr(text_of(readers[0]), "(n001 n002 "));
 }
 
-Test(replica_scheduler, a_list_notices_a_new_acl)
+Test(replica_scheduler, a_long_list_is_denied_by_a_concurrent_acl_change)
 {
     static const struct zk_acl closed = {
         ZK_PERM_ADMIN,
@@ -473,7 +473,7 @@ Test(replica_scheduler, a_list_notices_a_new_acl)
 
 /* The writer's deletion waits for its own read, which waits for the lists of
  * another client. The writer hangs up after every possible number of steps. */
-Test(replica_scheduler, a_writer_may_hang_up_while_its_write_waits)
+Test(replica_scheduler, a_waiting_write_survives_its_clients_disconnect)
 {
     char path[32];
 
