@@ -1,5 +1,5 @@
-/* Sessions across servers, as their leader has them: opened, resumed, moved,
- * reclaimed, kept alive. */
+/* Tests of how the leader opens, resumes, moves, reclaims and extends the
+ * sessions of all servers. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -121,7 +121,7 @@ static void expect_moved(uint64_t id, uint64_t session_id, uint64_t attachment)
     peers_expect(&peers, line);
 }
 
-Test(replica_sessions, a_learners_session_has_its_servers_id)
+Test(replica_sessions, session_id_contains_the_id_of_the_learner)
 {
     uint64_t id;
 
@@ -130,15 +130,15 @@ Test(replica_sessions, a_learners_session_has_its_servers_id)
     cr_assert_eq(id, UINT64_C(5) << 56 | UINT64_C(2) << 32 | 1);
     cr_assert_eq(session_of(id).timeout_ms, 10000);
     cr_assert_gt(session_of(id).deadline_ms, rig->now_ms);
-    /* It is the attachment that opened it that speaks for it. */
+    /* The connection that opened the session owns it. */
     say_create(5, 77, id, "/a");
     rig_settle(rig);
     peers_expect(&peers, "");
     cr_assert_eq(rig_view(rig).ephemerals, 1);
 }
 
-/* What a server asks for is not what its client may have. */
-Test(replica_sessions, the_leader_bounds_time_outs_too)
+/* The leader does not trust the timeout that a learner requests. */
+Test(replica_sessions, leader_clamps_a_forwarded_session_timeout)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION};
     uint64_t cursor = 0;
@@ -152,7 +152,7 @@ Test(replica_sessions, the_leader_bounds_time_outs_too)
     cr_assert_eq(session.timeout_ms, 4000);
 }
 
-Test(replica_sessions, a_resume_elsewhere_takes_the_session_at_once)
+Test(replica_sessions, resume_on_another_server_moves_the_session_immediately)
 {
     uint64_t id;
     char line[200];
@@ -163,8 +163,8 @@ Test(replica_sessions, a_resume_elsewhere_takes_the_session_at_once)
     say_resume(3, 88, id, secret);
     rig_settle(rig);
     peers_mute(&peers, false);
-    peers_expect(&peers, ""); /* they were muted */
-    /* What the old connection still sends is dropped. */
+    peers_expect(&peers, ""); /* the peers were muted */
+    /* Later requests from the old connection are rejected. */
     say_create(2, 77, id, "/late");
     expect_moved(2, id, 77);
     say_create(3, 88, id, "/a");
@@ -180,7 +180,7 @@ Test(replica_sessions, a_resume_elsewhere_takes_the_session_at_once)
     cr_assert_eq(session_of(id).timeout_ms, 8000);
 }
 
-Test(replica_sessions, the_old_connection_is_told_before_the_new_one)
+Test(replica_sessions, session_moved_is_sent_before_the_resume_reply)
 {
     uint64_t id;
     char lines[300];
@@ -195,14 +195,14 @@ Test(replica_sessions, the_old_connection_is_told_before_the_new_one)
              " request=88 ok\n",
              (unsigned long long)id, (unsigned long long)id);
     peers_expect(&peers, lines);
-    /* And on the same server, too. */
+    /* The same applies to a resume on the same server. */
     say_resume(3, 89, id, secret);
     expect_moved(3, id, 88);
 }
 
-/* The first machine may come back under the next leader, with the old
+/* The first machine may return under the next leader and still have the old
  * connection. */
-Test(replica_sessions, a_resume_on_another_machine_of_one_number_is_a_txn)
+Test(replica_sessions, resume_on_a_replacement_machine_is_a_transaction)
 {
     uint64_t id;
     zxid_t before;
@@ -218,7 +218,7 @@ Test(replica_sessions, a_resume_on_another_machine_of_one_number_is_a_txn)
     cr_assert_eq(rig_view(rig).zxid, before + 1);
 }
 
-Test(replica_sessions, a_resume_elsewhere_closes_the_connection_here)
+Test(replica_sessions, resume_on_a_learner_closes_the_connection_to_the_leader)
 {
     struct test_client *client;
 
@@ -230,8 +230,9 @@ Test(replica_sessions, a_resume_elsewhere_closes_the_connection_here)
     cr_assert_eq(rig_view(rig).sessions, 1);
 }
 
-/* It has not even been answered: nobody may serve it any more. */
-Test(replica_sessions, a_resume_elsewhere_closes_a_handshake_here)
+/* The handshake has no reply yet, but its connection has already lost the
+ * session. */
+Test(replica_sessions, resume_on_a_learner_aborts_a_handshake_on_the_leader)
 {
     struct test_client *client;
 
@@ -246,7 +247,7 @@ Test(replica_sessions, a_resume_elsewhere_closes_a_handshake_here)
     rig_expect(client, "");
 }
 
-Test(replica_sessions, a_resume_here_takes_the_session_of_a_learner)
+Test(replica_sessions, resume_on_the_leader_moves_the_session_from_a_learner)
 {
     struct test_client *client;
 
@@ -263,8 +264,9 @@ Test(replica_sessions, a_resume_here_takes_the_session_of_a_learner)
     rig_expect(client, "1 create z4 /a\n");
 }
 
-/* A server's own table may be behind, so it never says "expired" by it. */
-Test(replica_sessions, a_refusal_waits_for_a_quorum)
+/* A server's session table may be outdated, so the table alone cannot prove
+ * that a session has expired. */
+Test(replica_sessions, resume_is_rejected_only_after_a_quorum_confirms)
 {
     static const uint8_t wrong[16] = "fifteen lettors";
     uint64_t id;
@@ -291,13 +293,13 @@ Test(replica_sessions, a_refusal_waits_for_a_quorum)
              " request=2 not-ok\n",
              (unsigned long long)id);
     peers_expect(&peers, lines);
-    /* The wrong password took nothing away. */
+    /* The wrong password did not affect the session's owner. */
     say_create(2, 77, id, "/a");
     rig_settle(rig);
     cr_assert_eq(rig_view(rig).ephemerals, 1);
 }
 
-Test(replica_sessions, what_is_closing_is_refused)
+Test(replica_sessions, closing_session_cannot_be_resumed_or_reclaimed)
 {
     uint64_t id;
     char lines[200];
@@ -305,7 +307,7 @@ Test(replica_sessions, what_is_closing_is_refused)
     peers_lead(&peers);
     id = peers_session(&peers, 2, 77);
     rig->now_ms += 20000;
-    rig_tick(rig, 0); /* its close is proposed */
+    rig_tick(rig, 0); /* proposes to close the session */
     say_reclaim(2, 77, id, 10000);
     say_resume(3, 88, id, secret);
     expect_moved(2, id, 77);
@@ -318,8 +320,8 @@ Test(replica_sessions, what_is_closing_is_refused)
     cr_assert_eq(rig_view(rig).sessions, 0);
 }
 
-/* Its server has delivered it, and has replied to its client. */
-Test(replica_sessions, what_is_committed_and_not_yet_applied_is_not_unknown)
+/* The learner has already applied the new session and replied to its client. */
+Test(replica_sessions, unapplied_session_can_be_resumed_on_a_learner)
 {
     uint64_t id = UINT64_C(2) << 56 | UINT64_C(2) << 32 | 1;
     char lines[200];
@@ -341,7 +343,7 @@ Test(replica_sessions, what_is_committed_and_not_yet_applied_is_not_unknown)
     peers_expect(&peers, lines);
 }
 
-Test(replica_sessions, nor_is_it_unknown_to_a_client_here)
+Test(replica_sessions, unapplied_session_can_be_resumed_on_the_leader)
 {
     struct test_client *writer, *client;
     struct peer_msg ack = {.type = PEER_ACK, .epoch = 2};
@@ -366,7 +368,7 @@ Test(replica_sessions, nor_is_it_unknown_to_a_client_here)
     rig_expect(client, "session 10000\n");
 }
 
-Test(replica_sessions, learners_reclaim_what_nobody_else_has)
+Test(replica_sessions, learners_can_reclaim_only_sessions_without_another_owner)
 {
     uint64_t id, other;
 
@@ -376,17 +378,17 @@ Test(replica_sessions, learners_reclaim_what_nobody_else_has)
     peers_lose_leader(&peers);
     peers_be_led(&peers);
     peers_forget(&peers);
-    /* Owners are not known to a new leader. */
+    /* A new leader does not know which connection owns a session. */
     say_reclaim(2, 77, id, 12000);
     rig_settle(rig);
     peers_expect(&peers, "");
     cr_assert_eq(session_of(id).timeout_ms, 12000);
     say_reclaim(3, 99, id, 12000);
     expect_moved(3, id, 99);
-    say_reclaim(2, 77, id, 12000); /* its link broke */
+    say_reclaim(2, 77, id, 12000); /* as after a broken link */
     say_reclaim(3, 78, 4711, 12000);
     expect_moved(3, 4711, 78);
-    /* The first that asks becomes it. */
+    /* The first connection that sends a request becomes the owner. */
     say_create(2, 5, other, "/a");
     rig_settle(rig);
     cr_assert_eq(rig_view(rig).ephemerals, 1);
@@ -432,7 +434,7 @@ Test(replica_sessions, the_last_committed_session_can_be_resumed)
     cr_assert(peers.last[PEER_REVALIDATE_REPLY].revalidate_reply.ok);
 }
 
-Test(replica_sessions, a_leaders_own_connections_are_known_to_it)
+Test(replica_sessions, learner_cannot_reclaim_a_session_connected_to_the_leader)
 {
     struct test_client *client;
 
@@ -446,8 +448,8 @@ Test(replica_sessions, a_leaders_own_connections_are_known_to_it)
     cr_assert_not(client->closed);
 }
 
-/* Half an entry behind a whole one. */
-Test(replica_sessions, a_reclaim_of_any_length_is_read_to_its_end)
+/* The payload contains a complete entry followed by a partial entry. */
+Test(replica_sessions, partial_entry_in_a_reclaim_message_is_ignored)
 {
     struct peer_msg msg = {.type = PEER_RECLAIM};
     uint8_t *bytes;
@@ -461,7 +463,7 @@ Test(replica_sessions, a_reclaim_of_any_length_is_read_to_its_end)
     expect_moved(2, UINT64_C(0x101010101010101), UINT64_C(0x101010101010101));
 }
 
-Test(replica_sessions, who_speaks_for_a_session_is_there)
+Test(replica_sessions, resume_and_reclaim_extend_the_session)
 {
     uint64_t resumed, reclaimed, silent;
 
@@ -478,8 +480,8 @@ Test(replica_sessions, who_speaks_for_a_session_is_there)
     cr_assert_eq(session_of(silent).id, 0);
 }
 
-/* Its link ends before its turn comes. */
-Test(replica_sessions, what_is_not_taken_up_is_heard)
+/* The learner's link is closed before the leader processes the messages. */
+Test(replica_sessions, dropped_request_still_extends_its_session)
 {
     uint64_t asks, reclaims, old;
 
@@ -491,7 +493,7 @@ Test(replica_sessions, what_is_not_taken_up_is_heard)
     inspect_freeze_state(rig->replica);
     say_create(2, 77, asks, "/a");
     say_reclaim(2, 78, reclaims, 10000);
-    say_create(2, 7, old, "/b"); /* another connection's */
+    say_create(2, 7, old, "/b"); /* from another connection */
     peers_cut(&peers, 2);
     inspect_unfreeze_state(rig->replica);
     peers_pass(&peers, 5000);
@@ -501,8 +503,7 @@ Test(replica_sessions, what_is_not_taken_up_is_heard)
     cr_assert_eq(rig_view(rig).ephemerals, 0);
 }
 
-/* A new leader knows of nobody's disk what the last one knew. */
-Test(replica_sessions, a_learners_disk_is_forgotten_with_its_leader)
+Test(replica_sessions, leader_change_discards_low_disk_reports)
 {
     struct test_client *client;
 
@@ -517,7 +518,7 @@ Test(replica_sessions, a_learners_disk_is_forgotten_with_its_leader)
 }
 
 /* ClickHouse Keeper 121361. */
-Test(replica_sessions, what_a_learner_hears_keeps_its_sessions_alive)
+Test(replica_sessions, learner_status_extends_only_the_learners_own_sessions)
 {
     uint64_t kept, lost;
 
@@ -527,15 +528,15 @@ Test(replica_sessions, what_a_learner_hears_keeps_its_sessions_alive)
     for (int i = 0; i < 26; i++) {
         peers_pass(&peers, 500);
         say_status(2, kept, false);
-        say_status(2, lost, false); /* it is not its */
+        say_status(2, lost, false); /* server 3 owns this session */
     }
     cr_assert_eq(session_of(kept).id, kept);
     cr_assert_eq(session_of(lost).id, 0);
     cr_assert_eq(rig_view(rig).sessions_expired, 1);
 }
 
-/* A connection that its client has left may linger on its server. */
-Test(replica_sessions, what_an_older_connection_hears_is_nothing)
+/* A connection that the client has abandoned may remain open on its server. */
+Test(replica_sessions, activity_on_a_stale_connection_does_not_extend_a_session)
 {
     uint64_t kept, lost;
 
@@ -551,8 +552,9 @@ Test(replica_sessions, what_an_older_connection_hears_is_nothing)
     cr_assert_eq(session_of(lost).id, 0);
 }
 
-/* Its server may be back in time, or its client elsewhere. */
-Test(replica_sessions, a_learner_that_is_gone_takes_no_session_with_it)
+/* The server may return before the timeout, or the client may move to another
+ * server. */
+Test(replica_sessions, sessions_survive_the_disconnection_of_their_learner)
 {
     uint64_t id;
 
@@ -561,7 +563,7 @@ Test(replica_sessions, a_learner_that_is_gone_takes_no_session_with_it)
     peers_cut(&peers, 2);
     peers_pass(&peers, 9000);
     cr_assert_eq(session_of(id).id, id);
-    say_resume(3, 88, id, secret); /* and server 2 has no link */
+    say_resume(3, 88, id, secret); /* while server 2 is disconnected */
     rig_settle(rig);
     peers_forget(&peers);
     peers_join(&peers, 2);
@@ -570,13 +572,13 @@ Test(replica_sessions, a_learner_that_is_gone_takes_no_session_with_it)
     expect_moved(2, id, 77);
 }
 
-Test(replica_sessions, writes_need_room_on_a_quorum_of_disks)
+Test(replica_sessions, creates_need_free_disk_space_on_a_quorum)
 {
     struct test_client *client;
 
     peers_lead(&peers);
     client = rig_connect(rig);
-    say_status(4, 0, true); /* observers are not asked */
+    say_status(4, 0, true); /* observers do not count */
     say_status(5, 0, true);
     say_status(2, 0, true);
     rig_ask(rig, client, request_create("/a", "", ZK_PERSISTENT));
@@ -586,7 +588,7 @@ Test(replica_sessions, writes_need_room_on_a_quorum_of_disks)
     rig_expect(client, "2 create z2 -1\n");
     rig_ask(rig, client, request_delete("/a", -1));
     rig_expect(client, "3 delete z3\n");
-    /* A server that is down counts by its last STATUS. */
+    /* The last STATUS of a disconnected server still applies. */
     peers_cut(&peers, 3);
     rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
     rig_expect(client, "4 create z3 -1\n");
@@ -645,13 +647,13 @@ static void vote_with_low_disk(uint64_t low)
     peers_settle(&peers);
 }
 
-Test(replica_sessions, a_leader_with_a_full_disk_hands_over_to_one_with_room)
+Test(replica_sessions, leader_with_a_full_disk_hands_over_to_a_healthy_follower)
 {
     peers_lead(&peers);
     say_disk(true);
     peers_pass(&peers, 9000); /* the followers' health is unknown */
     vote_with_low_disk(2);
-    peers_pass(&peers, 9000); /* server 3 is no quorum */
+    peers_pass(&peers, 9000); /* server 3 alone is not a quorum */
     cr_expect_eq(peers.last[PEER_RESIGN].type, 0);
     vote_with_low_disk(0);
     peers_pass(&peers, 500);
@@ -659,7 +661,7 @@ Test(replica_sessions, a_leader_with_a_full_disk_hands_over_to_one_with_room)
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }
 
-Test(replica_sessions, a_handover_that_meets_an_epoch_change_completes)
+Test(replica_sessions, handover_completes_during_an_epoch_change)
 {
     struct zab_input raise = {.type = ZAB_IN_RAISE, .epoch = 100};
 

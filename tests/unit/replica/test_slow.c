@@ -1,4 +1,4 @@
-/* Requests that take long are logged, with the time of each step. */
+/* Tests that slow requests are logged with the time of each step. */
 #include <criterion/criterion.h>
 
 #include "replica/replica_internal.h"
@@ -23,7 +23,7 @@ static void end(void)
 
 TestSuite(replica_slow, .init = begin, .fini = end);
 
-Test(replica_slow, a_slow_write_says_which_step_was_late)
+Test(replica_slow, slow_write_is_logged_with_the_time_of_each_step)
 {
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/a", false));
@@ -34,7 +34,7 @@ Test(replica_slow, a_slow_write_says_which_step_was_late)
     rig_expect_log(&rig, " cxid=2 op=exists path=\"/a\" answered=150\n");
 }
 
-Test(replica_slow, the_steps_of_each_write_are_counted)
+Test(replica_slow, step_latencies_are_recorded_for_successful_writes)
 {
     struct inspect_server view;
 
@@ -42,7 +42,7 @@ Test(replica_slow, the_steps_of_each_write_are_counted)
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/a", false));
     rig.now_ms += 50;
     rig_settle(&rig);
-    /* Refused: it has no steps. */
+    /* A rejected write records no step latencies. */
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig_settle(&rig);
     view = rig_view(&rig);
@@ -52,8 +52,8 @@ Test(replica_slow, the_steps_of_each_write_are_counted)
     }
 }
 
-/* It takes many steps: other reads come in between. */
-Test(replica_slow, a_long_read_has_its_own_path)
+/* A long read spans many steps, so other reads run in between. */
+Test(replica_slow, long_read_is_logged_with_its_own_path)
 {
     struct test_client *other;
 
@@ -93,7 +93,7 @@ Test(replica_slow, the_load_report_omits_invalid_paths)
     cr_assert_eq(minute->slow[1].path_len, 0);
 }
 
-Test(replica_slow, others_are_not_logged)
+Test(replica_slow, request_below_the_threshold_is_not_logged)
 {
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig.now_ms += 99;

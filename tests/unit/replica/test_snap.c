@@ -1,5 +1,6 @@
-/* A tree that a received snapshot replaces: nothing of it is stored behind the
- * end of the snapshot, where it would become part of the new one. */
+/* Tests of replacing the tree with a received snapshot. No part of the old tree
+ * may be stored after the end of the snapshot, because it would become part of
+ * the new tree. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/replica/peers.h"
@@ -12,7 +13,8 @@ static uint64_t digest; /* of the new tree */
 /* After one restart, the snapshot has the epoch of the old tree. */
 static int source_restarts = 1;
 
-/* The checkpoint of a server with /new on it, and its zxid. */
+/* Returns the checkpoint of a server that has /new, and stores the checkpoint's
+ * zxid in *zxid. */
 static struct blob *snapshot(zxid_t *zxid)
 {
     struct test_client *maker;
@@ -69,7 +71,8 @@ static void end(void)
 
 TestSuite(replica_snap, .init = begin, .fini = end);
 
-/* The leader is back, with another history, and about to send it. */
+/* Reconnects the leader with a different history, and stops before it sends the
+ * snapshot. */
 static void come_back(void)
 {
     peers_cut(&peers, 3);
@@ -84,7 +87,7 @@ static void come_back(void)
     cr_assert_eq(rig->asked[STORE_CHECKPOINT], 0);
 }
 
-/* All of it: the disk has not got to its end yet. */
+/* Receives the whole snapshot. The disk has not finished writing it yet. */
 static void receive(void)
 {
     while (rig->asked[STORE_SNAP_END] == 0) {
@@ -100,7 +103,7 @@ static void expect_new_tree(void)
     cr_assert_eq(rig_view(rig).zxid, peers_last(&peers));
     cr_assert_eq(rig_view(rig).tree_digest, digest);
     cr_assert_eq(replica_applied_zxid(rig->replica), peers_last(&peers));
-    /* And so it is after a restart: nothing else was written into it. */
+    /* The tree is the same after a restart, so no other data was stored. */
     rig_crash(rig, 0);
     rig_start(rig);
     rig_settle(rig);
@@ -110,7 +113,7 @@ static void expect_new_tree(void)
 }
 
 /* The snapshot may contain the write, and it has no request IDs. */
-Test(replica_snap, a_retained_write_is_not_resent)
+Test(replica_snap, pending_write_is_not_resent_after_a_snapshot)
 {
     rig_send(rig, client, request_create("/new", "", ZK_PERSISTENT));
     come_back();
@@ -122,24 +125,24 @@ Test(replica_snap, a_retained_write_is_not_resent)
     peers_connect(&peers, 9);
 }
 
-Test(replica_snap, no_checkpoint_of_the_old_tree_behind_its_end)
+Test(replica_snap, old_tree_is_not_checkpointed_after_the_snapshot_arrives)
 {
     come_back();
     receive();
-    rig->now_ms += 5000; /* one would be due */
+    rig->now_ms += 5000; /* a checkpoint would be due */
     rig_tick(rig, 0);
     cr_assert_eq(rig->asked[STORE_CHECKPOINT], 0);
     expect_new_tree();
 }
 
-Test(replica_snap, a_checkpoint_in_the_making_is_not_stored)
+Test(replica_snap, unfinished_checkpoint_of_the_old_tree_is_discarded)
 {
     end();
     follow(4);
 
     come_back();
     rig->now_ms += 5000;
-    rig_tick(rig, 0); /* taken in hand, and not gone on with */
+    rig_tick(rig, 0); /* starts a checkpoint without finishing it */
     receive();
     cr_assert(replica_has_work(rig->replica));
     rig_settle(rig);
@@ -147,7 +150,7 @@ Test(replica_snap, a_checkpoint_in_the_making_is_not_stored)
     expect_new_tree();
 }
 
-Test(replica_snap, a_checkpoint_on_its_way_purges_nothing_behind_it)
+Test(replica_snap, checkpoint_in_flight_does_not_purge_the_log_after_a_snapshot)
 {
     come_back();
     rig->now_ms += 5000;

@@ -46,8 +46,7 @@ static struct client_request set_watches(enum zk_op op, zxid_t seen)
                         .recursive_count = op == ZK_OP_SET_WATCHES2}};
 }
 
-/* A client receives the event of its own change before the reply. */
-Test(replica_watches, the_event_comes_before_the_answer_of_the_own_write)
+Test(replica_watches, event_precedes_the_reply_to_the_clients_own_write)
 {
     rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/a", true));
     rig_ask(&rig, client, request_watch(ZK_OP_GET_CHILDREN, "/", true));
@@ -71,7 +70,7 @@ Test(replica_watches, the_event_comes_before_a_read_that_shows_the_change)
                        "2 getData z4 '2' v1 c0\n");
 }
 
-Test(replica_watches, one_shot_fires_once)
+Test(replica_watches, one_shot_watch_fires_once)
 {
     rig_make(&rig, other, "/a", "1");
     rig_ask(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", true));
@@ -81,7 +80,7 @@ Test(replica_watches, one_shot_fires_once)
     cr_assert_eq(rig_view(&rig).watches, 0);
 }
 
-Test(replica_watches, persistent_kinds_stay)
+Test(replica_watches, persistent_and_recursive_watches_fire_repeatedly)
 {
     rig_ask(&rig, client, request_type(ZK_OP_ADD_WATCH, "/a", 0));
     rig_ask(&rig, client, request_type(ZK_OP_ADD_WATCH, "/a", 1));
@@ -99,7 +98,7 @@ Test(replica_watches, persistent_kinds_stay)
                        "event children /a z5\n");
 }
 
-Test(replica_watches, check_and_remove)
+Test(replica_watches, check_watches_finds_and_remove_watches_removes_a_watch)
 {
     rig_make(&rig, other, "/a", "");
     rig_ask(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", true));
@@ -117,7 +116,7 @@ Test(replica_watches, check_and_remove)
                        "6 removeWatches z3 -5\n");
 }
 
-Test(replica_watches, set_watches_tells_what_was_missed_before_its_answer)
+Test(replica_watches, set_watches_sends_missed_events_before_its_reply)
 {
     rig_make(&rig, other, "/a", "");   /* z3 */
     rig_make(&rig, other, "/b", "");   /* z4 */
@@ -139,9 +138,9 @@ Test(replica_watches, set_watches_tells_what_was_missed_before_its_answer)
                        "event created /r z9\n");
 }
 
-/* For a client that has seen a later zxid, all watches of existing nodes are
- * set. */
-Test(replica_watches, set_watches_from_ahead_sets_them_all)
+/* If the client has seen a later zxid than the server, all watches on existing
+ * znodes are set. */
+Test(replica_watches, set_watches_with_a_future_zxid_reports_only_deletions)
 {
     rig_make(&rig, other, "/a", "");
     rig_ask(&rig, client, set_watches(ZK_OP_SET_WATCHES, zxid_make(7, 0)));
@@ -149,7 +148,7 @@ Test(replica_watches, set_watches_from_ahead_sets_them_all)
     cr_assert_eq(rig_view(&rig).watches, 4);
 }
 
-Test(replica_watches, set_watches_waits_its_turn)
+Test(replica_watches, set_watches_waits_for_an_earlier_write)
 {
     rig_make(&rig, other, "/a", "");
     rig_send(&rig, client, request_create("/b", "", ZK_PERSISTENT));
@@ -163,7 +162,7 @@ Test(replica_watches, set_watches_waits_its_turn)
 }
 
 /* CVE-2024-23944 */
-Test(replica_watches, who_may_not_read_is_not_told)
+Test(replica_watches, client_without_read_permission_receives_no_events)
 {
     static const struct zk_acl secret[] = {
         {ZK_PERM_ALL,
@@ -187,7 +186,7 @@ Test(replica_watches, who_may_not_read_is_not_told)
                       "4 delete z5\n");
 }
 
-Test(replica_watches, they_go_with_their_connection)
+Test(replica_watches, watches_are_removed_when_their_connection_closes)
 {
     rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/a", true));
     rig_hang_up(&rig, client);
@@ -198,7 +197,7 @@ Test(replica_watches, they_go_with_their_connection)
     rig_expect(client, "1 exists z2 -101\nsession 10000\n");
 }
 
-Test(replica_watches, one_change_tells_each_connection_once)
+Test(replica_watches, overlapping_watches_send_one_event_per_connection)
 {
     rig_make(&rig, other, "/a", "");
     rig_ask(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", true));
@@ -210,7 +209,7 @@ Test(replica_watches, one_change_tells_each_connection_once)
     rig_expect(client, "event deleted /a z4\n");
 }
 
-Test(replica_watches, a_multi_tells_all_its_events_before_its_answer)
+Test(replica_watches, multi_sends_all_events_before_its_reply)
 {
     struct client_request ops[] = {request_create("/a", "", 0),
                                    request_set("/a", "x", -1),
@@ -225,7 +224,7 @@ Test(replica_watches, a_multi_tells_all_its_events_before_its_answer)
                        "2 multi z3 [create /a][setData v1 c0][delete]\n");
 }
 
-Test(replica_watches, nulls_among_set_watches_are_malformed)
+Test(replica_watches, set_watches_rejects_null_lists_and_paths)
 {
     rig_raw(&rig, client, ZK_OP_SET_WATCHES,
             SLICE_LITERAL("\0\0\0\0\0\0\0\0\xff\xff\xff\xff\0\0\0\0"
