@@ -1,4 +1,4 @@
-/* A simulated ensemble that a test drives by hand. */
+/* Helpers that let a test control a simulated ensemble step by step. */
 #include "tests/unit/scenarios/scenario.h"
 
 #include <criterion/criterion.h>
@@ -76,7 +76,8 @@ struct sim *scenario_start(unsigned voters, unsigned observers,
     return scenario_start_with(&options);
 }
 
-/* DIFFs come from the log, checkpoints are small, the log is purged soon. */
+/* Makes DIFFs come from the log, keeps checkpoints small, and purges the log
+ * early. */
 void scenario_small_options(struct sim_options *options)
 {
     options->checkpoint_records = 5;
@@ -97,7 +98,7 @@ void scenario_connect(struct sim *sim, unsigned client, unsigned server)
 
     (void)client_lines(sim->clients, client);
     client_connect_to(sim->clients, client, server);
-    /* Event by event: the lines behind that one are the test's. */
+    /* Run one event at a time, so that later lines remain for the test. */
     while (sim_now_us(sim) < end) {
         const char *lines = client_lines(sim->clients, client);
 

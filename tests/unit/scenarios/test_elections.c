@@ -3,8 +3,8 @@
 
 #include "tests/unit/scenarios/scenario.h"
 
-/* 31, ZOOKEEPER-764: an observer is counted, or elected. */
-Test(scenario_31, observers_make_no_quorum_and_no_leader)
+/* 31, ZOOKEEPER-764: an observer counts toward a quorum or is elected. */
+Test(scenario_31, observers_neither_count_toward_a_quorum_nor_lead)
 {
     struct sim *sim = scenario_start(3, 2, 1);
     unsigned first = sim_leader(sim);
@@ -23,9 +23,9 @@ Test(scenario_31, observers_make_no_quorum_and_no_leader)
     scenario_finish(sim);
 }
 
-/* 32, ZOOKEEPER-569, -1419, -3109: an election that never ends, since the
- * elected one died, or somebody changed its mind. */
-Test(scenario_32, an_elected_one_may_die_at_any_moment)
+/* 32, ZOOKEEPER-569, -1419, -3109: an election never ends because the elected
+ * server crashed or a server changed its vote. */
+Test(scenario_32, election_completes_if_the_elected_server_crashes)
 {
     for (unsigned after = 0; after < 200; after += 4) {
         struct sim *sim = scenario_start(5, 0, 1);
@@ -43,8 +43,9 @@ Test(scenario_32, an_elected_one_may_die_at_any_moment)
     }
 }
 
-/* Three of five are enough, whichever three and in whatever order they come. */
-Test(scenario_32, any_majority_elects)
+/* Any three of the five servers are enough, even if they start at different
+ * times. */
+Test(scenario_32, any_majority_elects_a_leader)
 {
     for (unsigned set = 0; set < 32; set++) {
         struct sim *sim;
@@ -74,8 +75,9 @@ static void all_serve(struct sim *sim)
     }
 }
 
-/* 33, ZOOKEEPER-2164: the highest id restarts and cannot join again. */
-Test(scenario_33, every_server_can_restart_again_and_again)
+/* 33, ZOOKEEPER-2164: the server with the highest ID cannot rejoin after a
+ * restart. */
+Test(scenario_33, every_server_rejoins_after_repeated_restarts)
 {
     struct sim *sim = scenario_start(3, 1, 1);
 
@@ -90,9 +92,9 @@ Test(scenario_33, every_server_can_restart_again_and_again)
     scenario_finish(sim);
 }
 
-/* 34, ZOOKEEPER-2247: a leader whose log does not get on holds all up; with
- * its disk gone for good it cannot stay. */
-Test(scenario_34, a_leader_without_a_disk_is_followed_by_another)
+/* 34, ZOOKEEPER-2247: a leader that cannot write its log blocks the ensemble. A
+ * leader whose disk has failed permanently must be replaced. */
+Test(scenario_34, leader_that_crashes_with_a_stalled_disk_is_replaced)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
@@ -109,7 +111,8 @@ Test(scenario_34, a_leader_without_a_disk_is_followed_by_another)
     scenario_finish(sim);
 }
 
-/* A disk that hangs says nothing: the others are there, and nothing commits. */
+/* A hung disk reports no error. The followers stay connected, but nothing is
+ * committed. */
 Test(scenario_34, a_leader_whose_disk_hangs_steps_down)
 {
     struct sim *sim = scenario_start(3, 0, 2);
@@ -131,9 +134,9 @@ Test(scenario_34, a_leader_whose_disk_hangs_steps_down)
     scenario_finish(sim);
 }
 
-/* 35, ZOOKEEPER-2201, and 36, ZOOKEEPER-3531: a follower that takes nothing
- * blocks the leader while it is sent a snapshot. */
-Test(scenario_35_and_36, a_silent_learner_holds_nobody_up)
+/* 35, ZOOKEEPER-2201, and 36, ZOOKEEPER-3531: a follower that stops reading
+ * while it receives a snapshot blocks the leader. */
+Test(scenario_35_and_36, stalled_snapshot_transfer_does_not_block_writes)
 {
     unsigned leader, late;
     struct sim *sim = scenario_start_small(1, &leader, &late);
@@ -151,9 +154,9 @@ Test(scenario_35_and_36, a_silent_learner_holds_nobody_up)
     scenario_finish(sim);
 }
 
-/* 75: a frozen leader is noticed by missing heartbeats, and no server follows
- * it again. The median of what clients wait is below a second. */
-Test(scenario_75, a_frozen_leader_is_followed_by_another_within_a_second)
+/* 75: the followers detect a frozen leader by its missing heartbeats, and no
+ * server follows it again. The median wait of clients is below one second. */
+Test(scenario_75, frozen_leader_is_replaced_within_a_second)
 {
     for (unsigned i = 0; i < 10; i++) {
         struct sim_options options;
@@ -176,8 +179,9 @@ Test(scenario_75, a_frozen_leader_is_followed_by_another_within_a_second)
     }
 }
 
-/* 37, ZOOKEEPER-3774: pings are held up; 38: deadlocks when a leader goes. */
-Test(scenario_37_and_38, a_leader_may_go_with_work_in_flight)
+/* 37, ZOOKEEPER-3774: pings are delayed. 38: servers deadlock when a leader
+ * steps down. */
+Test(scenario_37_and_38, leader_can_resign_with_writes_in_flight)
 {
     for (unsigned after = 0; after < 60; after += 3) {
         struct sim *sim = scenario_start(3, 1, 2);
@@ -195,8 +199,8 @@ Test(scenario_37_and_38, a_leader_may_go_with_work_in_flight)
     }
 }
 
-/* 39, ZOOKEEPER-4537: one client, one request at a time: a wake-up that is
- * lost stays lost, as nothing else comes. */
+/* 39, ZOOKEEPER-4537: with one client that sends one request at a time, no
+ * later event makes up for a lost wake-up. */
 Test(scenario_39, one_request_at_a_time_never_hangs)
 {
     struct sim *sim = scenario_start(3, 0, 1);
@@ -212,9 +216,10 @@ Test(scenario_39, one_request_at_a_time_never_hangs)
     scenario_finish(sim);
 }
 
-/* 45, the end of the zxid's counter: the epoch changes in place, and nobody
- * notices, whenever the leader or a follower dies in the middle of it. */
-Test(scenario_45, the_counters_end_goes_by_unnoticed)
+/* 45: when the zxid counter overflows, the epoch changes without an election.
+ * Clients are unaffected, even if the leader or a follower crashes during the
+ * change. */
+Test(scenario_45, zxid_counter_overflow_does_not_affect_clients)
 {
     struct sim_options options;
     struct sim *sim;
@@ -229,7 +234,7 @@ Test(scenario_45, the_counters_end_goes_by_unnoticed)
     scenario_finish(sim);
 }
 
-Test(scenario_45, a_crash_while_the_epoch_changes_in_place_loses_nothing)
+Test(scenario_45, crash_during_a_zxid_counter_overflow_loses_no_writes)
 {
     for (unsigned point = 0; point < 160; point += 4) {
         struct sim_options options;

@@ -1,6 +1,6 @@
-/* How long nobody can write when a leader goes, in virtual time: messages take
- * 200 us, a sync of a disk takes 1 ms. Clients that were not in the middle of a
- * write keep their connections. */
+/* Tests of how long writes are unavailable after the loss of a leader. The time
+ * is virtual: a message takes 200 us, and a disk sync takes 1 ms. Clients
+ * without a write in flight keep their connections. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "tests/unit/scenarios/scenario.h"
 
 #define TRIES 40
-#define LOAD 10 /* writes on their way */
+#define LOAD 10 /* writes in flight */
 #define BREAKS 200
 #define GAP_US_MAX (5 * SIM_SECOND)
 
@@ -32,8 +32,9 @@ static void load(struct sim *sim, unsigned client)
     }
 }
 
-/* From the fault until a client of another server, which waits since it can
- * tell, has an answer to a write. */
+/* Returns the time from the fault until a client of another server receives the
+ * reply to a write. The client sends the write as soon as its server stops
+ * serving. */
 static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
 {
     struct sim_options options;
@@ -77,7 +78,7 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
     return gap;
 }
 
-/* Half of so many tries, and all of them, take no longer. */
+/* Checks the median and the maximum failover time of TRIES runs. */
 static void expect(unsigned voters, enum ending ending, uint64_t median_ms,
                    uint64_t worst_ms)
 {
@@ -91,28 +92,28 @@ static void expect(unsigned voters, enum ending ending, uint64_t median_ms,
     cr_expect_leq(gaps[TRIES - 1], worst_ms * SIM_MS);
 }
 
-Test(failover, a_leader_is_killed)
+Test(failover, writes_resume_within_50_ms_of_a_leader_crash)
 {
     expect(3, KILL, 20, 50);
     expect(5, KILL, 20, 50);
 }
 
-/* leaderTimeoutMs, 700, and little more. */
-Test(failover, a_leader_is_stopped)
+/* The failover takes slightly longer than leaderTimeoutMs (700). */
+Test(failover, writes_resume_within_850_ms_of_a_leader_freeze)
 {
     expect(3, STOP, 800, 850);
     expect(5, STOP, 800, 850);
 }
 
-Test(failover, a_leader_hands_over)
+Test(failover, writes_resume_within_50_ms_of_a_handover)
 {
     expect(3, HAND_OVER, 20, 50);
     expect(5, HAND_OVER, 20, 50);
 }
 
-/* Each PROPOSE breaks its leader's links, for longer than the ensemble has to
- * settle. That time begins with the last break. */
-Test(failover, leaders_fail_one_after_another)
+/* Each PROPOSE breaks the leader's links, and these faults continue for longer
+ * than the recovery deadline. The deadline is measured from the last fault. */
+Test(failover, ensemble_recovers_after_many_consecutive_leader_failures)
 {
     struct sim *sim = scenario_start(4, 0, 8);
     uint64_t began_us = sim_now_us(sim);
@@ -123,8 +124,8 @@ Test(failover, leaders_fail_one_after_another)
     scenario_stop(sim);
 }
 
-/* Two of three disks are emptied, so no quorum can vote. */
-Test(failover, the_simulator_finds_that_no_leader_comes)
+/* Two of the three disks are wiped, so the voters cannot form a quorum. */
+Test(failover, simulator_reports_a_liveness_violation_without_a_leader)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     uint64_t began_us;

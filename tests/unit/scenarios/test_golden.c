@@ -1,11 +1,11 @@
-/* Golden traces: what is said, stored and become, line by line, in
- * golden/NAME.trace. UPDATE=1 writes them anew: read the difference before you
- * keep it. */
+/* Compares the messages, disk writes and state changes of a scenario with
+ * golden/NAME.trace. UPDATE=1 regenerates the files. Review the diff before you
+ * commit it. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/scenarios/scenario.h"
 
-Test(golden, election_and_discovery_of_an_empty_ensemble)
+Test(golden, election_in_an_empty_ensemble_matches_the_trace)
 {
     struct sim_options options;
     struct sim *sim;
@@ -40,7 +40,7 @@ static struct sim *three_with_one_away(unsigned *leader, unsigned *late,
     return sim;
 }
 
-Test(golden, diff)
+Test(golden, diff_synchronization_matches_the_trace)
 {
     unsigned leader, late;
     struct sim *sim = three_with_one_away(&leader, &late, 1);
@@ -51,7 +51,7 @@ Test(golden, diff)
     scenario_finish(sim);
 }
 
-Test(golden, trunc)
+Test(golden, trunc_synchronization_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim);
@@ -71,14 +71,14 @@ Test(golden, trunc)
     scenario_finish(sim);
 }
 
-Test(golden, snap)
+Test(golden, snap_synchronization_matches_the_trace)
 {
     unsigned leader, late;
     struct sim *sim = three_with_one_away(&leader, &late, 1);
 
     scenario_run_ms(sim, 100);
     sim_wipe(sim, late);
-    /* What is checkpointed is purged: an empty one cannot be sent the log. */
+    /* Checkpoints purge the log, so an empty server needs a snapshot. */
     scenario_create_znodes(sim, 0, "/m", 30);
     scenario_run_ms(sim, 100);
     sim_forget_lines(sim);
@@ -89,7 +89,7 @@ Test(golden, snap)
     scenario_finish(sim);
 }
 
-Test(golden, the_leader_is_lost_in_broadcast)
+Test(golden, leader_crash_during_broadcast_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     unsigned old = sim_leader(sim);
@@ -104,8 +104,8 @@ Test(golden, the_leader_is_lost_in_broadcast)
     scenario_finish(sim);
 }
 
-/* Three of five, as the fifth that leads next dies too. */
-Test(golden, the_leader_is_lost_in_discovery)
+/* The test needs five servers, because the next leader also crashes. */
+Test(golden, leader_crash_during_discovery_matches_the_trace)
 {
     struct sim *sim = scenario_start(5, 0, 0);
 
@@ -118,7 +118,7 @@ Test(golden, the_leader_is_lost_in_discovery)
     scenario_finish(sim);
 }
 
-Test(golden, the_leader_is_lost_in_synchronization)
+Test(golden, leader_crash_during_synchronization_matches_the_trace)
 {
     struct sim *sim = scenario_start(5, 0, 0);
 
@@ -131,7 +131,7 @@ Test(golden, the_leader_is_lost_in_synchronization)
     scenario_finish(sim);
 }
 
-Test(golden, an_observer_joins_and_is_informed)
+Test(golden, observer_join_and_replication_match_the_trace)
 {
     struct sim *sim = scenario_start(3, 1, 1);
 
@@ -148,7 +148,7 @@ Test(golden, an_observer_joins_and_is_informed)
     scenario_finish(sim);
 }
 
-Test(golden, the_epoch_changes_in_place)
+Test(golden, epoch_change_without_an_election_matches_the_trace)
 {
     struct sim_options options;
     struct sim *sim;
@@ -166,7 +166,7 @@ Test(golden, the_epoch_changes_in_place)
     scenario_finish(sim);
 }
 
-Test(golden, a_leader_hands_over)
+Test(golden, leader_handover_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 0);
     unsigned old = sim_leader(sim);
@@ -177,8 +177,8 @@ Test(golden, a_leader_hands_over)
     scenario_finish(sim);
 }
 
-/* A refusal has no log record, but a place in the order: a barrier. */
-Test(golden, a_refusal_between_two_commits)
+/* A rejected write has no log record, so a barrier orders its reply. */
+Test(golden, rejected_write_between_two_commits_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned leader = sim_leader(sim);
@@ -194,9 +194,9 @@ Test(golden, a_refusal_between_two_commits)
     scenario_finish(sim);
 }
 
-/* The leader's disk lags: three commits are told as one, and the refusal
- * stands behind them. */
-Test(golden, a_refusal_behind_merged_commits)
+/* The leader's disk lags, so one message announces three commits. The rejection
+ * follows that message. */
+Test(golden, rejected_write_after_batched_commits_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     unsigned leader = sim_leader(sim);
@@ -215,7 +215,7 @@ Test(golden, a_refusal_behind_merged_commits)
     scenario_finish(sim);
 }
 
-Test(golden, a_refusal_as_the_only_traffic)
+Test(golden, rejected_write_in_an_idle_ensemble_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
 

@@ -1,11 +1,11 @@
-/* Members that change, against the schedules that break a simpler way: each
- * rule of docs/internals/zab.md#members has one. */
+/* Tests of membership changes. Each rule in docs/internals/zab.md#members has a
+ * scenario that would break a simpler protocol. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "tests/unit/scenarios/scenario.h"
 
-/* Voters, observers, and machines that are no members yet. */
+/* Starts voters, observers, and spare machines that are not members yet. */
 static struct sim *begin_with(unsigned voters, unsigned observers,
                               unsigned spares, unsigned clients)
 {
@@ -34,14 +34,14 @@ static void until_follows(struct sim *sim, unsigned number)
     cr_assert_fail("server %u does not follow", number);
 }
 
-/* It copies the tree as a guest of the leader. */
+/* Starts a machine and waits until it has synchronized as a non-member. */
 static void arrive(struct sim *sim, unsigned machine, unsigned number)
 {
     sim_arrive(sim, machine, number);
     until_follows(sim, number);
 }
 
-/* These are to vote, the others are to leave. */
+/* Makes these servers the voters, and removes all other members. */
 static void change(struct sim *sim, unsigned a, unsigned b, unsigned c)
 {
     unsigned ids[] = {a, b, c};
@@ -78,8 +78,8 @@ static void expect_finding(struct sim *sim, const char *invariant)
     sim_destroy(sim);
 }
 
-/* The record reaches the new members only, and its leader dies. */
-Test(members, those_who_are_added_do_not_decide_alone)
+/* The record reaches only the new members, and then the leader crashes. */
+Test(members, added_voters_cannot_elect_a_leader_without_the_old_majority)
 {
     struct sim *sim = begin(3, 2, 1);
     unsigned leader = sim_leader(sim), old;
@@ -103,10 +103,10 @@ Test(members, those_who_are_added_do_not_decide_alone)
     scenario_finish(sim);
 }
 
-/* 4 was an observer when the old leader froze, and has a vote since. It loses
- * its disk, and with it a write that 5 lacks; the old leader wakes up, whom
- * 4's configuration still names. */
-Test(members, who_lost_its_data_does_not_copy_from_a_deposed_leader)
+/* Server 4 was an observer when the old leader froze, and has since become a
+ * voter. Server 4 loses its disk, including a write that server 5 lacks. Then
+ * the old leader, which server 4's configuration still lists, resumes. */
+Test(members, wiped_voter_does_not_recover_from_a_deposed_leader)
 {
     struct sim *sim = begin_with(3, 1, 1, 1);
     unsigned old = sim_leader(sim), next, third;
@@ -118,7 +118,7 @@ Test(members, who_lost_its_data_does_not_copy_from_a_deposed_leader)
     sim_cut(sim, old, next);
     sim_cut(sim, old, third);
     until_follows(sim, 5);
-    sim_crash(sim, 4); /* so the record cannot tell its data from others */
+    sim_crash(sim, 4); /* so that the record has no data ID for server 4 */
     scenario_run_ms(sim, 500);
     change(sim, next, 4, 5);
     scenario_run_ms(sim, 500);
@@ -143,8 +143,8 @@ Test(members, who_lost_its_data_does_not_copy_from_a_deposed_leader)
     scenario_finish(sim);
 }
 
-/* What a start reads of the log begins behind the checkpoint. */
-Test(members, a_checkpoint_keeps_them)
+/* At startup, a server reads only the log after the checkpoint. */
+Test(members, membership_is_restored_from_a_checkpoint)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -161,8 +161,8 @@ Test(members, a_checkpoint_keeps_them)
     scenario_finish(sim);
 }
 
-/* It is a voter by a record that only the old leader has. */
-Test(members, who_lacks_the_record_votes_when_it_is_asked)
+/* Server 2 is a voter according to a record that only the old leader has. */
+Test(members, new_voter_votes_before_it_has_the_membership_record)
 {
     struct sim *sim = begin(1, 1, 1);
 
@@ -171,21 +171,22 @@ Test(members, who_lacks_the_record_votes_when_it_is_asked)
     change(sim, 1, 2, 0);
     scenario_run_ms(sim, 10);
     sim_crash(sim, 1);
-    scenario_run_ms(sim,
-                    2000); /* 2 lets its link go, with what was on its way */
+    /* Server 2 closes its link and drops the messages in flight. */
+    scenario_run_ms(sim, 2000);
     sim_restart(sim, 1);
     scenario_finish(sim);
 }
 
-/* 1 becomes 1, 2 and 3, and has not heard the end of it. */
-Test(members, who_was_the_only_voter_does_not_lead_alone)
+/* The ensemble grows from server 1 to servers 1, 2 and 3. Server 1 crashes
+ * before it learns that the change is complete. */
+Test(members, former_single_voter_cannot_lead_alone)
 {
     struct sim *sim = begin(1, 2, 1);
 
     arrive(sim, 2, 2);
     arrive(sim, 3, 3);
     change(sim, 1, 2, 3);
-    scenario_run_ms(sim, 5); /* JOINT is everywhere */
+    scenario_run_ms(sim, 5); /* all servers have the JOINT record */
     sim_crash(sim, 1);
     scenario_connect(sim, 0, scenario_wait_other_leader(sim, 1));
     scenario_create_znodes(sim, 0, "/n", 3);
@@ -199,7 +200,7 @@ Test(members, who_was_the_only_voter_does_not_lead_alone)
 /* Shows the limit of the rule Founders, which tests/model states as an
  * assumption. With an empty disk and a configuration that lists no other voter,
  * a server cannot know that its ensemble exists. */
-Test(members, emptied_founder_needs_the_current_configuration)
+Test(members, wiped_first_server_with_a_stale_config_causes_split_brain)
 {
     struct sim_options options;
     struct sim *sim;
@@ -220,8 +221,8 @@ Test(members, emptied_founder_needs_the_current_configuration)
     expect_finding(sim, "Leadership");
 }
 
-/* Another machine has its number; then it is switched on again, beside a member
- * that lags. */
+/* Another machine takes over a voter's ID. The old machine then restarts
+ * alongside a lagging voter. */
 Test(members, a_machine_that_was_replaced_has_no_vote)
 {
     struct sim *sim = begin(3, 1, 1);
@@ -331,10 +332,10 @@ Test(members, old_machine_votes_until_its_replacement_is_recorded)
     scenario_finish(sim);
 }
 
-/* It is switched on again, and takes the link of the machine in its place. The
- * third has just failed: no quorum could commit a change that moves the vote.
- */
-Test(members, a_vote_moves_only_if_a_quorum_does_without_it)
+/* The old machine restarts and takes over the link of its replacement. The
+ * third voter has just failed, so no quorum could commit a change that moves
+ * the vote. */
+Test(members, replacement_keeps_its_vote_while_the_quorum_depends_on_it)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -354,9 +355,9 @@ Test(members, a_vote_moves_only_if_a_quorum_does_without_it)
     scenario_finish(sim);
 }
 
-/* A third of so many members is off, another machine has its number and is
- * about to get its vote, when one more fails with its disk. Then the first
- * machine comes back: a majority of the disks is there. */
+/* One voter is down, and a replacement with the same ID is about to receive its
+ * vote when another voter fails permanently. The old machine then returns, so a
+ * majority of the original disks is available. */
 static void replace_half(unsigned voters)
 {
     struct member members[4];
@@ -368,7 +369,7 @@ static void replace_half(unsigned voters)
     for (unsigned i = 0; i < voters; i++) {
         members[i] = (struct member){.id = i + 1, .weight = 1};
     }
-    cr_assert(sim_change(sim, members, voters)); /* now their data count */
+    cr_assert(sim_change(sim, members, voters)); /* records the data IDs */
     scenario_run_ms(sim, 1000);
     sim_crash(sim, gone);
     arrive(sim, voters + 1, gone);
@@ -387,19 +388,20 @@ static void replace_half(unsigned voters)
     scenario_finish(sim);
 }
 
-Test(members, who_was_half_replaced_votes_again)
+Test(members, old_machine_votes_again_after_an_incomplete_replacement)
 {
     replace_half(3);
 }
 
-/* The fourth has got the change, which the leader takes back. */
-Test(members, what_a_leader_takes_back_binds_no_follower)
+/* The fourth voter has received the change that the leader rolls back. */
+Test(members, follower_discards_a_replacement_that_the_leader_rolled_back)
 {
     replace_half(4);
 }
 
-/* They know that they belong to an ensemble, and nobody has its data. */
-Test(members, who_was_added_founds_no_ensemble)
+/* The servers know that they belong to an existing ensemble, but none of them
+ * has its data. */
+Test(members, wiped_servers_do_not_bootstrap_after_a_membership_change)
 {
     struct sim *sim = begin(2, 1, 0);
 
@@ -418,9 +420,9 @@ Test(members, who_was_added_founds_no_ensemble)
     scenario_stop(sim);
 }
 
-/* They were there first, and their files are of that time. Others were added
- * since, and have the data. */
-Test(members, founders_that_hear_of_a_later_record_found_nothing)
+/* The original servers still have their original configuration files. Only the
+ * servers that were added later have the data. */
+Test(members, wiped_servers_do_not_bootstrap_if_added_servers_have_data)
 {
     struct member members[5];
     struct sim_options options;
@@ -444,16 +446,18 @@ Test(members, founders_that_hear_of_a_later_record_found_nothing)
     }
     for (unsigned id = 1; id <= 3; id++) {
         sim_restart(sim, id);
-        scenario_run_ms(sim, 1000); /* the first two hear of it */
+        /* Servers 1 and 2 learn of the later record. */
+        scenario_run_ms(sim, 1000);
     }
     scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
     scenario_stop(sim);
 }
 
-/* One has its copy, but not its vote yet, when the other one is emptied. Their
- * old disks might come back, and be a quorum: so the third does not lead. */
-Test(members, two_that_are_emptied_in_a_row_leave_no_quorum)
+/* The second voter is wiped when the first has resynchronized but has not
+ * regained its vote. Their old disks could return and form a quorum, so the
+ * third voter must not lead. */
+Test(members, wiping_two_voters_in_quick_succession_leaves_no_quorum)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -476,8 +480,9 @@ Test(members, two_that_are_emptied_in_a_row_leave_no_quorum)
     scenario_stop(sim);
 }
 
-/* It has failed before any change, and comes back after one. */
-Test(members, a_dead_server_can_be_removed_first)
+/* The server crashes before the first membership change and returns after
+ * it. */
+Test(members, first_membership_change_can_remove_a_crashed_server)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -493,13 +498,14 @@ Test(members, a_dead_server_can_be_removed_first)
     cr_assert_not(sim_serving(sim, gone));
     sim_crash(sim, other);
     scenario_run_ms(sim, 5000);
-    cr_assert_eq(sim_leader(sim), 0); /* it does not count */
+    cr_assert_eq(sim_leader(sim), 0); /* the removed server has no vote */
     sim_restart(sim, other);
     scenario_finish(sim);
 }
 
-/* The old leader alone had it. It leads again, without those whom it wanted. */
-Test(members, a_record_that_was_cut_off_counts_no_more)
+/* Only the old leader had the record. It later leads again without the servers
+ * that the record would have added. */
+Test(members, truncated_membership_record_has_no_effect)
 {
     struct sim *sim = begin(3, 2, 1);
     unsigned old = sim_leader(sim), next, third;
@@ -530,8 +536,9 @@ Test(members, a_record_that_was_cut_off_counts_no_more)
     scenario_finish(sim);
 }
 
-/* 1 has promised later epochs than the others; then it loses its vote. */
-Test(members, who_has_no_vote_any_more_follows_in_spite_of_its_promise)
+/* Server 1 accepts a later epoch than the other servers and then loses its
+ * vote. */
+Test(members, demoted_voter_follows_despite_a_higher_accepted_epoch)
 {
     struct sim *sim = begin(3, 1, 1);
     const struct member members[] = {
@@ -549,7 +556,7 @@ Test(members, who_has_no_vote_any_more_follows_in_spite_of_its_promise)
         scenario_run_ms(sim, 20);
         promised = zab_epoch_accepted(scenario_zab(sim, 1));
         sim_crash(sim, 1);
-        sim_crash(sim, 3); /* its own promise may be lost */
+        sim_crash(sim, 3); /* server 3 may lose its accepted epoch */
         sim_disk_hold(sim, 3, false);
         sim_restart(sim, 3);
     }
@@ -563,7 +570,7 @@ Test(members, who_has_no_vote_any_more_follows_in_spite_of_its_promise)
     scenario_finish(sim);
 }
 
-Test(members, a_leader_that_is_left_out_hands_over)
+Test(members, removed_leader_hands_over_and_stops_serving)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned old = sim_leader(sim), a = scenario_other_server(sim, old, 0);

@@ -1,11 +1,12 @@
-/* Observers that followers feed cost their leader nothing. */
+/* Tests of observer masters, which replicate to observers at no cost to the
+ * leader. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/scenarios/scenario.h"
 
 #define WRITES 100
 
-/* Messages and bytes that the leader sends for so many writes. */
+/* Returns the messages and bytes that the leader sends for WRITES writes. */
 static struct sim_traffic traffic(unsigned observers)
 {
     struct sim_options options;
@@ -36,18 +37,18 @@ static struct sim_traffic traffic(unsigned observers)
                                 after.bytes - before.bytes};
 }
 
-Test(feed, the_leader_sends_the_same_with_200_observers_as_without)
+Test(feed, leader_traffic_is_the_same_with_200_observers_as_with_none)
 {
     struct sim_traffic none = traffic(0), many = traffic(200);
 
-    cr_assert_geq(none.bytes, 4 * WRITES); /* the four others have them */
+    cr_assert_geq(none.bytes, 4 * WRITES); /* sent to four followers */
     cr_assert_eq(many.messages, none.messages);
     cr_assert_eq(many.bytes, none.bytes);
 }
 
 /* Without the transaction, a restarted leader would accept a write that server
  * 2 still holds for the session's old connection. */
-Test(feed, a_single_voter_records_a_move_between_unlisted_observers)
+Test(feed, single_voter_logs_a_session_move_between_unlisted_observers)
 {
     struct sim_options options;
     struct sim *sim;
@@ -64,7 +65,7 @@ Test(feed, a_single_voter_records_a_move_between_unlisted_observers)
     scenario_finish(sim);
 }
 
-Test(feed, who_gets_a_vote_follows_the_leader)
+Test(feed, promoted_observer_connects_directly_to_the_leader)
 {
     const struct member members[] = {{.id = 1, .weight = 1},
                                      {.id = 2, .weight = 1},
@@ -76,7 +77,7 @@ Test(feed, who_gets_a_vote_follows_the_leader)
 
     scenario_options(&options, 3, 1, 1);
     options.fed = true;
-    options.spares = 1; /* so members may change */
+    options.spares = 1; /* enables membership changes */
     sim = scenario_start_with(&options);
     leader = sim_leader(sim);
     cr_assert_not(zab_peer_synced(scenario_zab(sim, leader), 4));

@@ -5,10 +5,11 @@
 
 #include "tests/unit/scenarios/scenario.h"
 
-#define POINTS_STEP 3 /* of the events that are tried as a crash's moment */
+#define POINTS_STEP 3 /* events between two crash points */
 
-/* The lagging one crashes so many events after its return, then the leader; it
- * and the third must have everything. True: it had come to serve. */
+/* Crashes the lagging follower `point` events after its restart, and then
+ * crashes the leader. The two remaining servers must have all writes. Returns
+ * true if the follower was serving before its crash. */
 static bool crash_at(const struct sim_options *options, bool wipe,
                      unsigned point)
 {
@@ -31,7 +32,7 @@ static bool crash_at(const struct sim_options *options, bool wipe,
     sim_crash(sim, leader);
     sim_restart(sim, late);
     if (wipe && !served) {
-        /* Two of three are needed that have a whole copy. */
+        /* A quorum needs two servers with complete data. */
         sim_restart(sim, leader);
     }
     scenario_wait_serving(sim, late);
@@ -52,9 +53,10 @@ static void crash_at_each_point(const struct sim_options *options, bool wipe,
     cr_expect(whole, "the last point is behind the whole synchronization");
 }
 
-/* 1, ZOOKEEPER-4643: a follower crashes between the records and the epoch of
- * its synchronization; 7, ZOOKEEPER-4785: records not written yet. It may then
- * win an election: nothing acknowledged may be cut. */
+/* 1, ZOOKEEPER-4643: a follower crashes between writing the records and writing
+ * the epoch during synchronization. 7, ZOOKEEPER-4785: the records are not on
+ * disk yet. If that follower then wins an election, no acknowledged write may
+ * be truncated. */
 Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_loses_nothing)
 {
     struct sim_options options;
@@ -63,8 +65,9 @@ Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_loses_nothing)
     crash_at_each_point(&options, false, 120);
 }
 
-/* 8, ZOOKEEPER-3642, and 9, ZOOKEEPER-2872: a crash in a SNAP leaves half of a
- * snapshot, on disk or in memory; 70: an install acknowledged too soon. */
+/* 8, ZOOKEEPER-3642, and 9, ZOOKEEPER-2872: a crash during a SNAP leaves a
+ * partial snapshot on disk or in memory. 70: a snapshot is acknowledged before
+ * it is installed. */
 Test(scenario_8_and_9, a_crash_at_any_point_of_a_snapshot_loses_nothing)
 {
     struct sim_options options;
@@ -75,8 +78,8 @@ Test(scenario_8_and_9, a_crash_at_any_point_of_a_snapshot_loses_nothing)
 }
 
 /* 2, ZOOKEEPER-4646, and 3, ZOOKEEPER-3911: the whole quorum loses power as
- * soon as the new leader serves, and the old leader stays away. */
-Test(scenario_2_and_3, a_quorum_that_dies_as_it_begins_to_serve_keeps_all)
+ * soon as the new leader serves, and the old leader remains unreachable. */
+Test(scenario_2_and_3, quorum_crash_just_after_an_election_loses_no_writes)
 {
     for (unsigned after = 0; after < 40; after += 2) {
         struct sim *sim = scenario_start(3, 0, 2);
@@ -98,9 +101,9 @@ Test(scenario_2_and_3, a_quorum_that_dies_as_it_begins_to_serve_keeps_all)
     }
 }
 
-/* 4, ZOOKEEPER-4685, and 5, ZOOKEEPER-4394: proposals and commits stand
- * anywhere around NEW_LEADER and UP_TO_DATE. */
-Test(scenario_4_and_5, commits_go_on_while_a_follower_joins)
+/* 4, ZOOKEEPER-4685, and 5, ZOOKEEPER-4394: proposals and commits can arrive at
+ * any point before or after NEW_LEADER and UP_TO_DATE. */
+Test(scenario_4_and_5, joining_follower_receives_concurrent_commits)
 {
     uint64_t proposed = 0, committed = 0;
 
@@ -128,9 +131,9 @@ Test(scenario_4_and_5, commits_go_on_while_a_follower_joins)
     cr_expect_gt(committed, 0);
 }
 
-/* 6, ZOOKEEPER-4925: what came by synchronization is missing in what the
- * follower serves when it leads. */
-Test(scenario_6, a_synchronized_follower_hands_on_all_of_it)
+/* 6, ZOOKEEPER-4925: when a follower becomes the leader, it fails to send the
+ * transactions that it received during synchronization. */
+Test(scenario_6, new_leader_replicates_transactions_it_received_in_a_diff)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned first = sim_leader(sim);
@@ -154,7 +157,8 @@ Test(scenario_6, a_synchronized_follower_hands_on_all_of_it)
     scenario_finish(sim);
 }
 
-/* 10, ZOOKEEPER-5094: a crash in a TRUNC leaves memory and log apart. */
+/* 10, ZOOKEEPER-5094: a crash during a TRUNC leaves the tree and the log
+ * inconsistent. */
 Test(scenario_10, a_crash_at_any_point_of_a_truncation_leaves_no_gap)
 {
     for (unsigned after = 0; after < 120; after += POINTS_STEP) {
@@ -179,9 +183,9 @@ Test(scenario_10, a_crash_at_any_point_of_a_truncation_leaves_no_gap)
     }
 }
 
-/* 11, ZOOKEEPER-3104: between a snapshot and what follows it there is neither
- * a gap nor an overlap, though commits go on. */
-Test(scenario_11, commits_go_on_while_a_snapshot_is_sent)
+/* 11, ZOOKEEPER-3104: there must be no gap or overlap between a snapshot and
+ * the transactions after it, even while commits continue. */
+Test(scenario_11, follower_receives_commits_made_during_a_snapshot_transfer)
 {
     uint64_t during = 0;
 
@@ -192,7 +196,7 @@ Test(scenario_11, commits_go_on_while_a_snapshot_is_sent)
 
         scenario_options(&options, 3, 0, 1);
         scenario_small_options(&options);
-        /* Reading it takes longer than a request. */
+        /* Make reading the snapshot take longer than a request. */
         options.disk_us_min = options.disk_us_max = 2 * (uint32_t)SIM_MS;
         sim = scenario_start_with(&options);
         leader = sim_leader(sim);
@@ -214,9 +218,9 @@ Test(scenario_11, commits_go_on_while_a_snapshot_is_sent)
     cr_expect_gt(during, 0);
 }
 
-/* 12, ZOOKEEPER-2845: a leader that lost its quorum logged what nobody else
- * has; it comes back and must not show it. */
-Test(scenario_12, a_lone_leaders_tail_is_cut)
+/* 12, ZOOKEEPER-2845: a leader without a quorum logs a write that no other
+ * server has. After it rejoins, it must not expose that write. */
+Test(scenario_12, uncommitted_write_of_an_isolated_leader_is_truncated)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
@@ -240,9 +244,10 @@ Test(scenario_12, a_lone_leaders_tail_is_cut)
     scenario_finish(sim);
 }
 
-/* 13, ZOOKEEPER-1154: the only server with 74 is away; the others reach 81 in
- * a new epoch. It is cut to 73: no more and no less. */
-Test(scenario_13, a_longer_log_of_an_old_epoch_is_cut_at_the_common_point)
+/* 13, ZOOKEEPER-1154: the only server with transaction 74 is down while the
+ * other servers reach 81 in a new epoch. Its log must be truncated to exactly
+ * 73. */
+Test(scenario_13, divergent_log_is_truncated_to_the_last_common_zxid)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
@@ -275,8 +280,9 @@ Test(scenario_13, a_longer_log_of_an_old_epoch_is_cut_at_the_common_point)
     scenario_finish(sim);
 }
 
-/* 15, ZOOKEEPER-2418: DIFF from log and memory, with a hole between them. */
-Test(scenario_15, a_diff_goes_over_from_the_log_to_memory_without_a_hole)
+/* 15, ZOOKEEPER-2418: a DIFF has a gap between the part from the log and the
+ * part from memory. */
+Test(scenario_15, diff_from_both_the_log_and_memory_has_no_gap)
 {
     struct sim_options options;
     struct sim *sim;
@@ -300,9 +306,9 @@ Test(scenario_15, a_diff_goes_over_from_the_log_to_memory_without_a_hole)
     scenario_finish(sim);
 }
 
-/* 16, ZOOKEEPER-2846: a branch that was given up stands in the leader's log
- * and is sent to another one. */
-Test(scenario_16, a_branch_that_was_cut_is_never_handed_on)
+/* 16, ZOOKEEPER-2846: abandoned transactions remain in the leader's log and are
+ * sent to another server. */
+Test(scenario_16, truncated_transactions_are_never_replicated)
 {
     struct sim_options options;
     struct sim *sim;
@@ -335,9 +341,9 @@ Test(scenario_16, a_branch_that_was_cut_is_never_handed_on)
     scenario_finish(sim);
 }
 
-/* 18, ZOOKEEPER-4352: a leader whose own data came by SNAP sends a lagging
- * one a part. */
-Test(scenario_18, a_leader_that_was_snapped_hands_on_a_whole)
+/* 18, ZOOKEEPER-4352: a leader that received its own data by SNAP sends
+ * incomplete data to a lagging follower. */
+Test(scenario_18, leader_restored_from_a_snapshot_replicates_all_its_data)
 {
     struct sim_options options;
     struct sim *sim;
@@ -355,7 +361,7 @@ Test(scenario_18, a_leader_that_was_snapped_hands_on_a_whole)
     sim_crash(sim, second);
     sim_wipe(sim, second);
     sim_restart(sim, second);
-    /* Alone the first has no quorum: the third helps it. */
+    /* The first server needs the third server for a quorum. */
     sim_restart(sim, third);
     scenario_wait_serving(sim, second);
     sim_crash(sim, third);
@@ -371,9 +377,9 @@ Test(scenario_18, a_leader_that_was_snapped_hands_on_a_whole)
     scenario_finish(sim);
 }
 
-/* 19, ZOOKEEPER-1319 and -1367: all restart, one with an empty disk; what is
- * dead goes, the trees are equal. */
-Test(scenario_19, after_a_full_restart_dead_sessions_ephemerals_go)
+/* 19, ZOOKEEPER-1319 and -1367: all servers restart, one of them with an empty
+ * disk. They must end up with identical trees and sessions. */
+Test(scenario_19, servers_agree_after_a_full_restart_with_one_wiped_disk)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned empty = scenario_other_server(sim, sim_leader(sim), 0);
@@ -395,14 +401,15 @@ Test(scenario_19, after_a_full_restart_dead_sessions_ephemerals_go)
     scenario_finish(sim);
 }
 
-/* 20, ZOOKEEPER-335: a server that raised its epoch without a quorum refuses
+/* 20, ZOOKEEPER-335: a server that raised its epoch without a quorum rejects
  * all later leaders. */
-Test(scenario_20, a_server_with_a_higher_epoch_is_let_in)
+Test(scenario_20, server_with_a_higher_epoch_can_rejoin)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     unsigned old = sim_leader(sim), leader;
 
-    /* Cut one by one: each that is left tries to lead for a while. */
+    /* Isolate the servers one by one, so that each tries to lead for a
+     * while. */
     sim_isolate(sim, old);
     leader = scenario_wait_other_leader(sim, old);
     sim_isolate(sim, leader);
@@ -416,9 +423,9 @@ Test(scenario_20, a_server_with_a_higher_epoch_is_let_in)
     scenario_finish(sim);
 }
 
-/* 21 to 24: a crash of all at each moment of the very first election and of
- * the first epoch; emptiness is never taken for absence. */
-Test(scenario_21_to_24, a_crash_of_all_at_any_point_of_the_beginning_starts)
+/* 21 to 24: all servers crash at any point during the first election or the
+ * first epoch. Empty data must not be mistaken for missing data. */
+Test(scenario_21_to_24, ensemble_recovers_from_a_crash_during_its_first_start)
 {
     for (unsigned after = 0; after < 300; after += 5) {
         struct sim_options options;
@@ -442,8 +449,8 @@ Test(scenario_21_to_24, a_crash_of_all_at_any_point_of_the_beginning_starts)
     }
 }
 
-/* 28, ZOOKEEPER-2678: a synchronization that takes longer than initLimit goes
- * on as long as it gets on. */
+/* 28, ZOOKEEPER-2678: a synchronization that takes longer than initLimit must
+ * continue as long as it makes progress. */
 Test(scenario_28, a_long_synchronization_that_progresses_is_not_timed_out)
 {
     struct sim_options options;
@@ -469,9 +476,9 @@ Test(scenario_28, a_long_synchronization_that_progresses_is_not_timed_out)
     scenario_finish(sim);
 }
 
-/* 29, ZOOKEEPER-4712: what an old leadership asked of the disk is done when
- * the server already follows another one. */
-Test(scenario_29, a_disk_that_lags_behind_the_role_harms_nobody)
+/* 29, ZOOKEEPER-4712: a former leader's disk writes complete when the server is
+ * already following a new leader. */
+Test(scenario_29, late_disk_writes_of_a_former_leader_cause_no_divergence)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;

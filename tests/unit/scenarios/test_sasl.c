@@ -1,5 +1,5 @@
-/* Clients that log in by SASL, on servers that take their time for it, under
- * all faults that a seed draws. */
+/* Tests SASL authentication with slow servers, under all faults that a seed
+ * selects. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -18,7 +18,7 @@ static uint64_t counter(const struct sim *sim, const char *name)
     return 0;
 }
 
-Test(sasl, logins_under_faults_lose_and_reorder_nothing)
+Test(sasl, authentication_under_faults_violates_no_invariant)
 {
     uint64_t logins = 0;
 
@@ -29,14 +29,15 @@ Test(sasl, logins_under_faults_lose_and_reorder_nothing)
         sim_options_draw(seed, &options);
         options.sasl = true;
         if (options.spares > 0) {
-            /* As corral-sim does: a change may leave no follower to feed. */
+            /* Disable observer masters, as corral-sim does, because a
+             * membership change may remove all followers. */
             options.fed = options.unnamed = false;
         }
         sim = sim_create(&options);
         if (sim_run(sim, 20 * SIM_SECOND)) {
             (void)sim_must_settle(sim);
         }
-        /* Damage beyond the guarantees ends a run without a finding. */
+        /* Corruption beyond the guarantees ends a run without a violation. */
         cr_expect_null(sim_finding(sim), "seed %u: %s", (unsigned)seed,
                        sim_finding(sim) == NULL ? "" : sim_finding(sim));
         logins += counter(sim, "logins by SASL");

@@ -68,7 +68,7 @@ static bool has_lost_power(struct sim *sim)
     return !sim->power_cut_due;
 }
 
-Test(simulator, losing_all_data_during_a_load_is_not_unfair)
+Test(simulator, total_data_loss_under_load_is_not_a_fairness_violation)
 {
     struct sim *sim = start_load(3);
 
@@ -77,7 +77,7 @@ Test(simulator, losing_all_data_during_a_load_is_not_unfair)
     sim_destroy(sim);
 }
 
-Test(simulator, a_power_cut_during_a_load_is_not_unfair)
+Test(simulator, power_cut_under_load_is_not_a_fairness_violation)
 {
     struct sim *sim = start_load(3);
 
@@ -87,7 +87,7 @@ Test(simulator, a_power_cut_during_a_load_is_not_unfair)
     sim_destroy(sim);
 }
 
-Test(simulator, an_unexplained_disconnect_of_the_light_client_is_unfair)
+Test(simulator, unexplained_disconnect_under_load_is_a_fairness_violation)
 {
     struct sim *sim = start_load(3);
 

@@ -5,8 +5,8 @@
 #include "tests/sim/sim_internal.h"
 #include "tests/unit/scenarios/scenario.h"
 
-/* 46, ZOOKEEPER-2355: a follower dies in the middle of the close of a session
- * and keeps its ephemeral for ever. */
+/* 46, ZOOKEEPER-2355: a follower crashes while a session is being closed, and
+ * keeps the session's ephemeral znode forever. */
 Test(scenario_46, a_crash_in_the_close_of_a_session_leaves_no_ephemeral)
 {
     for (unsigned after = 0; after < 60; after += 2) {
@@ -29,7 +29,8 @@ Test(scenario_46, a_crash_in_the_close_of_a_session_leaves_no_ephemeral)
     }
 }
 
-/* 48 and 49, ZOOKEEPER-2926, -1208: what a session creates while it ends. */
+/* 48 and 49, ZOOKEEPER-2926, -1208: a session creates ephemeral znodes while it
+ * is being closed. */
 Test(scenario_48_and_49, a_closing_session_leaves_no_ephemeral)
 {
     for (unsigned after = 0; after < 30; after++) {
@@ -47,9 +48,9 @@ Test(scenario_48_and_49, a_closing_session_leaves_no_ephemeral)
     }
 }
 
-/* 50, ZOOKEEPER-417: the old server was slow, and what it still holds is done
- * after the client has moved on. */
-Test(scenario_50, a_late_request_of_an_old_connection_is_not_done)
+/* 50, ZOOKEEPER-417: a slow server forwards a request after the client has
+ * moved to another server, and the request is executed. */
+Test(scenario_50, late_request_from_an_old_connection_is_not_executed)
 {
     for (unsigned after = 0; after < 12; after++) {
         struct sim *sim = scenario_start(3, 0, 2);
@@ -72,8 +73,9 @@ Test(scenario_50, a_late_request_of_an_old_connection_is_not_done)
     }
 }
 
-/* 50, ZOOKEEPER-710: "session moved" for ever after a reconnect. */
-Test(scenario_50, a_session_may_move_again_and_again)
+/* 50, ZOOKEEPER-710: after a reconnect, every request fails with "session
+ * moved". */
+Test(scenario_50, session_can_move_between_servers_repeatedly)
 {
     struct sim *sim = scenario_start(3, 1, 1);
     char path[32], answer[48];
@@ -87,9 +89,9 @@ Test(scenario_50, a_session_may_move_again_and_again)
     scenario_finish(sim);
 }
 
-/* 52, ZOOKEEPER-1412: a watch fires for what happened while its client was on
- * its way to another server: once. */
-Test(scenario_52, a_watch_survives_the_way_to_another_server)
+/* 52, ZOOKEEPER-1412: a watch must fire exactly once for a change that occurred
+ * while its client was moving to another server. */
+Test(scenario_52, watch_fires_for_a_change_made_during_a_reconnect)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned leader = sim_leader(sim);
@@ -107,9 +109,10 @@ Test(scenario_52, a_watch_survives_the_way_to_another_server)
     scenario_finish(sim);
 }
 
-/* 53, ZOOKEEPER-3306 and -4846: what counts ACLs, sessions and children is
- * rebuilt from a received tree: the digests and later deletions say so. */
-Test(scenario_53, a_received_tree_counts_as_the_sent_one)
+/* 53, ZOOKEEPER-3306 and -4846: the counts of ACLs, sessions and children must
+ * be rebuilt from a received snapshot. The digests and later deletions verify
+ * this. */
+Test(scenario_53, snapshot_restores_sequence_numbers_and_ephemeral_owners)
 {
     unsigned leader, late;
     struct sim *sim = scenario_start_small(2, &leader, &late);
@@ -133,9 +136,9 @@ Test(scenario_53, a_received_tree_counts_as_the_sent_one)
     scenario_finish(sim);
 }
 
-/* 60, etcd 20418 and raft 397: a leader that stood still answers a sync by a
- * round that was confirmed before. */
-Test(scenario_60, a_thawed_leader_confirms_nothing)
+/* 60, etcd 20418 and raft 397: a leader that was frozen replies to a sync based
+ * on an earlier quorum confirmation. */
+Test(scenario_60, resumed_old_leader_returns_no_stale_read_after_sync)
 {
     for (unsigned early = 0; early < 6; early++) {
         struct sim *sim = scenario_start(3, 0, 2);
@@ -149,16 +152,16 @@ Test(scenario_60, a_thawed_leader_confirms_nothing)
         leader = scenario_wait_other_leader(sim, old);
         scenario_connect(sim, 1, leader);
         scenario_request(sim, 1, "set /a y", "setData /a v1\n");
-        /* The checkers hold each answer to a sync against what had been
-         * acknowledged when it was asked. */
+        /* The checkers compare each sync reply with the writes that had been
+         * acknowledged when the sync was sent. */
         scenario_run_ms(sim, 6000);
         scenario_finish(sim);
     }
 }
 
-/* 61, etcd 15271: what a client has seen is not taken back by a server that
- * is behind. */
-Test(scenario_61, a_server_that_is_behind_shows_nobody_the_past)
+/* 61, etcd 15271: a lagging server must not return older state than the client
+ * has already seen. */
+Test(scenario_61, client_never_reads_older_state_from_a_lagging_server)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned leader = sim_leader(sim);
@@ -176,9 +179,9 @@ Test(scenario_61, a_server_that_is_behind_shows_nobody_the_past)
     scenario_finish(sim);
 }
 
-/* 68, CH 114401: the request for a session is lost with its leader, and the
- * client waits for its whole time-out. */
-Test(scenario_68, a_handshake_outlives_a_change_of_leader)
+/* 68, CH 114401: a session request is lost when the leader fails, and the
+ * client waits for its whole timeout. */
+Test(scenario_68, client_connects_promptly_after_a_leader_crash_in_a_handshake)
 {
     for (unsigned after = 0; after < 40; after += 2) {
         struct sim *sim = scenario_start(3, 0, 1);
@@ -196,7 +199,8 @@ Test(scenario_68, a_handshake_outlives_a_change_of_leader)
     }
 }
 
-/* 68, CH 121361: who only reads from a follower is expired by the leader. */
+/* 68, CH 121361: the leader expires a session that only reads from a
+ * follower. */
 Test(scenario_68, local_reads_keep_a_session_alive)
 {
     struct sim_options options;
@@ -214,8 +218,8 @@ Test(scenario_68, local_reads_keep_a_session_alive)
     scenario_finish(sim);
 }
 
-/* A new leader gives every session its whole time-out. */
-Test(scenario_68, a_change_of_leader_expires_nobody)
+/* A new leader restarts the timeout of every session. */
+Test(scenario_68, leader_change_does_not_expire_sessions)
 {
     struct sim_options options;
     struct sim *sim;
@@ -235,9 +239,9 @@ Test(scenario_68, a_change_of_leader_expires_nobody)
     scenario_finish(sim);
 }
 
-/* 69, NuRaft e88e97d: late chunk acknowledgements end the leader; installs
- * that begin again and again. */
-Test(scenario_69, a_snapshot_that_breaks_off_again_and_again_ends_well)
+/* 69, NuRaft e88e97d: late chunk acknowledgements crash the leader, and
+ * snapshot installation restarts endlessly. */
+Test(scenario_69, repeatedly_interrupted_snapshot_transfer_completes)
 {
     unsigned leader, late;
     struct sim *sim = scenario_start_small(1, &leader, &late);
