@@ -1,4 +1,4 @@
-/* A server that the tests of admin/ play. */
+/* A fake server for the tests of admin/. */
 #include "admin_rig.h"
 
 #include <stdio.h>
@@ -6,13 +6,13 @@
 
 struct admin_fake fake;
 
-/* ---- what admin.c asks ---- */
+/* ---- functions that admin.c calls ---- */
 
 void loop_view(struct loop *loop, struct loop_view *view)
 {
     *view = (struct loop_view){
         .config = &fake.config,
-        .replica = (struct replica *)(void *)loop, /* never looked into */
+        .replica = (struct replica *)(void *)loop, /* never dereferenced */
         .client_port = 2181,
         .clients = fake.conns,
         .client_memory = {.held = 6, .held_max = 7, .closed = 8},
@@ -28,7 +28,7 @@ void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
     (void)loop;
     (void)snprintf(text, size, "/10.0.0.1:%u", (unsigned)conn_id);
 }
-/* This server follows no ensemble of ZooKeeper's. */
+/* The fake server is not migrating from ZooKeeper. */
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
 {
     (void)loop;
@@ -177,7 +177,7 @@ bool inspect_session_next(const struct replica *replica, uint64_t *cursor,
         return false;
     }
     ++*cursor;
-    /* Out of order, in seven buckets. */
+    /* The deadlines are unsorted and fall into seven buckets. */
     *session = (struct inspect_session){
         .id = *cursor, .deadline_ms = 1000 * (int64_t)(*cursor * 5 % 7 + 1)};
     return true;
@@ -201,7 +201,7 @@ bool inspect_ephemeral_next(const struct replica *replica, uint64_t session_id,
     *path = arena_copy(arena, SLICE_LITERAL("/e"));
     return true;
 }
-/* Three paths of as many watches each. */
+/* Returns the watches of three paths, each with the same number of watches. */
 bool inspect_watch_next(const struct replica *replica, bool by_path,
                         const void **cursor, struct inspect_watch *watch)
 {

@@ -1,5 +1,5 @@
-/* A server that the tests of admin/ play: what loop.c and replica/ would say is
- * written down here. */
+/* A fake server for the tests of admin/. struct admin_fake holds the values
+ * that loop.c and replica/ would return. */
 #ifndef CORRAL_TESTS_ADMIN_RIG_H
 #define CORRAL_TESTS_ADMIN_RIG_H
 
@@ -34,7 +34,8 @@ extern struct admin_fake fake;
 
 void admin_rig_set_up(void);
 struct loop *admin_rig_loop(void);
-/* Runs and ends the job; gives the whole answer as text. */
+/* Runs and ends the job. Returns the whole reply, which the caller must
+ * free. */
 char *admin_rig_run(struct admin_job *job, int *slices);
 
 #endif

@@ -1,4 +1,4 @@
-/* A zoo.cfg as text, and what is reported of it. */
+/* Helpers that parse zoo.cfg text and check the errors and warnings. */
 #include "config_rig.h"
 
 #include <criterion/criterion.h>

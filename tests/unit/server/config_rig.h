@@ -1,4 +1,4 @@
-/* A zoo.cfg as text, and what is reported of it. */
+/* Helpers that parse zoo.cfg text and check the errors and warnings. */
 #ifndef CORRAL_TESTS_UNIT_SERVER_CONFIG_RIG_H
 #define CORRAL_TESTS_UNIT_SERVER_CONFIG_RIG_H
 
@@ -7,12 +7,13 @@
 
 #define CONFIG_BASE "dataDir=/d\nclientPort=2181\n" /* two lines */
 
-/* Of the file "z". said, which the caller finishes, gets "E text\n" and
- * "W text\n" of each report, with a zero at its end. */
+/* Parses text as the file "z". Fills `said` with a NUL-terminated list of "E
+ * text\n" for each error and "W text\n" for each warning. The caller must free
+ * `said`. */
 int config_rig_parse(struct config *config, const char *text, struct buf *said);
-/* Exactly these reports. */
+/* Checks that parsing produces exactly these errors and warnings. */
 void config_rig_expect(const char *text, const char *reports);
-/* None. */
+/* Checks that parsing produces no errors or warnings. */
 void config_rig_accept(struct config *config, const char *text);
 void config_rig_collect(void *said, bool error, const char *line);
 

@@ -97,7 +97,7 @@ void loop_run_effects(struct loop *loop)
 
 /* ---- the rig ---- */
 
-/* Who sets SO_REUSEADDR, too, may listen there while fd has it. */
+/* Reserves a port. Another socket with SO_REUSEADDR can still listen on it. */
 static uint16_t reserve_port(int *fd)
 {
     struct sockaddr_in at = {.sin_family = AF_INET,
@@ -223,7 +223,7 @@ size_t rig_told(const struct loop *loop, enum replica_input_type type,
     return count;
 }
 
-/* ---- by hand ---- */
+/* ---- raw sockets ---- */
 
 static struct sockaddr_in address_of(uint16_t port)
 {

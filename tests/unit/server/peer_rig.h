@@ -1,6 +1,7 @@
-/* Links between servers for real: up to three net_peers in one process, over
- * loops that only write down what they are told, and raw sockets that play a
- * server. Defines what server/peers/ needs of loop.c. */
+/* A rig for real links between servers. It runs up to three net_peers in one
+ * process, with fake loops that only record their inputs, and provides raw
+ * sockets that act as servers. It defines the functions of loop.c that
+ * server/peers/ needs. */
 #ifndef CORRAL_TESTS_PEER_RIG_H
 #define CORRAL_TESTS_PEER_RIG_H
 
@@ -24,7 +25,7 @@ struct told {
     bool closed_by_peer;
     enum peer_msg_type message;
     zxid_t zxid;
-    uint32_t payloads, crc; /* how many, and of all their bytes */
+    uint32_t payloads, crc; /* the number and checksum of the payloads */
 };
 
 /* One server. */
@@ -32,55 +33,57 @@ struct loop {
     struct config config;
     struct net_peer *net;
     bool has_cluster;
-    uint8_t cluster; /* each byte of its id */
+    uint8_t cluster; /* the value of each byte of the cluster ID */
     uint32_t version_least;
     bool replaced;
     int failure;
-    unsigned frames_max, frames_now; /* of a wake-up; 0: any number */
+    unsigned frames_max, frames_now; /* per wake-up; 0 is unlimited */
     struct told told[RIG_TOLD_MAX];
     size_t told_count;
-    unsigned beats; /* PING and PONG: not told */
-    /* An effect that was decided and is carried out when asked. */
+    unsigned beats; /* counts PING and PONG, which are not recorded */
+    /* A pending effect, which loop_run_effects() executes. */
     bool effect;
     uint64_t effect_to;
 };
 
 struct rig {
     struct event_base *base;
-    struct loop *loops[RIG_SERVERS]; /* of ids 1, 2, 3; NULL: not running */
+    struct loop *loops[RIG_SERVERS]; /* IDs 1 to 3; NULL if not running */
     uint16_t quorum_ports[RIG_SERVERS], election_ports[RIG_SERVERS];
-    int reserved[2 * RIG_SERVERS]; /* sockets that keep them from others */
+    int reserved[2 * RIG_SERVERS]; /* sockets that reserve the ports */
     struct server_line lines[RIG_SERVERS];
 };
 
-/* Ports and config; no server runs. */
+/* Reserves the ports and builds the configuration without starting a server. */
 void rig_init(struct rig *rig);
 void rig_finish(struct rig *rig);
-/* Made, not listening yet; rig_serve() opens it. */
+/* Creates a server, which does not listen until rig_serve() is called. */
 struct loop *rig_server(struct rig *rig, uint64_t id);
 void rig_serve(struct rig *rig, uint64_t id);
 void rig_stop(struct rig *rig, uint64_t id);
-void rig_turn(struct rig *rig); /* a wake-up of each that waits 1 ms at most */
+/* Runs one wake-up of each server, waiting for at most 1 ms. */
+void rig_turn(struct rig *rig);
 void rig_run(struct rig *rig, int64_t ms);
-/* How often it was told so. */
+/* Returns how many matching inputs the server has received. */
 size_t rig_told(const struct loop *loop, enum replica_input_type type,
                 enum peer_link link, uint64_t id);
 
-/* ---- a server played by hand */
+/* ---- raw sockets that act as a server ---- */
 
 int raw_connect(struct rig *rig, uint16_t port);
 int raw_connect_from(const char *address, uint16_t port);
 int raw_listen(uint16_t port);
 int raw_accept(struct rig *rig, int listener);
 void raw_write(struct rig *rig, int fd, const void *bytes, size_t size);
-/* The next size bytes, or fewer when the stream ends before them. */
+/* Reads `size` bytes, or fewer if the stream ends. Returns the number read. */
 size_t raw_read(struct rig *rig, int fd, void *bytes, size_t size);
-bool raw_at_end(struct rig *rig, int fd); /* nothing more but the end */
+bool raw_at_end(struct rig *rig, int fd); /* true if the next read is EOF */
 struct hello raw_hello(enum hello_link link, uint64_t from, uint64_t to);
 void raw_say(struct rig *rig, int fd, const struct hello *hello);
-/* False: the stream ended. refused is put into text. */
+/* Reads a hello and copies its `refused` field into `text`. Returns false if
+ * the stream has ended. */
 bool raw_hear(struct rig *rig, int fd, struct hello *hello, char text[129]);
-/* Both hellos; the link is up at this end. */
+/* Connects and exchanges hellos. Returns the socket of the established link. */
 int raw_link(struct rig *rig, enum hello_link link, uint64_t from, uint64_t to);
 void raw_frame(struct rig *rig, int fd, struct peer_msg *msg);
 

@@ -1,4 +1,4 @@
-/* Four-letter words over a server of the test's own. */
+/* Tests of the four-letter commands against a fake server. */
 #include <regex.h>
 #include <stdio.h>
 
@@ -6,7 +6,7 @@
 
 #define CONNS 20000
 
-/* The whole answer as text; gives. */
+/* Returns the whole reply as text. The caller must free the result. */
 static char *ask(const char *word, struct slice rest, int *slices)
 {
     return admin_rig_run(admin_begin(admin_rig_loop(), word, rest), slices);
@@ -23,7 +23,7 @@ static void expect(const char *word, const char *text)
 
 TestSuite(server_admin, .init = admin_rig_set_up);
 
-Test(server_admin, nothing_but_ruok_while_not_serving)
+Test(server_admin, most_commands_are_unavailable_while_not_serving)
 {
     static const char *const others[] = {"srvr", "stat", "cons", "crst", "srst",
                                          "conf", "dump", "wchs", "wchc", "wchp",
@@ -41,8 +41,8 @@ Test(server_admin, nothing_but_ruok_while_not_serving)
     cr_expect_eq(fake.resets[0] + fake.resets[1], 0);
 }
 
-/* As a ZooKeeper that has lost its quorum. */
-Test(server_admin, read_only_mode_is_told)
+/* The output matches that of a ZooKeeper server that has lost its quorum. */
+Test(server_admin, isro_and_srvr_report_read_only_mode)
 {
     int slices;
     char *got;
@@ -59,7 +59,7 @@ Test(server_admin, read_only_mode_is_told)
     mem_free(got);
 }
 
-Test(server_admin, modes_have_zookeepers_names)
+Test(server_admin, srvr_uses_zookeepers_mode_names)
 {
     static const struct {
         enum zab_role role;
@@ -98,7 +98,7 @@ static void expect_lacks(const char *word, const char *part)
     mem_free(text);
 }
 
-Test(server_admin, leader_tells_the_sizes_of_proposals)
+Test(server_admin, only_the_leader_reports_proposal_sizes)
 {
     expect_lacks("srvr", "Proposal");
     fake.config.ensemble = true;
@@ -115,7 +115,7 @@ Test(server_admin, leader_tells_the_sizes_of_proposals)
     expect_lacks("mntr", "proposal_size");
 }
 
-Test(server_admin, learners_are_counted_by_their_leader_only)
+Test(server_admin, only_the_leader_reports_learner_metrics)
 {
     fake.config.ensemble = true;
     fake.server.members = 3;
@@ -140,7 +140,7 @@ Test(server_admin, learners_are_counted_by_their_leader_only)
                        "zk_corral_peer_9_stage\taway\n"
                        "zk_corral_peer_9_synced\t0\n");
     expect_lacks("mntr", "peer_9_lag");
-    fake.learners[0].acked = zxid_make(4, 99); /* at least those of epoch 5 */
+    fake.learners[0].acked = zxid_make(4, 99); /* counts only epoch 5 */
     expect_has("mntr", "zk_corral_peer_2_lag\t30\n");
     fake.server.role = ZAB_OBSERVING;
     expect_has("mntr", "zk_peer_state\tobserving - broadcast\n");
@@ -162,7 +162,8 @@ static bool matches(const char *text, const char *pattern)
     return does;
 }
 
-/* What Apache's checks for Nagios, Cacti and Ganglia read of mntr. */
+/* Checks that the keys used by Apache's Nagios, Cacti and Ganglia scripts are
+ * within the first 2048 bytes of the mntr output. */
 static void expect_in_first_buffer(const char *mntr)
 {
     static const char *const keys[] = {"avg_latency",
@@ -193,7 +194,7 @@ static void expect_in_first_buffer(const char *mntr)
     }
 }
 
-Test(server_admin, monitors_find_what_they_read_and_can_read_it)
+Test(server_admin, mntr_output_is_compatible_with_monitoring_scripts)
 {
     static const enum zab_role roles[] = {ZAB_LEADING, ZAB_FOLLOWING,
                                           ZAB_OBSERVING, ZAB_LOOKING};
@@ -242,14 +243,14 @@ Test(server_admin, monitors_find_what_they_read_and_can_read_it)
     }
 }
 
-Test(server_admin, links_to_the_others_are_shown)
+Test(server_admin, mntr_reports_the_links_to_other_servers)
 {
     fake.config.ensemble = true;
     fake.config.my_id = 2;
     fake.server.role = ZAB_FOLLOWING;
     fake.server.members = 3;
     fake.peers[0].id = 1;
-    fake.peers[1].id = 2; /* ourselves */
+    fake.peers[1].id = 2; /* this server */
     fake.peers[2] = (struct net_peer_info){
         .id = 3,
         .up = {[PEER_LINK_ELECTION] = true, [PEER_LINK_LEADER] = true},
@@ -272,7 +273,7 @@ Test(server_admin, links_to_the_others_are_shown)
     expect_lacks("mntr", "zk_corral_peer_2_");
 }
 
-Test(server_admin, quotas_are_added_up_by_the_first_part_of_the_path)
+Test(server_admin, mntr_sums_quotas_by_top_level_znode)
 {
     expect_has("mntr", "zk_corral_quotas\t0\n");
     expect_lacks("mntr", "_per_namespace");
@@ -336,7 +337,7 @@ Test(server_admin, conf_shows_the_ensemble)
                        "server.9=[::1]:2889:3889:observer\nversion=0");
 }
 
-Test(server_admin, learner_does_not_know_when_sessions_expire)
+Test(server_admin, dump_on_a_follower_omits_global_session_deadlines)
 {
     fake.config.ensemble = true;
     fake.server.role = ZAB_FOLLOWING;
@@ -355,7 +356,7 @@ Test(server_admin, learner_does_not_know_when_sessions_expire)
     expect_has("dump", "\t0xa2\nGlobal Session Sets (0)/(0):\n");
 }
 
-Test(server_admin, averages_look_like_javas)
+Test(server_admin, average_latency_is_formatted_as_in_java)
 {
     static const struct {
         double value;
@@ -376,7 +377,7 @@ Test(server_admin, averages_look_like_javas)
     }
 }
 
-Test(server_admin, long_lists_go_in_slices_and_lose_nothing)
+Test(server_admin, cons_lists_all_connections_over_several_steps)
 {
     int slices;
     char *text;
@@ -389,7 +390,7 @@ Test(server_admin, long_lists_go_in_slices_and_lose_nothing)
     }
     cr_expect_eq(lines, CONNS + 1);
     cr_expect_gt(slices, 1);
-    cr_expect_eq(fake.holds_most, 0); /* nobody waits for it */
+    cr_expect_eq(fake.holds_most, 0); /* the state was never frozen */
     mem_free(text);
 }
 
@@ -403,9 +404,10 @@ Test(server_admin, dump_groups_sessions_by_when_they_expire)
     cr_expect(strstr(text, "SessionTracker dump:\nSession Sets (7)/(14):\n2 "
                            "expire at ") == text,
               "%s", text);
-    row = strstr(text, "\t0x7\n\t0xe\n2 expire at "); /* 35 % 7 is 0: first */
+    /* Sessions 7 and 14 are in bucket 0, which comes first. */
+    row = strstr(text, "\t0x7\n\t0xe\n2 expire at ");
     cr_expect_not_null(row, "%s", text);
-    cr_expect(row < strstr(text, "\t0x3\n\t0xa\n"), "%s", text); /* then 1 */
+    cr_expect(row < strstr(text, "\t0x3\n\t0xa\n"), "%s", text); /* bucket 1 */
     cr_expect_not_null(strstr(text, "Sessions with Ephemerals (14):\n0x1:\n\t/e"
                                     "\n0x2:\n"),
                        "%s", text);
@@ -413,7 +415,7 @@ Test(server_admin, dump_groups_sessions_by_when_they_expire)
     mem_free(text);
 }
 
-Test(server_admin, watches_come_in_groups_over_slices)
+Test(server_admin, wchp_and_wchc_group_watches_across_steps)
 {
     int slices;
     char *text;
@@ -429,7 +431,7 @@ Test(server_admin, watches_come_in_groups_over_slices)
     mem_free(text);
 }
 
-Test(server_admin, one_dump_at_a_time_with_a_break_as_long)
+Test(server_admin, next_dump_waits_as_long_as_the_previous_dump_took)
 {
     struct buf out = {0};
     struct admin_job *job;
@@ -444,7 +446,7 @@ Test(server_admin, one_dump_at_a_time_with_a_break_as_long)
     cr_expect_eq(fake.holds, 1);
     cr_expect_not(admin_may_dump(admin_rig_loop()));
     fake.now_ms += 500;
-    admin_end(job); /* the peer went away */
+    admin_end(job); /* the client disconnected */
     cr_expect_eq(fake.holds, 0);
     cr_expect_not(admin_may_dump(admin_rig_loop()));
     fake.now_ms = began_ms + 999;
@@ -454,7 +456,7 @@ Test(server_admin, one_dump_at_a_time_with_a_break_as_long)
     buf_deinit(&out);
 }
 
-Test(server_admin, small_dump_costs_no_break)
+Test(server_admin, small_dump_does_not_delay_the_next_dump)
 {
     fake.watches = 3;
     expect("wchp", "/x\n\t0x0\n/y\n\t0x1\n/z\n\t0x2\n\n");
@@ -462,7 +464,7 @@ Test(server_admin, small_dump_costs_no_break)
     cr_expect(admin_may_dump(admin_rig_loop()));
 }
 
-Test(server_admin, resets_say_what_they_did)
+Test(server_admin, crst_and_srst_reset_and_confirm_their_statistics)
 {
     expect("crst", "Connection stats reset.\n");
     cr_expect(fake.resets[0] == 0 && fake.resets[1] == 1);
@@ -470,7 +472,7 @@ Test(server_admin, resets_say_what_they_did)
     cr_expect(fake.resets[0] == 1 && fake.resets[1] == 1);
 }
 
-Test(server_admin, mask_is_eight_bytes_behind_the_word)
+Test(server_admin, stmk_reads_an_eight_byte_mask_after_the_command)
 {
     int slices;
     char *text;

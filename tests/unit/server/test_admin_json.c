@@ -1,4 +1,4 @@
-/* Commands, health and metrics: the same jobs with their other faces. */
+/* Tests of the HTTP interface: JSON commands, health checks and metrics. */
 #include <stdio.h>
 
 #include "admin_rig.h"
@@ -43,7 +43,7 @@ static void expect_part(const struct admin_request *request, const char *part)
 
 TestSuite(server_admin_json, .init = admin_rig_set_up);
 
-Test(server_admin_json, answers_look_like_zookeepers)
+Test(server_admin_json, json_replies_match_zookeepers_format)
 {
     fake.server.watch_conns = 1;
     fake.server.watch_paths = 2;
@@ -68,7 +68,7 @@ Test(server_admin_json, answers_look_like_zookeepers)
                                      "  \"error\" : null\n}\n");
 }
 
-Test(server_admin_json, every_word_has_a_command_that_answers)
+Test(server_admin_json, four_letter_commands_are_available_over_http)
 {
     static const char *const words[] = {
         "conf", "crst", "cons", "dirs", "dump", "envi", "gtmk", "hash", "isro",
@@ -87,7 +87,7 @@ Test(server_admin_json, every_word_has_a_command_that_answers)
     }
 }
 
-Test(server_admin_json, lists_and_maps_are_whole_over_slices)
+Test(server_admin_json, json_lists_and_maps_are_complete_across_steps)
 {
     char *got;
 
@@ -117,7 +117,7 @@ Test(server_admin_json, lists_and_maps_are_whole_over_slices)
     mem_free(got);
 }
 
-Test(server_admin_json, mask_is_a_parameter)
+Test(server_admin_json, stmk_takes_the_trace_mask_as_a_parameter)
 {
     struct admin_request request = {.name = "stmk", .address = ""};
 
@@ -141,7 +141,7 @@ static void expect_refused(const struct admin_request *request, int status,
     mem_free(got);
 }
 
-Test(server_admin_json, connections_are_shed_only_for_who_may)
+Test(server_admin_json, shedding_connections_requires_an_administrator)
 {
     struct admin_request request = {
         .name = "shed", .address = "10.0.0.9", .body = SLICE_LITERAL("{}")};
@@ -165,7 +165,7 @@ Test(server_admin_json, connections_are_shed_only_for_who_may)
     cr_expect_eq(fake.closed, 3);
 }
 
-Test(server_admin_json, ready_says_what_is_missing)
+Test(server_admin_json, readyz_lists_the_failed_checks)
 {
     struct admin_request ready = {.path = "/readyz"};
 
@@ -201,7 +201,7 @@ Test(server_admin_json, ready_says_what_is_missing)
     expect(&(struct admin_request){.path = "/livez"}, 200, "ok");
 }
 
-Test(server_admin_json, scraped_series_are_whole)
+Test(server_admin_json, metrics_are_exported_in_prometheus_format)
 {
     struct admin_request scrape = {.path = "/metrics"};
 

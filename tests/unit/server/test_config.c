@@ -1,4 +1,5 @@
-/* zoo.cfg: every class of key, every complaint with its line. */
+/* Tests of zoo.cfg parsing: every class of key, and every error with its line
+ * number. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +14,7 @@
 
 #define BASE CONFIG_BASE
 
-Test(server_config, bare_start_is_safe_and_complete)
+Test(server_config, defaults_without_a_config_file_are_safe)
 {
     struct config config;
 
@@ -30,10 +31,10 @@ Test(server_config, bare_start_is_safe_and_complete)
     cr_expect_not(config_four_letter_allowed(&config, "wchc"));
     cr_expect_null(config.super_digest);
     config_deinit(&config);
-    config_deinit(&config); /* twice is fine */
+    config_deinit(&config); /* a second call is safe */
 }
 
-Test(server_config, file_starts_from_zookeepers_defaults)
+Test(server_config, config_file_uses_zookeepers_defaults)
 {
     struct config config = {0};
 
@@ -52,7 +53,7 @@ Test(server_config, file_starts_from_zookeepers_defaults)
     config_deinit(&config);
 }
 
-Test(server_config, what_clients_may_write_they_may_read)
+Test(server_config, reply_size_limit_grows_with_jute_maxbuffer)
 {
     struct config config = {0};
 
@@ -82,7 +83,7 @@ Test(server_config, srvr_is_allowed_whatever_the_whitelist_says)
     }
 }
 
-Test(server_config, second_reading_forgets_the_first)
+Test(server_config, parsing_again_discards_the_previous_settings)
 {
     struct config config;
 
@@ -95,7 +96,7 @@ Test(server_config, second_reading_forgets_the_first)
     config_deinit(&config);
 }
 
-Test(server_config, working_keys_reach_their_fields)
+Test(server_config, supported_keys_set_their_fields)
 {
     struct config config = {0};
 
@@ -164,7 +165,7 @@ Test(server_config, restart_wait_is_enabled_without_init_limit)
     config_deinit(&config);
 }
 
-Test(server_config, properties_syntax_is_javas)
+Test(server_config, java_properties_syntax_is_accepted)
 {
     struct config config = {0};
     static const char text[] = "\xef\xbb\xbf# a comment \\\r\n"
@@ -186,7 +187,7 @@ Test(server_config, properties_syntax_is_javas)
     config_deinit(&config);
 }
 
-Test(server_config, broken_syntax_is_named_with_its_line)
+Test(server_config, syntax_error_is_reported_with_its_line_number)
 {
     struct config config = {0};
     static const char zero[] = BASE "tickTime=2\0 000\n";
@@ -236,7 +237,7 @@ struct case_of_value {
     const char *line, *reports;
 };
 
-Test(server_config, wrong_values_name_key_value_and_line)
+Test(server_config, invalid_value_is_reported_with_its_key_and_line)
 {
     static const struct case_of_value cases[] = {
         {"tickTime=0", "E z:3: tickTime: 0 is not between 1 and 3600000\n"},
@@ -288,9 +289,9 @@ Test(server_config, wrong_values_name_key_value_and_line)
     }
 }
 
-/* What weakens security, durability or who decides stops the start when its
- * value turns it on, and only then. */
-Test(server_config, refused_keys_stop_the_start_only_when_on)
+/* An unsupported key that affects security, durability or quorums prevents
+ * startup only if its value enables the feature. */
+Test(server_config, unsupported_key_is_an_error_only_when_enabled)
 {
     static const char *const on[] = {
         "DigestAuthenticationProvider.digestAlg=SHA-256",
@@ -319,7 +320,7 @@ Test(server_config, refused_keys_stop_the_start_only_when_on)
     config_deinit(&config);
 }
 
-Test(server_config, sasl_between_servers_names_what_takes_its_place)
+Test(server_config, quorum_sasl_error_suggests_alternatives)
 {
     config_rig_expect(
         BASE "quorum.auth.enableSasl=true\n",
@@ -327,7 +328,7 @@ Test(server_config, sasl_between_servers_names_what_takes_its_place)
         "or sslQuorum to authenticate servers\n");
 }
 
-Test(server_config, keys_without_effect_yet_are_warned_of_once)
+Test(server_config, each_key_without_effect_causes_one_warning)
 {
     struct config config = {0};
 
@@ -363,7 +364,7 @@ Test(server_config, keys_without_effect_yet_are_warned_of_once)
     config_deinit(&config);
 }
 
-Test(server_config, http_is_on_for_this_machine_only)
+Test(server_config, admin_server_is_enabled_by_default_on_port_8080)
 {
     struct config config = {0};
 
@@ -383,7 +384,7 @@ Test(server_config, http_is_on_for_this_machine_only)
                       "E z:3: admin.commandURL must begin with /\n");
 }
 
-Test(server_config, keys_without_a_meaning_are_collected)
+Test(server_config, irrelevant_keys_are_accepted_and_listed_as_ignored)
 {
     struct config config = {0};
 
@@ -415,7 +416,7 @@ Test(server_config, unknown_keys_get_a_suggestion)
                       "E z:3: invalid characters in key k?y\n");
 }
 
-Test(server_config, last_of_two_counts_and_is_told)
+Test(server_config, duplicate_key_warns_and_the_last_value_wins)
 {
     struct config config = {0};
     struct buf said;
@@ -432,7 +433,7 @@ Test(server_config, last_of_two_counts_and_is_told)
     config_deinit(&config);
 }
 
-Test(server_config, risky_settings_warn_at_each_start)
+Test(server_config, risky_settings_cause_warnings)
 {
     config_rig_expect(BASE "forceSync=no\nskipACL=yes\n",
                       "W z:3: forceSync=no: acknowledged writes can be lost in "
@@ -469,7 +470,7 @@ Test(server_config, one_server_line_is_a_standalone_server)
 #define SERVER_FORM \
     " (expected HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])\n"
 
-Test(server_config, broken_server_lines_say_what_is_wrong)
+Test(server_config, invalid_server_line_is_reported_with_the_cause)
 {
     static const struct case_of_value cases[] = {
         {"server.1=", "E z:3: server.1: server address is empty" SERVER_FORM},
@@ -503,7 +504,7 @@ Test(server_config, broken_server_lines_say_what_is_wrong)
         "E z:4: server.01: server ID 1 is already defined at z:3\n");
 }
 
-/* A secret is in no message and in no print-out. */
+/* Secrets appear neither in messages nor in the printed configuration. */
 Test(server_config, secrets_are_never_shown)
 {
     struct config config = {0};
@@ -531,7 +532,7 @@ Test(server_config, secrets_are_never_shown)
     config_deinit(&config);
 }
 
-/* What --check-config prints is a zoo.cfg that means the same. */
+/* The output of --check-config is an equivalent zoo.cfg. */
 Test(server_config, printed_settings_read_back_the_same)
 {
     struct config config = {0}, again = {0};
@@ -556,7 +557,7 @@ Test(server_config, printed_settings_read_back_the_same)
     config_deinit(&again);
 }
 
-Test(server_config, limits_of_the_text_are_errors)
+Test(server_config, oversized_files_keys_and_values_are_rejected)
 {
     struct config config = {0};
     struct buf text = {0}, said = {0};
@@ -606,7 +607,7 @@ Test(server_config, limits_of_the_text_are_errors)
 
 /* Every key of the table is found under its own name, and no two rows have the
  * same one. */
-Test(server_config, table_is_consistent)
+Test(server_config, key_table_is_consistent)
 {
     size_t count;
     const struct config_key *keys = config_keys(&count);
@@ -630,7 +631,7 @@ Test(server_config, table_is_consistent)
     }
 }
 
-Test(server_config, myid_must_be_the_servers)
+Test(server_config, myid_must_match_the_server_line)
 {
     char dir[64], file[128], myid[128];
     struct config config = {0};
@@ -676,7 +677,7 @@ Test(server_config, myid_must_be_the_servers)
     config_deinit(&config);
 }
 
-Test(server_config, administrators_are_named_as_in_acls)
+Test(server_config, administrators_are_parsed_as_acl_identities)
 {
     struct config config = {0};
 

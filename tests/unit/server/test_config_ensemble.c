@@ -1,6 +1,5 @@
-/* Ensembles in a zoo.cfg: who the servers are, and what they may not say. What
- * is read from myid and dynamicConfigFile is in
- * tests/system/server/test_config.py. */
+/* Tests of the ensemble settings in zoo.cfg. The tests that read myid and
+ * dynamicConfigFile are in tests/system/server/test_config.py. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -37,7 +36,7 @@ static void expect_members(const struct config *config, const char *text)
     buf_deinit(&members);
 }
 
-Test(server_config_ensemble, servers_are_members_by_rising_id)
+Test(server_config_ensemble, server_lines_are_sorted_by_id)
 {
     struct config config = {0};
 
@@ -68,7 +67,7 @@ Test(server_config_ensemble, servers_are_members_by_rising_id)
 }
 
 /* StatefulSets number their pods from 0. */
-Test(server_config_ensemble, numbers_begin_with_zero)
+Test(server_config_ensemble, server_id_zero_is_accepted)
 {
     struct config config = {0};
 
@@ -83,7 +82,7 @@ Test(server_config_ensemble, numbers_begin_with_zero)
     config_deinit(&config);
 }
 
-Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
+Test(server_config_ensemble, single_voter_ensemble_requires_standalone_disabled)
 {
     static const struct case_of_lines cases[] = {
         {"server.1=a:1:2\nserver.2=b:1:2:observer",
@@ -118,7 +117,7 @@ Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
     config_deinit(&config);
 }
 
-Test(server_config_ensemble, voters_that_help_nobody_are_told)
+Test(server_config_ensemble, even_number_of_voters_causes_a_warning)
 {
     static const struct case_of_lines cases[] = {
         {"server.1=a:1:2\nserver.2=b:1:2", TWO},
@@ -134,8 +133,8 @@ Test(server_config_ensemble, voters_that_help_nobody_are_told)
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
 }
 
-/* As ZooKeeper, which needs both as soon as there are several voters. */
-Test(server_config_ensemble, limits_must_be_given)
+/* ZooKeeper also requires both limits if there are several voters. */
+Test(server_config_ensemble, ensemble_requires_init_limit_and_sync_limit)
 {
     config_rig_expect(CONFIG_BASE "server.1=a:1:2\nserver.2=b:1:2\n",
                       TWO "E z: initLimit must be set for an ensemble (for "
@@ -146,7 +145,7 @@ Test(server_config_ensemble, limits_must_be_given)
 
 #define PAIR "server.1=a:1:2\nserver.2=b:1:2\n"
 
-Test(server_config_ensemble, settings_that_break_one_are_refused)
+Test(server_config_ensemble, invalid_ensemble_settings_are_rejected)
 {
     static const struct case_of_lines cases[] = {
         {PAIR "jute.maxbuffer=67108864", TWO},
@@ -176,7 +175,7 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
 }
 
-Test(server_config_ensemble, doubles_name_both_lines)
+Test(server_config_ensemble, duplicate_id_or_port_is_reported_with_both_lines)
 {
     static const struct case_of_lines cases[] = {
         {"server.1=a:1:2\nserver.2=b:1:2\nserver.1=c:1:2",
@@ -202,7 +201,7 @@ Test(server_config_ensemble, doubles_name_both_lines)
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
 }
 
-Test(server_config_ensemble, sixty_four_members_are_the_most)
+Test(server_config_ensemble, more_than_64_servers_are_rejected)
 {
     struct config config = {0};
     struct buf text = {0}, said = {0};
@@ -227,7 +226,7 @@ Test(server_config_ensemble, sixty_four_members_are_the_most)
     config_deinit(&config);
 }
 
-Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
+Test(server_config_ensemble, ensemble_keys_set_their_fields)
 {
     struct config config = {0};
 
@@ -249,9 +248,9 @@ Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
     config_deinit(&config);
 }
 
-/* The version of the membership is the end of the file's name, as ZooKeeper's
+/* The membership version is the suffix of the file name, as ZooKeeper's
  * reconfig writes it. */
-Test(server_config_ensemble, dynamic_file_holds_all_servers)
+Test(server_config_ensemble, server_lines_are_not_allowed_with_a_dynamic_file)
 {
     struct config config = {0};
 
@@ -296,7 +295,7 @@ Test(server_config_ensemble, printed_members_read_back_the_same)
     config_deinit(&again);
 }
 
-Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
+Test(server_config_ensemble, rewrite_replaces_server_lines_with_a_dynamic_file)
 {
     static const struct {
         const char *before, *after;
@@ -304,7 +303,8 @@ Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
         {"a=1\nserver.1=a:1:2\n# b\npeerType=observer\nc=2", "a=1\n# b\nc=2\n"},
         {"clientPort=2181\nclientPortAddress=h\nd=1", "d=1\n"},
         {"clientPort=2182\r\nserver.1=\\\r\n a:1:2\r\n", "clientPort=2182\r\n"},
-        /* A remark does not go on, nor does a line that ends in two. */
+        /* Neither a comment nor a line that ends in two backslashes continues
+         * on the next line. */
         {"# C:\\\nserver.1=a:1:2\n", "# C:\\\n"},
         {"a=C:\\\\\nserver.1=a:1:2\n", "a=C:\\\\\n"},
         {"a=1,\\\nserver.1\n", "a=1,\\\nserver.1\n"},
@@ -333,8 +333,9 @@ Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
     server_line_deinit(&own);
 }
 
-/* From 3.10 on their lines name a port for TLS, too, perhaps the only one. */
-Test(server_config_ensemble, lines_of_zookeeper_servers_are_taken_as_they_are)
+/* Since ZooKeeper 3.10, a server line can include a TLS client port, which may
+ * be its only client port. */
+Test(server_config_ensemble, migrate_from_accepts_zookeeper_server_lines)
 {
     static const char *const lines[] = {
         "a:1:2",
@@ -360,8 +361,8 @@ Test(server_config_ensemble, lines_of_zookeeper_servers_are_taken_as_they_are)
     }
 }
 
-/* 0.0.0.0 said so in a line that is gone. */
-Test(server_config_ensemble, ports_stay_open_on_all_addresses)
+/* The server line that specified 0.0.0.0 is removed by the rewrite. */
+Test(server_config_ensemble, rewrite_preserves_listening_on_all_addresses)
 {
     struct server_line own = {0};
     struct buf out = {0};

@@ -1,5 +1,5 @@
-/* The zoo.cfg that people have already: each of these forms is taken, with no
- * more said of it than what has no effect yet. */
+/* Tests that existing zoo.cfg files are accepted, with warnings only for
+ * settings that have no effect. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -8,8 +8,8 @@
 #include "config_rig.h"
 #include "server/config/config_internal.h"
 
-/* As ZooKeeper's zoo_sample.cfg, which Debian installs, too. */
-Test(server_config_found, sample)
+/* The text follows ZooKeeper's zoo_sample.cfg, which Debian also installs. */
+Test(server_config_found, zookeepers_sample_config_is_accepted)
 {
     struct config config = {0};
 
@@ -31,8 +31,8 @@ Test(server_config_found, sample)
     config_deinit(&config);
 }
 
-/* What the official container image writes from its environment. */
-Test(server_config_found, container)
+/* The official container image generates this text from its environment. */
+Test(server_config_found, official_container_image_config_is_accepted)
 {
     static const char text[] = "dataDir=/data\ndataLogDir=/datalog\n"
                                "tickTime=2000\ninitLimit=5\nsyncLimit=2\n"
@@ -53,7 +53,7 @@ Test(server_config_found, container)
     config_deinit(&config);
 }
 
-Test(server_config_found, zookeeper_takes_these_values)
+Test(server_config_found, value_spellings_that_zookeeper_allows_are_accepted)
 {
     struct config config = {0};
 
@@ -73,7 +73,8 @@ Test(server_config_found, zookeeper_takes_these_values)
     config_deinit(&config);
 }
 
-/* Keys of ZooKeeper's code, and the names that its manual has for some. */
+/* These keys come from ZooKeeper's code, or are the names that its manual
+ * uses. */
 Test(server_config_found, zookeepers_keys_are_known)
 {
     static const char *const keys[] = {
@@ -107,8 +108,9 @@ Test(server_config_found, zookeepers_keys_are_known)
         "E z:3: " key ": ZooKeeper recognizes only yes or no for this key " \
         "and would treat \"" given "\" as " means "; use " word " instead\n")
 
-/* In ZooKeeper forceSync=false syncs, and skipACL=true checks every ACL. */
-Test(server_config_found, words_that_mean_the_opposite_in_zookeeper)
+/* In ZooKeeper, forceSync=false still syncs, and skipACL=true still checks
+ * every ACL. */
+Test(server_config_found, booleans_that_zookeeper_would_invert_are_rejected)
 {
     struct config config = {0};
     struct buf printed = {0};

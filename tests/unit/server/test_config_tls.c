@@ -1,4 +1,5 @@
-/* The keys ssl.* and the contexts that follow from them. */
+/* Tests of the ssl.* keys and of the TLS contexts that are created from
+ * them. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -12,7 +13,7 @@
 
 #define BASE CONFIG_BASE
 
-Test(server_config_tls, clients_and_servers_have_keys_of_their_own)
+Test(server_config_tls, client_and_quorum_tls_settings_are_independent)
 {
     struct config config = {0};
 
@@ -41,7 +42,7 @@ Test(server_config_tls, clients_and_servers_have_keys_of_their_own)
     config_deinit(&config);
 }
 
-Test(server_config_tls, names_are_switched_off_by_one_key)
+Test(server_config_tls, one_key_disables_both_hostname_checks)
 {
     struct config config = {0};
 
@@ -58,7 +59,7 @@ Test(server_config_tls, names_are_switched_off_by_one_key)
     config_deinit(&config);
 }
 
-Test(server_config_tls, a_port_for_tls_alone_will_do)
+Test(server_config_tls, secure_client_port_does_not_require_client_port)
 {
     struct config config = {0};
     struct buf text = {0};
@@ -74,8 +75,7 @@ Test(server_config_tls, a_port_for_tls_alone_will_do)
     config_deinit(&config);
 }
 
-/* Who has set only what TLS needs gets no port without it. */
-Test(server_config_tls, no_port_is_open_that_nobody_asked_for)
+Test(server_config_tls, tls_only_configuration_opens_no_plaintext_port)
 {
     struct config config = {0};
     struct buf said = {0};
@@ -112,7 +112,7 @@ Test(server_config_tls, no_port_is_open_that_nobody_asked_for)
     config_deinit(&config);
 }
 
-Test(server_config_tls, wrong_values_name_key_and_cause)
+Test(server_config_tls, invalid_value_is_reported_with_its_key_and_cause)
 {
     static const struct {
         const char *line, *reports;
@@ -178,7 +178,7 @@ static void expect_context(const struct config *config, const char *reason)
     buf_deinit(&why);
 }
 
-Test(server_config_tls, context_needs_its_files)
+Test(server_config_tls, tls_context_requires_readable_key_and_trust_stores)
 {
     struct config config = {0};
     struct certificate own;
@@ -215,7 +215,7 @@ Test(server_config_tls, context_needs_its_files)
     (void)unlink(own.file);
 }
 
-Test(server_config_tls, stamp_changes_with_the_files)
+Test(server_config_tls, tls_files_hash_changes_when_a_file_changes)
 {
     struct config config = {0};
     struct certificate own;

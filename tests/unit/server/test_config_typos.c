@@ -1,5 +1,6 @@
-/* What people, editors and templates leave in a zoo.cfg: what surely was not
- * meant is refused with its cause, what may be meant is taken. */
+/* Tests of the mistakes that people, editors and templates leave in zoo.cfg. A
+ * value that is certainly wrong is rejected with the cause, and a value that
+ * may be intended is accepted. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -38,7 +39,7 @@ static void expect_each(const char *format, const struct slip *slips,
     " is relative to the working directory; use an absolute path, or " \
     "prefix it with ./ if this is intended\n"
 
-Test(server_config_slips, directories_are_those_that_were_meant)
+Test(server_config_slips, mistyped_directory_paths_are_reported)
 {
     static const struct slip slips[] = {
         {"\"/zk-none\"", "E z:2: dataDir: \"'/zk-none'\"" QUOTES},
@@ -86,7 +87,7 @@ Test(server_config_slips, directories_are_those_that_were_meant)
     cr_expect_not_null(config_path_typo("~/zk-none"));
 }
 
-Test(server_config_slips, other_values_name_the_cause_too)
+Test(server_config_slips, invalid_value_error_explains_the_likely_mistake)
 {
     static const struct slip slips[] = {
         {"clientPortAddress=\"::1\"",
@@ -114,7 +115,7 @@ Test(server_config_slips, other_values_name_the_cause_too)
     EXPECT_EACH(CONFIG_BASE "%s\n", slips);
 }
 
-Test(server_config_slips, unknown_keys_name_what_they_are)
+Test(server_config_slips, unknown_key_error_explains_the_syntax_mistake)
 {
     static const struct slip slips[] = {
         {"; a note", "E z:3: unknown key ;: comments must begin with #\n"},
@@ -202,7 +203,8 @@ Test(server_config_slips, suggests_nothing_for_unrelated_or_ambiguous_keys)
                       "E z:3: unknown key httpPort\n");
 }
 
-/* CONFIG_BASE with two bytes for each character. */
+/* Encodes CONFIG_BASE in UTF-16 after the byte order mark. Returns the
+ * length. */
 static size_t in_utf16(const char *mark, bool big, char *text)
 {
     size_t len = strlen(mark);
@@ -216,7 +218,7 @@ static size_t in_utf16(const char *mark, bool big, char *text)
     return len;
 }
 
-Test(server_config_slips, text_of_two_bytes_a_character_is_read)
+Test(server_config_slips, utf16_config_file_is_accepted)
 {
     static const struct {
         const char *mark;
@@ -240,7 +242,7 @@ Test(server_config_slips, text_of_two_bytes_a_character_is_read)
     }
 }
 
-Test(server_config_slips, a_client_address_is_a_host_and_nothing_else)
+Test(server_config_slips, client_port_address_must_be_a_plain_host)
 {
     static const char *const good[][2] = {
         {"[::1]", "::1"},

@@ -1,4 +1,4 @@
-/* The timer for what the replica does a moment later. */
+/* Tests of the timer for work that the replica defers briefly. */
 #include <criterion/criterion.h>
 
 #include <event2/event.h>
@@ -22,7 +22,7 @@ static void end(void)
 
 TestSuite(due, .init = begin, .fini = end, .timeout = 10);
 
-Test(due, comes_once)
+Test(due, timer_fires_once)
 {
     deferred_timer_set(&due, 1002, 1000);
     cr_assert_not(deferred_timer_consume(&due));
@@ -31,15 +31,15 @@ Test(due, comes_once)
     cr_assert_not(deferred_timer_consume(&due));
 }
 
-Test(due, does_not_come_when_it_is_not_wanted)
+Test(due, setting_a_deadline_of_zero_cancels_the_timer)
 {
     deferred_timer_set(&due, 1002, 1000);
     deferred_timer_set(&due, 0, 1001);
     cr_assert_eq(event_base_get_num_events(base, EVENT_BASE_COUNT_ADDED), 0);
 }
 
-/* When it came, the time may not be there by the loop's own clock. */
-Test(due, comes_again_for_the_same_time)
+/* The timer may fire before the loop's own clock has reached the deadline. */
+Test(due, timer_can_be_rearmed_for_the_same_deadline)
 {
     deferred_timer_set(&due, 1002, 1000);
     cr_assert_eq(event_base_loop(base, EVLOOP_ONCE), 0);

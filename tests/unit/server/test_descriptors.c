@@ -1,11 +1,12 @@
-/* Nobody but the store gets its descriptors. */
+/* Tests that connections cannot use up the store's file descriptors. */
 #include <criterion/criterion.h>
 #include <sys/resource.h>
 
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
 
-/* The shares of a process with this limit; *all gets their sum. */
+/* Returns the descriptor budgets of a process with this limit, and stores their
+ * sum in *all. */
 static struct descriptors share(const struct config *config, rlim_t limit,
                                 size_t *all)
 {
@@ -24,7 +25,7 @@ static struct descriptors share(const struct config *config, rlim_t limit,
     return shares;
 }
 
-Test(descriptors, the_store_has_its_own)
+Test(descriptors, descriptors_are_reserved_for_the_store)
 {
     static const rlim_t limits[] = {64, 128, 400, 1024, 4096, 20000};
     struct config config = {.admin = {.enabled = true, .metrics_port = 7000}};
@@ -46,7 +47,7 @@ Test(descriptors, the_store_has_its_own)
     }
 }
 
-Test(descriptors, clients_have_what_http_does_not_need)
+Test(descriptors, clients_get_the_descriptors_that_http_does_not_need)
 {
     struct config config = {0};
     size_t all;

@@ -15,10 +15,10 @@ static void run_again(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    (void)event_base_loop(arg, EVLOOP_ONCE); /* it may not be called here */
+    (void)event_base_loop(arg, EVLOOP_ONCE); /* an invalid reentrant call */
 }
 
-Test(event_log, what_libevent_says_is_a_line_of_the_log)
+Test(event_log, libevent_warning_is_written_to_the_log)
 {
     static const struct timeval now = {0, 0};
     struct event_base *base;

@@ -1,4 +1,4 @@
-/* A jaas.conf, and what it means for clients' SASL. */
+/* Tests of jaas.conf parsing and of the resulting SASL settings for clients. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -10,7 +10,8 @@
 #define DIGEST "org.apache.zookeeper.server.auth.DigestLoginModule required\n"
 #define KERBEROS "com.sun.security.auth.module.Krb5LoginModule required\n"
 
-/* "SECTION CLASS name=value ...\n" of each module, or "LINE: error". */
+/* Expects "SECTION CLASS name=value ...\n" for each module, or "LINE:
+ * error". */
 static void expect(const char *text, const char *lines)
 {
     struct jaas jaas;
@@ -36,7 +37,7 @@ static void expect(const char *text, const char *lines)
     jaas_deinit(&jaas);
 }
 
-Test(server_jaas, is_read_as_java_reads_it)
+Test(server_jaas, jaas_file_is_parsed_as_in_java)
 {
     expect("", "");
     expect("/* a\nb */ Server { // c\n M1 required a=b c=\"d e\"\nf_g=\"\";\n"
@@ -49,8 +50,8 @@ Test(server_jaas, is_read_as_java_reads_it)
            "7 u=\xc3\xa9\n");
 }
 
-/* No message has any text of the file: it could be a password. */
-Test(server_jaas, faults_have_a_line_and_a_cause)
+/* Error messages never quote the file, because the text could be a password. */
+Test(server_jaas, syntax_error_is_reported_with_its_line_and_cause)
 {
     expect("Server {\nM required\nuser_a=\"b\"\n};",
            "4: missing ; at the end of the login module");
@@ -85,7 +86,8 @@ Test(server_jaas, faults_have_a_line_and_a_cause)
     expect("S;", "1: expected { after the section name");
 }
 
-/* Reports, as config_rig_expect(), of the jaas.conf "z". */
+/* Parses text as the jaas.conf "z", and checks the errors and warnings as
+ * config_rig_expect() does. */
 static void take(struct config *config, const char *text, const char *reports)
 {
     struct buf said = {0};
@@ -109,7 +111,7 @@ static void take_once(const char *text, const char *reports)
     config_deinit(&config);
 }
 
-Test(server_jaas, is_read_as_it_was_saved)
+Test(server_jaas, byte_order_mark_and_carriage_returns_are_accepted)
 {
     struct config config = {0};
 
@@ -126,7 +128,7 @@ Test(server_jaas, is_read_as_it_was_saved)
               "double quotes\n");
 }
 
-Test(server_jaas, the_section_of_the_server_counts)
+Test(server_jaas, only_the_server_section_defines_users)
 {
     struct config config = {0};
 
@@ -148,8 +150,8 @@ Test(server_jaas, the_section_of_the_server_counts)
     config_deinit(&config);
 }
 
-/* Guides for Kafka have its own module there. */
-Test(server_jaas, users_count_whatever_the_module_is_called)
+/* Kafka guides put Kafka's own login module in this section. */
+Test(server_jaas, users_are_read_regardless_of_the_login_module_class)
 {
     struct config config = {0};
 
@@ -166,8 +168,8 @@ Test(server_jaas, users_count_whatever_the_module_is_called)
     config_deinit(&config);
 }
 
-/* Some 100,000 names: comparing each with all others would take a minute. */
-Test(server_jaas, as_many_users_and_sections_as_fit)
+/* With about 100,000 names, a quadratic search would take a minute. */
+Test(server_jaas, large_file_with_many_users_and_sections_is_parsed)
 {
     struct config config = {0};
     struct buf text = {0};
@@ -190,7 +192,7 @@ Test(server_jaas, as_many_users_and_sections_as_fit)
     buf_deinit(&text);
 }
 
-Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
+Test(server_jaas, kerberos_requires_a_valid_principal_and_keytab)
 {
     struct config config = {0};
 
@@ -210,13 +212,13 @@ Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
     take_once("Server{" KERBEROS "useKeyTab=true keyTab=\"/none/k\" "
               "principal=\"zookeeper/h@R\";};",
               "E z:1: cannot read keyTab /none/k: No such file or directory\n");
-    config.sasl.remove_realm = true; /* of krb5.conf's default realm */
+    config.sasl.remove_realm = true; /* krb5.conf's default realm applies */
     take(&config,
          "Server{" KERBEROS "useKeyTab=true principal=\"zookeeper/h\";};", "");
     config_deinit(&config);
 }
 
-Test(server_jaas, misspelt_options_are_named)
+Test(server_jaas, misspelled_options_cause_warnings)
 {
     take_once("Server{\n" DIGEST "user_bob=\"1\" usr_al=\"2\" User_c=\"3\" "
               "username=d;};",
@@ -232,7 +234,7 @@ Test(server_jaas, misspelt_options_are_named)
               "effect\n");
 }
 
-Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
+Test(server_jaas, file_without_usable_credentials_is_rejected_with_the_cause)
 {
     take_once("KafkaServer{a.b required;};",
               "E z: section Server is missing or has no login module (set "
@@ -256,7 +258,7 @@ Test(server_jaas, super_password_needs_no_other_user)
     config_deinit(&config);
 }
 
-Test(server_jaas, keys_need_one_another)
+Test(server_jaas, inconsistent_authentication_settings_are_reported)
 {
     struct config config = {0};
 

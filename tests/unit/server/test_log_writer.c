@@ -1,5 +1,5 @@
-/* The log's own thread: each case is a process of its own whose standard error
- * the test holds the other end of. */
+/* Tests of the log writer thread. Each case runs in a separate process, and the
+ * test reads that process's standard error. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -18,20 +18,20 @@
 #include "server/log/log_writer.h"
 #include "server/process/bus_error.h"
 
-#define LINES 40000 /* more than any pipe and the queue have room for */
+#define LINES 40000 /* more than any pipe and the queue can hold */
 
 TestSuite(log_writer, .timeout = 120);
 
 struct child {
     pid_t pid;
-    int log; /* what it writes there */
+    int log; /* reads the child's standard error */
 };
 
 static void make_ends(int kind, int ends[2])
 {
     if (kind == 0) {
         cr_assert_eq(pipe2(ends, O_CLOEXEC), 0);
-    } else if (kind == 1) { /* as journald's */
+    } else if (kind == 1) { /* a socket, as with journald */
         cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends),
                      0);
     } else if (kind == 2) {
@@ -43,7 +43,7 @@ static void make_ends(int kind, int ends[2])
         cr_assert_eq(tcgetattr(ends[1], &raw), 0);
         cfmakeraw(&raw);
         cr_assert_eq(tcsetattr(ends[1], TCSANOW, &raw), 0);
-    } else { /* as somebody left it who writes there, too */
+    } else { /* a pipe that another writer has made nonblocking */
         cr_assert_eq(pipe2(ends, O_CLOEXEC), 0);
         cr_assert_eq(fcntl(ends[1], F_SETFL, O_NONBLOCK), 0);
     }
@@ -80,7 +80,7 @@ static int end(const struct child *child)
     return status;
 }
 
-/* Up to the end, as text. */
+/* Reads the child's log until EOF into a NUL-terminated buffer. */
 static void read_log(const struct child *child, struct buf *text)
 {
     ssize_t len;
@@ -93,7 +93,7 @@ static void read_log(const struct child *child, struct buf *text)
     (void)close(child->log);
 }
 
-static int ready[2]; /* the child says that it went on */
+static int ready[2]; /* the child signals that it was not blocked */
 
 static void log_much(void)
 {
@@ -101,11 +101,11 @@ static void log_much(void)
         log_event(LOG_DEBUG, "much", "n=%d", i);
     }
     CHECK(write(ready[1], "", 1) == 1);
-    CHECK(read(ready[1], &(char){0}, 1) == 1); /* somebody reads again */
+    CHECK(read(ready[1], &(char){0}, 1) == 1); /* wait for the reader */
     log_flush();
 }
 
-/* The number behind key in a line; -1: it has none. */
+/* Returns the number after `key` in a line, or -1 if the key is absent. */
 static long number(const char *line, const char *end, const char *key)
 {
     const char *at = memmem(line, (size_t)(end - line), key, strlen(key));
@@ -113,7 +113,8 @@ static long number(const char *line, const char *end, const char *key)
     return at == NULL ? -1 : strtol(at + strlen(key), NULL, 10);
 }
 
-/* Each number once and in its order, or counted where it is missing. */
+/* Checks that each line appears once and in order, or is counted as lost at its
+ * position. */
 static void expect_all_accounted_for(const char *text)
 {
     long next = 0, lost = 0;
@@ -138,8 +139,8 @@ static void expect_all_accounted_for(const char *text)
     cr_assert_gt(lost, 0);
 }
 
-/* Without a thread of its own the log would stop the child for ever. */
-Test(log_writer, nobody_waits_for_who_does_not_read)
+/* Without the writer thread, logging would block the child forever. */
+Test(log_writer, stalled_reader_does_not_block_logging)
 {
     for (int kind = 0; kind < 4; kind++) {
         struct buf text = {0};
@@ -183,8 +184,8 @@ static void read_cut_file(void)
     (void)*mapped;
 }
 
-/* The last lines of a log are those that say why. */
-Test(log_writer, the_last_words_come_out_behind_the_lines_before)
+/* The last lines of the log must explain why the process terminated. */
+Test(log_writer, fatal_error_is_logged_after_the_queued_lines)
 {
     const struct {
         void (*what)(void);
@@ -219,7 +220,8 @@ Test(log_writer, the_last_words_come_out_behind_the_lines_before)
     }
 }
 
-/* qemu reports a deadly signal there, and would wait for room in the pipe. */
+/* Closes standard error, because qemu reports a fatal signal there and would
+ * block on the full pipe. */
 static void close_log(int number)
 {
     (void)number;
@@ -228,14 +230,14 @@ static void close_log(int number)
 
 static void log_much_and_fail(void)
 {
-    (void)signal(SIGABRT, close_log); /* abort() ends the process after it */
+    (void)signal(SIGABRT, close_log); /* abort() still terminates the process */
     for (int i = 0; i < LINES; i++) {
         log_event(LOG_DEBUG, "much", "n=%d", i);
     }
     fail_check();
 }
 
-Test(log_writer, an_end_does_not_wait_for_who_does_not_read)
+Test(log_writer, stalled_reader_does_not_block_an_abort)
 {
     struct child child = begin(0, log_much_and_fail);
     int status = end(&child); /* nothing was read */
@@ -270,8 +272,8 @@ static void expect_lines(const char *name, const char *lines)
     }
 }
 
-/* As logrotate does it, and as it does it with copytruncate. */
-Test(log_writer, a_file_that_was_moved_is_opened_anew)
+/* Simulates logrotate, first with a rename and then with copytruncate. */
+Test(log_writer, log_file_is_reopened_after_rotation)
 {
     char path[64], moved[64];
 
@@ -296,7 +298,7 @@ Test(log_writer, a_file_that_was_moved_is_opened_anew)
     cr_assert_eq(unlink(path), 0);
     cr_assert_eq(unlink(moved), 0);
     cr_assert_eq(rmdir(directory), 0);
-    /* The directory is gone: the old file is better than none. */
+    /* The directory no longer exists, so the writer keeps the old file open. */
     log_writer_reopen();
     log_flush();
     cr_assert_neq(fcntl(STDERR_FILENO, F_GETFD), -1);

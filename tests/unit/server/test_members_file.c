@@ -1,4 +1,4 @@
-/* The files that a change of the members leaves beside the zoo.cfg. */
+/* Tests of the files that a membership change writes next to zoo.cfg. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@ static char said[1024]; /* the last line of the log */
 static int renames_left = -1;
 static const char *members = ONE TWO "version=10000002f";
 
-/* What the replica has of the members. */
+/* Stands in for the replica, and returns its last membership change. */
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
                                  struct slice *text)
 {
@@ -36,7 +36,8 @@ bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
     return true;
 }
 
-/* The process ends before one of them, as if it was killed. */
+/* Overrides rename() so that the process can exit before a chosen call, as if
+ * it had been killed. */
 int rename(const char *from, const char *to)
 {
     if (renames_left == 0) {
@@ -72,7 +73,7 @@ static void put(const char *name, const char *text)
     cr_assert_eq(fclose(file), 0);
 }
 
-/* "": there is none. */
+/* Returns the file's contents, or "" if the file does not exist. */
 static const char *get(const char *name)
 {
     static char text[2048];
@@ -122,7 +123,7 @@ static void end(void)
 
 TestSuite(server_members_file, .init = begin, .fini = end, .timeout = 120);
 
-/* A server starts with this zoo.cfg, and hears of the change. */
+/* Simulates a server that starts with this zoo.cfg and learns of the change. */
 static void start(const char *name)
 {
     struct config config;
@@ -136,7 +137,8 @@ static void start(const char *name)
     config_deinit(&config);
 }
 
-/* As server/members.c: our own line stays when we are removed. */
+/* Applies a membership change. As in server/members.c, a removed server keeps
+ * its own line. */
 static void change(const struct member_list *list)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, list->count + 1);
@@ -173,7 +175,7 @@ static void expect_written(void)
     expect("zoo.cfg", text);
 }
 
-Test(server_members_file, are_written_once)
+Test(server_members_file, membership_files_are_written_only_once)
 {
     struct stat stat_;
     char before[512];
@@ -186,14 +188,15 @@ Test(server_members_file, are_written_once)
     expect("zoo.cfg.bak", before);
     cr_assert_eq(stat(path("zoo.cfg.bak"), &stat_), 0);
     cr_expect_eq(stat_.st_mode & 0777, 0640);
-    /* The next start reads them, and has nothing to write. */
+    /* The next start reads the files and has nothing to write. */
     said[0] = '\0';
     start("zoo.cfg");
     cr_expect_null(strstr(said, "event=members"), "%s", said);
 }
 
-/* Its first line may be one of those that go. */
-Test(server_members_file, are_written_for_a_zoo_cfg_with_a_mark)
+/* The first line, which follows the byte order mark, is one of the lines that
+ * are removed. */
+Test(server_members_file, zoo_cfg_with_a_byte_order_mark_is_rewritten)
 {
     char text[512];
 
@@ -212,7 +215,7 @@ Test(server_members_file, are_written_for_a_zoo_cfg_with_a_mark)
     expect("zoo.cfg", text);
 }
 
-Test(server_members_file, are_written_where_a_link_leads)
+Test(server_members_file, files_are_written_next_to_the_symlink_target)
 {
     cr_assert_eq(mkdir(path("etc"), 0700), 0);
     cr_assert_eq(symlink("../zoo.cfg", path("etc/link.cfg")), 0);
@@ -221,13 +224,13 @@ Test(server_members_file, are_written_where_a_link_leads)
     expect("etc/link.cfg.bak", "");
 }
 
-Test(server_members_file, leave_all_as_it_was_where_nothing_may_be_written)
+Test(server_members_file, read_only_directory_is_logged_and_left_unchanged)
 {
     char before[512];
 
     (void)snprintf(before, sizeof(before), "%s", get("zoo.cfg"));
     cr_assert_eq(chmod(dir, 0555), 0);
-    if (geteuid() == 0) { /* who may write anywhere */
+    if (geteuid() == 0) { /* root ignores permissions */
         cr_assert_eq(seteuid(NOBODY), 0);
     }
     start("zoo.cfg");
@@ -242,8 +245,8 @@ Test(server_members_file, leave_all_as_it_was_where_nothing_may_be_written)
     expect("zoo.cfg.dynamic.10000002f", "");
 }
 
-/* As in a container, whose data directory is a volume. */
-Test(server_members_file, stay_beside_the_data_where_zoo_cfg_is_read_only)
+/* This happens in a container whose data directory is a volume. */
+Test(server_members_file, members_are_saved_in_data_dir_if_config_is_read_only)
 {
     struct config config;
     char text[512];
@@ -269,7 +272,7 @@ Test(server_members_file, stay_beside_the_data_where_zoo_cfg_is_read_only)
     cr_assert_eq(chmod(dir, 0755), 0);
     expect("zoo.cfg", text);
     expect("data/members", "version=10000002f\n" ONE TWO);
-    /* The next start knows the others, whatever happens to the data. */
+    /* The next start knows the other servers even without the stored tree. */
     config_init(&config);
     cr_assert_eq(config_read(&config, path("zoo.cfg"), NULL), 0);
     cr_expect(config.ensemble);
@@ -280,7 +283,7 @@ Test(server_members_file, stay_beside_the_data_where_zoo_cfg_is_read_only)
     config_deinit(&config);
 }
 
-Test(server_members_file, survive_a_crash_between_any_two_of_them)
+Test(server_members_file, rewrite_completes_after_a_crash_before_any_rename)
 {
     int crashes = 0, status = 0;
 
@@ -296,9 +299,9 @@ Test(server_members_file, survive_a_crash_between_any_two_of_them)
         cr_assert(WIFEXITED(status));
         crashes += WEXITSTATUS(status) == 9 ? 1 : 0;
         cr_assert(WEXITSTATUS(status) == 9 || WEXITSTATUS(status) == 0);
-        start("zoo.cfg"); /* with whatever is there */
+        start("zoo.cfg"); /* restart with the files that remain */
         expect_written();
-        if (WEXITSTATUS(status) == 9) { /* the same from the beginning */
+        if (WEXITSTATUS(status) == 9) { /* restore the initial state */
             cr_assert_eq(unlink(path("zoo.cfg.dynamic.10000002f")), 0);
             cr_assert_eq(unlink(path("zoo.cfg.bak")), 0);
             put_config("zoo.cfg");
@@ -307,9 +310,10 @@ Test(server_members_file, survive_a_crash_between_any_two_of_them)
     cr_expect_eq(crashes, 3);
 }
 
-/* ---- each list that can be committed is read back */
+/* ---- every valid member list can be read back ---- */
 
-/* A server as an operator may name it; two of them may collide. */
+/* Returns a random server in a form that an operator could specify. Two results
+ * may have the same address. */
 static struct member draw_member(struct prng *prng, uint64_t id, bool voter,
                                  struct arena *arena)
 {
@@ -333,7 +337,7 @@ static struct member draw_member(struct prng *prng, uint64_t id, bool voter,
     return member;
 }
 
-/* One voter at least; groups now and then. */
+/* Returns a random list with at least one voter. Some lists have groups. */
 static struct member_list draw_list(struct prng *prng, struct arena *arena)
 {
     struct member_list list = {0};
@@ -368,7 +372,7 @@ static void expect_read_back(const struct member_list *list, const char *text,
     cr_assert_not_null(config_own_server_line(&config), "%s", text);
     cr_expect_eq(config.servers_count,
                  list->count + (members_find(list, 1) == NULL), "%s", text);
-    config.ensemble = true; /* shows one server, too */
+    config.ensemble = true; /* so that a single server is listed too */
     config_format_members(&config, &shown);
     cr_assert_null(members_text_parse(buf_bytes(&shown), arena, &back), "%s",
                    text);
@@ -385,7 +389,7 @@ static void expect_read_back(const struct member_list *list, const char *text,
     config_deinit(&config);
 }
 
-Test(server_members_file, of_any_list_are_read_back)
+Test(server_members_file, random_member_lists_are_read_back_unchanged)
 {
     struct arena *arena = arena_create(4096);
     struct prng prng;

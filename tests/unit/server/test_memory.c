@@ -1,4 +1,4 @@
-/* What cgroups allow, of files that the test writes. */
+/* Tests of cgroup memory limits, using files that the tests create. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,7 +50,7 @@ Test(server_memory, without_cgroups_there_is_no_limit)
     cr_assert_eq(memory_cgroup_max(root), UINT64_MAX);
 }
 
-Test(server_memory, the_least_of_all_groups_above_counts)
+Test(server_memory, lowest_limit_in_the_cgroup_hierarchy_applies)
 {
     put("proc/self/cgroup", "0::/system.slice/corral.service\n");
     put("sys/fs/cgroup/system.slice/corral.service/memory.max", "max\n");
@@ -61,8 +61,8 @@ Test(server_memory, the_least_of_all_groups_above_counts)
     cr_assert_eq(memory_cgroup_max(root), 536870912);
 }
 
-/* The path of version 1 is the host's, the mount the container's own. */
-Test(server_memory, a_container_has_its_group_at_the_top)
+/* With cgroup v1, the path is the host's, but the mount is the container's. */
+Test(server_memory, container_limit_is_read_from_the_cgroup_root)
 {
     put("proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n");
     put("sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456\n");
@@ -72,7 +72,7 @@ Test(server_memory, a_container_has_its_group_at_the_top)
     cr_assert_eq(memory_cgroup_max(root), 134217728);
 }
 
-Test(server_memory, a_limit_of_the_process_counts)
+Test(server_memory, usable_memory_does_not_exceed_physical_memory)
 {
     uint64_t all = memory_usable();
 
@@ -81,7 +81,7 @@ Test(server_memory, a_limit_of_the_process_counts)
                            (uint64_t)sysconf(_SC_PAGESIZE));
 }
 
-Test(server_memory, a_limit_has_room_for_the_longest_reply)
+Test(server_memory, default_memory_limit_exceeds_the_largest_reply)
 {
     cr_expect_eq(memory_limit(7, 4, 1 << 20), 7);
     cr_expect_eq(memory_limit(0, 1, 0), memory_usable());

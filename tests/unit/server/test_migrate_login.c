@@ -1,5 +1,5 @@
-/* migrateFrom.passwordFile: what is wrong with it is said before anything is
- * sent. The exchange itself needs ZooKeeper:
+/* Tests that problems with migrateFrom.passwordFile are reported before
+ * anything is sent. The exchange itself needs ZooKeeper, and is tested in
  * tests/system/ensemble/test_migrate.py. */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -53,7 +53,7 @@ static void refused(const char *path, const char *why)
     cr_expect_str_eq(link.why, said);
 }
 
-Test(migrate_login, what_is_wrong_with_the_file_is_named)
+Test(migrate_login, invalid_password_file_is_reported_with_the_cause)
 {
     static char line[66000];
 
@@ -71,7 +71,7 @@ Test(migrate_login, what_is_wrong_with_the_file_is_named)
 }
 
 /* GNU SASL would crash on each of these. */
-Test(migrate_login, tokens_that_do_not_parse_end_it)
+Test(migrate_login, malformed_sasl_challenge_fails_the_authentication)
 {
     static const char *const tokens[] = {"", "realm"};
 
@@ -103,7 +103,7 @@ static void take_line(void *warnings, struct slice line)
         memmem(line.ptr, line.len, said, sizeof(said) - 1) != NULL;
 }
 
-Test(migrate_login, a_password_that_is_missing_or_open_to_all_is_warned_of)
+Test(migrate_login, missing_or_world_readable_password_file_causes_a_warning)
 {
     struct config config = {0};
     char text[256];

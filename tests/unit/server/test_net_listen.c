@@ -1,5 +1,6 @@
-/* Where clients may connect. In this program "two.test" has two addresses, and
- * for IPv6 addresses of "half.test" nobody answers. */
+/* Tests of the addresses on which the server listens for clients. In this
+ * program, "two.test" has two addresses, and the IPv6 lookup of "half.test"
+ * hangs. */
 #include <criterion/criterion.h>
 
 #include <arpa/inet.h>
@@ -11,7 +12,7 @@
 #include "base/clock.h"
 #include "net_rig.h"
 
-static sem_t answer; /* what is asked of half.test waits for it */
+static sem_t answer; /* blocks the IPv6 lookup of half.test */
 
 int getaddrinfo(const char *name, const char *service,
                 const struct addrinfo *hints, struct addrinfo **found)
@@ -39,7 +40,7 @@ int getaddrinfo(const char *name, const char *service,
                     : libc("127.0.0.3", service, hints, &(*found)->ai_next);
 }
 
-/* False: nobody listens there. */
+/* Returns true if the server accepts a connection on this address. */
 static bool answers(struct loop *loop, const char *address)
 {
     struct sockaddr_in four = {.sin_family = AF_INET,
@@ -82,7 +83,7 @@ static bool has_six(void)
     return has;
 }
 
-Test(net_listen, one_family_without_an_answer_does_not_matter, .timeout = 30)
+Test(net_listen, hung_ipv6_lookup_does_not_block_listening, .timeout = 30)
 {
     char name[] = "half.test";
     struct loop *loop;
@@ -94,7 +95,7 @@ Test(net_listen, one_family_without_an_answer_does_not_matter, .timeout = 30)
     (void)sem_post(&answer);
 }
 
-Test(net_listen, any_address_means_both_families)
+Test(net_listen, wildcard_address_listens_on_ipv4_and_ipv6)
 {
     char any[][8] = {"0.0.0.0", "::"};
 
@@ -107,7 +108,7 @@ Test(net_listen, any_address_means_both_families)
     }
 }
 
-Test(net_listen, a_name_means_all_its_addresses_and_no_other)
+Test(net_listen, host_name_listens_on_exactly_its_addresses)
 {
     char name[] = "two.test";
     struct loop *loop = listen_on(name);

@@ -60,7 +60,7 @@ static const struct told *last(const struct loop *loop)
 
 /* ---- links ---- */
 
-Test(net_peer, the_mesh_comes_up_by_itself)
+Test(net_peer, all_servers_open_election_links_automatically)
 {
     struct loop *loops[] = {serve(3), serve(1), serve(2)};
 
@@ -76,7 +76,7 @@ Test(net_peer, the_mesh_comes_up_by_itself)
     }
 }
 
-Test(net_peer, a_server_that_comes_back_is_found_again)
+Test(net_peer, restarted_server_is_reconnected)
 {
     struct loop *three = serve(3);
 
@@ -88,7 +88,7 @@ Test(net_peer, a_server_that_comes_back_is_found_again)
     RIG_UNTIL(&rig, rig_told(three, UP, PEER_LINK_ELECTION, 1) == 2);
 }
 
-Test(net_peer, the_older_of_two_versions_is_spoken)
+Test(net_peer, link_uses_the_older_protocol_version)
 {
     struct loop *one = rig_server(&rig, 1), *two;
 
@@ -101,7 +101,7 @@ Test(net_peer, the_older_of_two_versions_is_spoken)
     cr_assert_eq(last(two)->version, 1);
 }
 
-Test(net_peer, a_quorum_link_is_dialled_when_asked_and_closed_unreported)
+Test(net_peer, closing_a_quorum_link_is_reported_only_at_the_other_end)
 {
     struct loop *one = serve(1), *two = serve(2);
 
@@ -113,29 +113,29 @@ Test(net_peer, a_quorum_link_is_dialled_when_asked_and_closed_unreported)
     cr_assert_eq(rig_told(one, DOWN, PEER_LINK_LEADER, 2), 0);
 }
 
-Test(net_peer, a_dial_that_comes_to_nothing_is_told)
+Test(net_peer, failed_connection_attempt_is_reported_once)
 {
     struct loop *one = serve(1);
 
     net_peer_connect(one->net, bit(2), NULL);
-    cr_assert_eq(one->told_count, 0); /* not from inside */
+    cr_assert_eq(one->told_count, 0); /* not reported during the call */
     RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_LEADER, 2) == 1);
     rig_run(&rig, 100);
     cr_assert_eq(one->told_count, 1);
 }
 
-Test(net_peer, a_dial_that_is_taken_back_is_not_told)
+Test(net_peer, canceled_connection_attempt_is_not_reported)
 {
     struct loop *one = serve(1), *two = serve(2);
 
-    net_peer_connect(one->net, bit(3), NULL); /* nobody is there */
+    net_peer_connect(one->net, bit(3), NULL); /* server 3 is not running */
     net_peer_connect(one->net, bit(2), NULL);
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_LEADER, 2) == 1);
     cr_assert_eq(rig_told(one, DOWN, PEER_LINK_LEADER, 3), 0);
     RIG_UNTIL(&rig, rig_told(two, UP, PEER_LINK_LEARNER, 1) == 1);
 }
 
-Test(net_peer, a_second_link_replaces_a_first_that_is_silent)
+Test(net_peer, new_link_replaces_an_unresponsive_link_from_the_same_server)
 {
     struct loop *one = serve(1);
     int first = raw_link(&rig, HELLO_QUORUM, 2, 1), second;
@@ -155,7 +155,7 @@ Test(net_peer, a_second_link_replaces_a_first_that_is_silent)
     (void)close(second);
 }
 
-Test(net_peer, no_second_link_replaces_a_first_that_works)
+Test(net_peer, duplicate_link_is_refused_while_the_first_is_healthy)
 {
     struct loop *one = serve(1), *two = serve(2);
     struct hello hello = raw_hello(HELLO_ELECTION, 2, 1);
@@ -177,7 +177,7 @@ Test(net_peer, no_second_link_replaces_a_first_that_works)
     cr_assert_eq(two->told_count, 1);
 }
 
-Test(net_peer, a_second_link_waits_no_longer_than_the_first_lives)
+Test(net_peer, duplicate_link_is_accepted_as_soon_as_the_first_closes)
 {
     struct loop *one = serve(1);
     int first = raw_link(&rig, HELLO_QUORUM, 2, 1);
@@ -200,8 +200,8 @@ Test(net_peer, a_second_link_waits_no_longer_than_the_first_lives)
     (void)close(second);
 }
 
-/* Who is let wait gives up and dials again: the time goes on. */
-Test(net_peer, impatience_does_not_keep_a_second_link_waiting)
+/* A waiting server gives up and reconnects, which must not restart the wait. */
+Test(net_peer, retries_do_not_delay_replacing_an_unresponsive_link)
 {
     struct loop *one = serve(1);
     int first = raw_link(&rig, HELLO_QUORUM, 2, 1), fds[20];
@@ -223,7 +223,7 @@ Test(net_peer, impatience_does_not_keep_a_second_link_waiting)
     (void)close(first);
 }
 
-Test(net_peer, an_effect_meets_the_link_that_it_was_decided_for)
+Test(net_peer, pending_message_is_sent_on_the_old_link_not_its_replacement)
 {
     struct loop *one = serve(1);
     int first = raw_link(&rig, HELLO_ELECTION, 2, 1), second;
@@ -235,10 +235,10 @@ Test(net_peer, an_effect_meets_the_link_that_it_was_decided_for)
     second = raw_link(&rig, HELLO_ELECTION, 2, 1);
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 2);
     cr_assert_not(one->effect);
-    do { /* keepalives, while the second one waited */
+    do { /* skip the keepalives sent while the second link waited */
         cr_assert_eq(raw_read(&rig, first, bytes, 4), 4);
     } while (bytes_load32(bytes) == 0);
-    /* The other one hears a keepalive first. */
+    /* The first frame on the second link is a keepalive. */
     cr_assert_eq(raw_read(&rig, second, bytes, 4), 4);
     cr_assert_eq(bytes_load32(bytes), 0);
     (void)close(first);
@@ -257,7 +257,7 @@ Test(net_peer, a_dropped_election_link_is_dialled_again)
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 2);
 }
 
-Test(net_peer, what_was_sent_before_a_drop_arrives)
+Test(net_peer, queued_messages_are_delivered_before_a_link_is_closed)
 {
     struct loop *one = serve(1);
     int fd = raw_link(&rig, HELLO_QUORUM, 2, 1);
@@ -271,7 +271,7 @@ Test(net_peer, what_was_sent_before_a_drop_arrives)
                            .payloads_count = 1};
 
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_LEARNER, 2) == 1);
-    /* What we have not read must not make the system take it back. */
+    /* Unread input must not cause a reset, which would discard the output. */
     raw_frame(&rig, fd, &unread);
     net_peer_send(one->net, PEER_LINK_LEARNER, bit(2), &msg);
     net_peer_drop(one->net, PEER_LINK_LEARNER, bit(2), "a test");
@@ -340,8 +340,9 @@ static void send_long(struct loop *from, enum peer_link link, uint64_t to)
     net_peer_send(from->net, link, to, &msg);
 }
 
-/* An older release would end the link, too, but say nothing of the reason. */
-Test(net_peer, a_long_frame_goes_only_to_those_who_can_read_it)
+/* An older release would also close the link, but without logging the
+ * reason. */
+Test(net_peer, large_frame_closes_only_links_with_an_older_protocol)
 {
     struct loop *one = serve(1), *two = rig_server(&rig, 2), *three;
 
@@ -394,8 +395,8 @@ Test(net_peer, an_older_release_never_receives_the_end_of_a_restore)
     cr_assert_eq(rig_told(two, MESSAGE, PEER_LINK_LEADER, 1), 1);
 }
 
-/* What the other end says meanwhile waits behind it. */
-Test(net_peer, a_long_frame_on_its_way_is_a_sign_of_life)
+/* The peer's heartbeats are queued behind the large frame. */
+Test(net_peer, partly_received_large_frame_counts_as_a_heartbeat)
 {
     struct loop *one = serve(1);
     int fd = raw_link(&rig, HELLO_QUORUM, 2, 1);
@@ -445,7 +446,7 @@ Test(net_peer, a_frame_may_come_byte_by_byte)
     (void)close(fd);
 }
 
-Test(net_peer, frames_right_behind_the_hello_are_not_lost)
+Test(net_peer, frames_sent_together_with_the_handshake_are_not_lost)
 {
     struct loop *one = serve(1);
     struct hello hello = raw_hello(HELLO_ELECTION, 2, 1);
@@ -470,7 +471,7 @@ static bool all_has_arrived(int fd)
     return left == 0;
 }
 
-Test(net_peer, last_words_are_heard_before_the_end)
+Test(net_peer, all_messages_are_delivered_before_the_close_is_reported)
 {
     enum { COUNT = 5000 };
     struct loop *one = serve(1);
@@ -568,16 +569,16 @@ Test(net_peer, a_damaged_frame_breaks_the_link)
     buf_deinit(&out);
 }
 
-Test(net_peer, a_frame_that_is_no_message_breaks_the_link)
+Test(net_peer, undecodable_frame_closes_the_link)
 {
     static const uint8_t frame[] = {0, 0, 0, 2, 1, 2};
 
     breaks_on(frame, sizeof(frame));
 }
 
-/* ---- silence ---- */
+/* ---- timeouts ---- */
 
-Test(net_peer, keepalives_are_said_and_hold_a_link)
+Test(net_peer, keepalives_keep_an_idle_link_open)
 {
     struct loop *one = serve(1), *two = serve(2);
     struct net_peer_info info;
@@ -599,7 +600,7 @@ Test(net_peer, keepalives_are_said_and_hold_a_link)
     cr_assert_not(net_peer_info(one->net, 3, &info));
 }
 
-Test(net_peer, a_silent_link_is_broken)
+Test(net_peer, link_without_keepalives_times_out)
 {
     struct loop *one = serve(1);
     int fd = raw_link(&rig, HELLO_ELECTION, 2, 1);
@@ -645,21 +646,22 @@ Test(net_peer, the_handshake_timeout_grows_after_it_has_expired)
     (void)close(listener);
 }
 
-Test(net_peer, who_slept_accuses_nobody)
+Test(net_peer, local_process_pause_does_not_time_out_links)
 {
     struct loop *one = serve(1);
     int fd = raw_link(&rig, HELLO_ELECTION, 2, 1);
 
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 1);
     rig_run(&rig, 300);
-    (void)usleep(2500 * 1000); /* the whole process: nothing has come */
+    (void)usleep(2500 * 1000); /* pauses the whole process */
     rig_run(&rig, 300);
     cr_assert_eq(rig_told(one, DOWN, PEER_LINK_ELECTION, 2), 0);
     (void)close(fd);
 }
 
-/* What comes when it wakes up is as old as that. */
-Test(net_peer, a_sleep_adds_nothing_to_what_comes_after_it)
+/* Input that arrives during a pause is timed from the end of the pause, and
+ * gets no extra time. */
+Test(net_peer, local_process_pause_does_not_extend_later_timeouts)
 {
     static const uint8_t keepalive[4];
     struct loop *one = serve(1);
@@ -681,7 +683,7 @@ Test(net_peer, a_sleep_adds_nothing_to_what_comes_after_it)
 
 /* ---- output ---- */
 
-Test(net_peer, a_link_that_takes_nothing_is_broken_at_its_bound)
+Test(net_peer, stalled_link_is_closed_when_its_send_queue_is_full)
 {
     static uint8_t bytes[1 << 20];
     struct loop *one = serve(1);
@@ -731,7 +733,7 @@ Test(net_peer, a_slow_reader_gets_everything)
     (void)close(fd);
 }
 
-Test(net_peer, what_goes_to_nobody_is_dropped)
+Test(net_peer, message_for_unconnected_servers_is_freed)
 {
     struct loop *one = serve(1);
     struct blob *payloads[1] = {blob_copy(SLICE_LITERAL("x"))};

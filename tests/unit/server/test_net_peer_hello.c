@@ -8,8 +8,8 @@
 #include "proto/cluster_id.h"
 
 static struct rig rig;
-static struct loop *two; /* the one that is spoken to */
-static size_t lines;     /* of refusals in the log */
+static struct loop *two; /* the server under test */
+static size_t lines;     /* the number of refusals in the log */
 
 static void count_line(void *arg, struct slice line)
 {
@@ -47,7 +47,7 @@ static void nobody_came(void)
     cr_assert_eq(two->told_count, 0);
 }
 
-/* ---- of those who dial us ---- */
+/* ---- incoming connections ---- */
 
 static void is_refused_on(uint16_t port, struct hello hello, const char *why)
 {
@@ -73,7 +73,7 @@ static void is_refused(struct hello hello, const char *why)
                   hello, why);
 }
 
-Test(net_peer_hello, a_later_version_only_is_refused)
+Test(net_peer_hello, peer_that_supports_only_newer_protocols_is_refused)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -93,13 +93,13 @@ Test(net_peer_hello, a_release_that_cannot_read_our_data_is_refused)
         "the older of the two servers does not support this ensemble's data");
 }
 
-Test(net_peer_hello, a_stranger_is_refused)
+Test(net_peer_hello, server_that_is_not_a_member_is_refused)
 {
     is_refused(raw_hello(HELLO_QUORUM, 4, 2),
                "the connecting server is not a member of the ensemble");
 }
 
-Test(net_peer_hello, one_that_is_refused_again_and_again_has_one_line)
+Test(net_peer_hello, repeated_identical_refusals_are_logged_once)
 {
     struct hello later = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -115,19 +115,19 @@ Test(net_peer_hello, one_that_is_refused_again_and_again_has_one_line)
     is_refused(later, "no common protocol version");
 }
 
-Test(net_peer_hello, our_own_id_is_refused)
+Test(net_peer_hello, peer_with_the_same_server_id_is_refused)
 {
     is_refused(raw_hello(HELLO_QUORUM, 2, 2),
                "both servers have the same server ID");
 }
 
-Test(net_peer_hello, one_that_means_another_is_refused)
+Test(net_peer_hello, handshake_addressed_to_another_server_is_refused)
 {
     is_refused(raw_hello(HELLO_ELECTION, 3, 1),
                "the handshake is addressed to a different server ID");
 }
 
-Test(net_peer_hello, one_of_another_cluster_is_refused)
+Test(net_peer_hello, peer_from_another_ensemble_is_refused)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 2);
 
@@ -136,7 +136,8 @@ Test(net_peer_hello, one_of_another_cluster_is_refused)
     is_refused(hello, "the servers belong to different ensembles");
 }
 
-/* Of an ensemble that was made of what was left of ours: so many times. */
+/* Returns a hello from an ensemble that has replaced this server's ensemble
+ * `times` times over, or from a predecessor if `times` is negative. */
 static struct hello relative(int times)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 2);
@@ -150,7 +151,7 @@ static struct hello relative(int times)
     return hello;
 }
 
-Test(net_peer_hello, one_whose_ensemble_took_our_place_ends_us)
+Test(net_peer_hello, peer_from_a_successor_ensemble_stops_this_server)
 {
     is_refused(
         relative(2),
@@ -158,7 +159,7 @@ Test(net_peer_hello, one_whose_ensemble_took_our_place_ends_us)
     cr_assert(two->replaced);
 }
 
-Test(net_peer_hello, one_whose_place_we_took_does_not)
+Test(net_peer_hello, peer_from_a_replaced_ensemble_does_not_stop_this_server)
 {
     is_refused(
         relative(-1),
@@ -166,7 +167,7 @@ Test(net_peer_hello, one_whose_place_we_took_does_not)
     cr_assert(!two->replaced);
 }
 
-Test(net_peer_hello, a_link_that_we_dial_is_refused_without_a_line)
+Test(net_peer_hello, election_link_from_a_lower_id_is_refused_without_logging)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 1, 2);
     int fd = raw_connect(&rig, rig.election_ports[1]);
@@ -187,7 +188,7 @@ Test(net_peer_hello, the_wrong_port_is_refused)
                   "and election ports)");
 }
 
-Test(net_peer_hello, one_without_history_is_of_every_cluster)
+Test(net_peer_hello, peer_without_a_cluster_id_is_accepted)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 2);
     int fd = raw_connect(&rig, rig.election_ports[1]);
@@ -202,7 +203,7 @@ Test(net_peer_hello, one_without_history_is_of_every_cluster)
     (void)close(fd);
 }
 
-/* ---- what is no hello ---- */
+/* ---- invalid handshakes ---- */
 
 static void is_no_hello(const void *bytes, size_t size)
 {
@@ -215,28 +216,28 @@ static void is_no_hello(const void *bytes, size_t size)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, http_is_none)
+Test(net_peer_hello, http_request_is_rejected_as_a_handshake)
 {
     is_no_hello("GET / HTTP/1.1\r\n\r\n", 18);
 }
 
-Test(net_peer_hello, a_keepalive_is_none)
+Test(net_peer_hello, keepalive_is_rejected_as_a_handshake)
 {
     is_no_hello("\0\0\0\0", 4);
 }
 
-Test(net_peer_hello, a_length_over_the_limit_is_none)
+Test(net_peer_hello, oversized_handshake_is_rejected)
 {
     is_no_hello("\0\0\2\1", 4);
 }
 
-Test(net_peer_hello, a_hello_of_zookeepers_is_none)
+Test(net_peer_hello, apache_zookeeper_handshake_is_rejected)
 {
     /* QuorumCnxManager: protocol version, server id, length, address. */
     is_no_hello("\377\377\377\377\377\377\000\001\0\0\0\0\0\0\0\3", 16);
 }
 
-Test(net_peer_hello, a_damaged_one_is_none)
+Test(net_peer_hello, corrupt_handshake_is_rejected)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
     struct buf out = {0};
@@ -247,7 +248,7 @@ Test(net_peer_hello, a_damaged_one_is_none)
     buf_deinit(&out);
 }
 
-Test(net_peer_hello, one_that_says_nothing_is_closed)
+Test(net_peer_hello, incomplete_handshake_times_out)
 {
     int fd = raw_connect(&rig, rig.quorum_ports[1]);
     int64_t began_ms = clock_monotonic_ms();
@@ -260,7 +261,7 @@ Test(net_peer_hello, one_that_says_nothing_is_closed)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, many_that_say_nothing_leave_room_and_few_lines)
+Test(net_peer_hello, idle_connections_neither_block_peers_nor_flood_the_log)
 {
     enum { COUNT = 600 };
     static int fds[COUNT];
@@ -271,7 +272,7 @@ Test(net_peer_hello, many_that_say_nothing_leave_room_and_few_lines)
         fds[i] = raw_connect(&rig, rig.election_ports[1]);
         rig_turn(&rig);
     }
-    cr_assert(raw_at_end(&rig, fds[0])); /* the oldest made room */
+    cr_assert(raw_at_end(&rig, fds[0])); /* the oldest was evicted */
     fd = raw_link(&rig, HELLO_ELECTION, 3, 2);
     RIG_UNTIL(&rig, rig_told(two, REPLICA_PEER_UP, PEER_LINK_ELECTION, 3) == 1);
     cr_assert_leq(lines, LOG_BURST_LINES + 120); /* at most one a second */
@@ -281,9 +282,11 @@ Test(net_peer_hello, many_that_say_nothing_leave_room_and_few_lines)
     (void)close(fd);
 }
 
-/* ---- of those whom we dial ---- */
+/* ---- outgoing connections ---- */
 
-/* We dial 3's quorum port and are answered so; NULL: with the bytes. */
+/* Makes server 2 connect to server 3's quorum port, replies with `hello` or
+ * else with `bytes`, and checks that no link is established. If both are NULL,
+ * closes the connection instead of replying. */
 static void an_answer_is_no_link(const struct hello *hello, const char *bytes)
 {
     int listener = raw_listen(rig.quorum_ports[2]), fd;
@@ -313,7 +316,7 @@ static void an_answer_is_no_link(const struct hello *hello, const char *bytes)
     (void)close(listener);
 }
 
-Test(net_peer_hello, a_refusal_is_no_link)
+Test(net_peer_hello, refusal_by_the_peer_fails_the_connection_and_is_logged)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -322,7 +325,7 @@ Test(net_peer_hello, a_refusal_is_no_link)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, one_that_dials_us_refuses_us_without_a_line)
+Test(net_peer_hello, refusal_for_the_wrong_link_direction_is_not_logged)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -331,7 +334,7 @@ Test(net_peer_hello, one_that_dials_us_refuses_us_without_a_line)
     cr_assert_eq(lines, 0);
 }
 
-Test(net_peer_hello, an_answer_of_another_is_no_link)
+Test(net_peer_hello, reply_from_the_wrong_server_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 1, 2);
 
@@ -339,7 +342,7 @@ Test(net_peer_hello, an_answer_of_another_is_no_link)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, an_answer_of_another_cluster_is_no_link)
+Test(net_peer_hello, reply_from_another_ensemble_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -348,7 +351,7 @@ Test(net_peer_hello, an_answer_of_another_cluster_is_no_link)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, an_answer_of_a_later_version_is_no_link)
+Test(net_peer_hello, reply_with_only_newer_protocols_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -358,18 +361,18 @@ Test(net_peer_hello, an_answer_of_a_later_version_is_no_link)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, an_answer_that_is_no_hello_is_no_link)
+Test(net_peer_hello, reply_that_is_not_a_handshake_fails_the_connection)
 {
     an_answer_is_no_link(NULL, "HTTP/1.1 400 Bad Request\r\n\r\n");
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, an_end_instead_of_an_answer_is_no_link)
+Test(net_peer_hello, close_before_the_handshake_reply_fails_the_connection)
 {
     an_answer_is_no_link(NULL, NULL);
 }
 
-Test(net_peer_hello, no_answer_is_no_link)
+Test(net_peer_hello, outgoing_handshake_without_a_reply_times_out)
 {
     int listener = raw_listen(rig.quorum_ports[2]);
     int64_t began_ms = clock_monotonic_ms();

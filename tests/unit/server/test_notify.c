@@ -1,4 +1,4 @@
-/* A service manager that has no time for us. */
+/* Tests notifications to a service manager whose socket is full. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #include "server/process/notify.h"
 
-/* The manager's socket, by an abstract name. */
+/* Creates the manager's socket with an abstract name. */
 static int listen_as_manager(void)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
@@ -27,7 +27,7 @@ static int listen_as_manager(void)
     return fd;
 }
 
-/* Messages, with a blank behind each. */
+/* Reads all queued messages into `text`, each followed by a space. */
 static void receive(int fd, char *text, size_t size)
 {
     ssize_t got;
@@ -42,13 +42,14 @@ static void receive(int fd, char *text, size_t size)
     } while (got > 0);
 }
 
-/* STATUS changes as often as it likes, but READY=1 is said once. */
-Test(notify, a_busy_manager_hears_the_last_of_each_kind)
+/* STATUS can change often, but READY=1 is sent only once and must not be
+ * lost. */
+Test(notify, busy_service_manager_receives_the_latest_message_of_each_kind)
 {
     char text[16384], status[32];
     int fd = listen_as_manager();
 
-    for (int i = 0; i < 2000; i++) { /* more than it has room for */
+    for (int i = 0; i < 2000; i++) { /* more than the socket can queue */
         notify("STATUS=early");
     }
     notify("WATCHDOG_USEC=1");

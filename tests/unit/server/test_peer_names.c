@@ -1,5 +1,5 @@
-/* Members that have names. This program is its own name server: it answers at
- * once, never, or that there is no such name. */
+/* Tests of servers that are configured by host name. This program overrides
+ * getaddrinfo(), so that a lookup succeeds immediately, hangs, or fails. */
 #include <criterion/criterion.h>
 
 #include <dlfcn.h>
@@ -20,10 +20,10 @@
 #define NO_SUCH_NAME ""
 
 static char one[] = "one.test", two[] = "two.test";
-static const char *_Atomic addresses[2]; /* of both; SILENT, NO_SUCH_NAME */
+static const char *_Atomic addresses[2]; /* an IP, SILENT or NO_SUCH_NAME */
 static const char *_Atomic ipv6_addresses[2];
 static pthread_mutex_t ipv4_answers =
-    PTHREAD_MUTEX_INITIALIZER; /* held: late */
+    PTHREAD_MUTEX_INITIALIZER; /* Holding this mutex delays IPv4 lookups. */
 static atomic_uint asked[2];
 static struct rig rig;
 
@@ -90,7 +90,7 @@ static void stop_one(const struct loop *two_loop)
     RIG_UNTIL(&rig, rig_told(two_loop, DOWN, PEER_LINK_ELECTION, 1) == 1);
 }
 
-Test(peer_names, what_was_found_is_dialled_while_no_name_server_answers)
+Test(peer_names, cached_address_is_used_while_dns_does_not_respond)
 {
     struct loop *loop = serve(2);
 
@@ -103,7 +103,7 @@ Test(peer_names, what_was_found_is_dialled_while_no_name_server_answers)
     up(loop, 1, 2);
 }
 
-Test(peer_names, what_was_found_is_dialled_when_the_name_is_no_more)
+Test(peer_names, cached_address_is_used_when_the_name_no_longer_resolves)
 {
     struct loop *loop = serve(2);
 
@@ -116,7 +116,7 @@ Test(peer_names, what_was_found_is_dialled_when_the_name_is_no_more)
     up(loop, 1, 2);
 }
 
-Test(peer_names, who_moved_is_found_by_the_lookup_beside_the_dial)
+Test(peer_names, peer_is_reconnected_after_its_address_changes)
 {
     struct loop *loop = serve(2);
 
@@ -128,23 +128,23 @@ Test(peer_names, who_moved_is_found_by_the_lookup_beside_the_dial)
     up(loop, 1, 2);
 }
 
-/* The one with the higher id dials the election link, but a leader is dialled
- * by each. */
-Test(peer_names, the_next_leader_is_known_before_it_leads)
+/* The server with the higher ID normally opens the election link, but any
+ * server may need to connect to the leader. */
+Test(peer_names, peer_address_is_resolved_before_the_peer_becomes_leader)
 {
     struct loop *loop = serve(1);
 
     (void)serve(2);
     up(loop, 2, 1);
-    RIG_UNTIL(&rig, asked[1] >= 2); /* by itself, and by the other */
+    RIG_UNTIL(&rig, asked[1] >= 2); /* once by each server */
     addresses[1] = SILENT;
     net_peer_connect(loop->net, 2, NULL);
     RIG_UNTIL(&rig, rig_told(loop, UP, PEER_LINK_LEADER, 2) == 1);
 }
 
-Test(peer_names, our_own_name_is_waited_for)
+Test(peer_names, server_waits_until_its_own_name_resolves_to_a_local_address)
 {
-    /* 203.0.113.77: it still leads to where we were before */
+    /* 203.0.113.77 stands for a stale record with the previous address. */
     static const char *const before[] = {NO_SUCH_NAME, "203.0.113.77"};
 
     for (size_t i = 0; i < sizeof(before) / sizeof(before[0]); i++) {
@@ -162,8 +162,8 @@ Test(peer_names, our_own_name_is_waited_for)
     }
 }
 
-/* As container images have it. */
-Test(peer_names, our_own_line_may_say_any_address)
+/* Container images use this configuration. */
+Test(peer_names, own_server_line_can_use_the_wildcard_address)
 {
     static char any[] = "0.0.0.0";
     struct sockaddr_in6 at = {.sin6_family = AF_INET6,
@@ -190,8 +190,7 @@ static void wait_for_ipv4_port(uint16_t port)
     (void)close(fd);
 }
 
-/* From /etc/hosts. */
-Test(peer_names, our_own_name_may_be_known_to_this_machine_alone)
+Test(peer_names, own_name_can_be_resolved_from_etc_hosts)
 {
     static char host[] = "localhost";
 
@@ -200,7 +199,7 @@ Test(peer_names, our_own_name_may_be_known_to_this_machine_alone)
     wait_for_ipv4_port(rig.election_ports[0]);
 }
 
-Test(peer_names, we_listen_on_the_addresses_of_the_later_answer_too)
+Test(peer_names, server_also_listens_on_addresses_from_a_late_dns_reply)
 {
     struct loop *loop;
 
@@ -213,7 +212,7 @@ Test(peer_names, we_listen_on_the_addresses_of_the_later_answer_too)
     cr_assert_eq(loop->failure, 0);
 }
 
-Test(peer_names, a_port_in_use_ends_a_server_whose_name_came_late)
+Test(peer_names, port_in_use_is_fatal_after_a_delayed_name_resolution)
 {
     int fd = raw_listen(rig.quorum_ports[0]);
     struct loop *loop;
@@ -227,8 +226,8 @@ Test(peer_names, a_port_in_use_ends_a_server_whose_name_came_late)
     (void)close(fd);
 }
 
-/* Release 0.2.0 gave all members the 0.0.0.0 of who led. */
-Test(peer_names, who_has_any_address_is_where_it_comes_from)
+/* Release 0.2.0 replicated the leader's own address 0.0.0.0 to all servers. */
+Test(peer_names, peer_with_a_wildcard_address_is_reached_at_its_source_address)
 {
     static char any[] = "0.0.0.0", name[] = "localhost.test";
     struct sockaddr_storage from = {0};
@@ -246,7 +245,7 @@ Test(peer_names, who_has_any_address_is_where_it_comes_from)
     cr_assert_eq(memcmp(&from, &at, sizeof(at)), 0);
     cr_assert_eq(member.name.count, 1);
     cr_assert_eq(other.name.count, 0);
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK); /* one machine */
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK); /* on the same machine */
     memcpy(&from, &at, sizeof(at));
     peer_name_use_source_address(&member, &from);
     cr_assert_not(peer_name_is_local(&member.name));

@@ -1,4 +1,4 @@
-/* quorumSecretFile: who proves it gets a link, and nobody else. */
+/* Tests that only servers with the secret from quorumSecretFile get a link. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <openssl/hmac.h>
@@ -14,8 +14,8 @@
 #define SECOND "and the one that came after\n"
 
 static struct rig rig;
-static char files[RIG_SERVERS][32]; /* of server 1, 2, 3 */
-static char said[65536];            /* by the log */
+static char files[RIG_SERVERS][32]; /* for servers 1 to 3 */
+static char said[65536];            /* the log output */
 static size_t said_len;
 
 static void keep_line(void *arg, struct slice line)
@@ -32,7 +32,7 @@ static bool was_said(const char *text)
     return strstr(said, text) != NULL;
 }
 
-/* As an editor does: another file takes the old one's place. */
+/* Replaces the secrets file with a new file, as an editor does. */
 static void write_secrets(unsigned id, const char *text)
 {
     char fresh[64];
@@ -68,7 +68,7 @@ static void tear_down(void)
 
 TestSuite(peer_secret, .init = set_up, .fini = tear_down, .timeout = 120);
 
-/* secrets NULL: it has no quorumSecretFile. */
+/* Starts a server. If `secrets` is NULL, the server has no quorumSecretFile. */
 static struct loop *serve(unsigned id, const char *secrets, bool required)
 {
     struct loop *loop = rig_server(&rig, id);
@@ -87,9 +87,9 @@ static size_t ups(const struct loop *loop, enum peer_link link, uint64_t id)
     return rig_told(loop, REPLICA_PEER_UP, link, id);
 }
 
-/* ---- servers among themselves ---- */
+/* ---- real servers ---- */
 
-Test(peer_secret, who_has_it_gets_both_links)
+Test(peer_secret, servers_with_the_same_secret_open_election_and_quorum_links)
 {
     struct loop *one = serve(1, FIRST, true), *two = serve(2, FIRST, true);
 
@@ -114,21 +114,21 @@ static void never_meet(const char *of_one, const char *of_two, const char *why)
     cr_assert_eq(two->told_count, 0);
 }
 
-Test(peer_secret, who_has_another_gets_none)
+Test(peer_secret, servers_with_different_secrets_cannot_connect)
 {
     never_meet(
         FIRST, SECOND,
         "the servers use different shared secrets (check quorumSecretFile)");
 }
 
-Test(peer_secret, who_has_none_gets_none)
+Test(peer_secret, incoming_peer_without_a_secret_is_refused)
 {
     never_meet(FIRST, NULL,
                "only one of the two servers uses a shared secret (check "
                "quorumSecretFile)");
 }
 
-Test(peer_secret, who_is_asked_and_has_none_gets_none)
+Test(peer_secret, outgoing_link_to_a_peer_without_a_secret_fails)
 {
     struct loop *two = serve(2, FIRST, true);
 
@@ -139,8 +139,8 @@ Test(peer_secret, who_is_asked_and_has_none_gets_none)
     cr_assert_eq(ups(two, PEER_LINK_ELECTION, 1), 0);
 }
 
-/* The way to switch it on: first all prove it, then all demand it. */
-Test(peer_secret, those_without_it_are_accepted_until_it_is_required)
+/* To enable the secret, first give it to all servers, and then require it. */
+Test(peer_secret, peers_without_the_secret_are_accepted_while_it_is_optional)
 {
     struct loop *one = serve(1, NULL, true), *two = serve(2, FIRST, false);
     struct loop *three = serve(3, SECOND, false);
@@ -157,8 +157,9 @@ Test(peer_secret, those_without_it_are_accepted_until_it_is_required)
     RIG_UNTIL(&rig, was_said("id=1 version=7 secret=yes"));
 }
 
-/* Nobody restarts: each server's file is changed twice, at its own time. */
-Test(peer_secret, the_next_one_comes_while_links_come_and_go)
+/* Each server's file is changed twice, at different times and without a
+ * restart. */
+Test(peer_secret, secret_can_be_rotated_without_a_restart)
 {
     struct loop *one = serve(1, FIRST, true), *two = serve(2, FIRST, true);
     size_t links = 1;
@@ -183,9 +184,9 @@ Test(peer_secret, the_next_one_comes_while_links_come_and_go)
     RIG_UNTIL(&rig, ups(one, PEER_LINK_ELECTION, 2) == links + 1);
 }
 
-/* ---- strangers, by hand ---- */
+/* ---- unauthorized peers on raw sockets ---- */
 
-/* What docs/internals/peer-protocol.md says is proven. */
+/* Computes the proof that docs/internals/peer-protocol.md specifies. */
 static void prove(const char *secret, bool by_dialler, enum hello_link link,
                   uint64_t dialler, uint64_t acceptor,
                   const uint8_t nonces[2][HELLO_NONCE_SIZE],
@@ -203,7 +204,7 @@ static void prove(const char *secret, bool by_dialler, enum hello_link link,
                             text, sizeof(text), proof, NULL));
 }
 
-/* Dials server 2 as server 3. Gives the first of two nonces, gets the other. */
+/* Connects to server 2 as server 3. Sends nonces[0] and receives nonces[1]. */
 static int begin(uint8_t nonces[2][HELLO_NONCE_SIZE])
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
@@ -227,7 +228,8 @@ static int begin(uint8_t nonces[2][HELLO_NONCE_SIZE])
     return fd;
 }
 
-/* Ends what begin() began; text: why it was refused, or "". */
+/* Completes the handshake that begin() started. Sets `text` to the reason for
+ * the refusal, or to "". */
 static void finish(int fd, const uint8_t proof[HELLO_PROOF_SIZE],
                    char text[129])
 {
@@ -239,7 +241,7 @@ static void finish(int fd, const uint8_t proof[HELLO_PROOF_SIZE],
     (void)close(fd);
 }
 
-Test(peer_secret, a_recorded_proof_is_worth_nothing)
+Test(peer_secret, replayed_authentication_proof_is_refused)
 {
     struct loop *two = serve(2, FIRST, true);
     uint8_t nonces[2][HELLO_NONCE_SIZE], proof[HELLO_PROOF_SIZE];
@@ -254,7 +256,7 @@ Test(peer_secret, a_recorded_proof_is_worth_nothing)
     cr_assert_str_eq(
         text,
         "the servers use different shared secrets (check quorumSecretFile)");
-    /* Nor one for the other kind of link, or another server. */
+    /* A proof for the other kind of link or for another server also fails. */
     fd = begin(nonces);
     prove(FIRST, true, HELLO_ELECTION, 3, 2, nonces, proof);
     finish(fd, proof, text);
@@ -270,7 +272,7 @@ Test(peer_secret, a_recorded_proof_is_worth_nothing)
     cr_assert_eq(ups(two, PEER_LINK_LEARNER, 3), 1);
 }
 
-Test(peer_secret, one_who_changes_its_name_is_refused)
+Test(peer_secret, peer_that_changes_its_id_during_the_handshake_is_refused)
 {
     uint8_t nonces[2][HELLO_NONCE_SIZE], proof[HELLO_PROOF_SIZE];
     struct hello hello = raw_hello(HELLO_QUORUM, 1, 2);
@@ -289,8 +291,8 @@ Test(peer_secret, one_who_changes_its_name_is_refused)
     (void)close(fd);
 }
 
-/* Somebody at a member's address sends our own proof back to us. */
-Test(peer_secret, our_own_proof_is_nobody_elses)
+/* An impostor at a member's address sends the server's own proof back to it. */
+Test(peer_secret, reflected_authentication_proof_is_refused)
 {
     struct loop *two = serve(2, FIRST, true);
     int listener = raw_listen(rig.quorum_ports[2]), fd;

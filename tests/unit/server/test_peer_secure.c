@@ -14,13 +14,14 @@
 #include "peer_rig.h"
 #include "tests/support/certificates.h"
 
-#define HOST "IP:127.0.0.1" /* what all members' certificates are for */
+#define HOST "IP:127.0.0.1" /* the SAN of every server's certificate */
 
-enum how { PLAIN, UNIFIED, TLS_UNIFIED, TLS_ONLY }; /* the rolling change */
+/* The stages of a rolling migration to TLS. */
+enum how { PLAIN, UNIFIED, TLS_UNIFIED, TLS_ONLY };
 
 static struct rig rig;
 static struct certificate authority, own;
-static char said[262144]; /* by the log */
+static char said[262144]; /* the log output */
 static size_t said_len;
 
 static void keep_line(void *arg, struct slice line)
@@ -114,7 +115,8 @@ static size_t ups(const struct loop *loop, enum peer_link link, uint64_t id)
 
 /* ---- members ---- */
 
-/* Two dials one for its votes, one dials two as its leader. */
+/* Waits for the election link from server 2 to server 1, and then connects
+ * server 1 to server 2 as its leader. */
 static void meet(struct loop *one, struct loop *two)
 {
     RIG_UNTIL(&rig, ups(one, PEER_LINK_ELECTION, 2) == 1);
@@ -124,8 +126,8 @@ static void meet(struct loop *one, struct loop *two)
     RIG_UNTIL(&rig, ups(two, PEER_LINK_LEARNER, 1) == 1);
 }
 
-/* Messages of the sizes that occur, more than sockets hold. Gives the sum of
- * their checksums. */
+/* Sends messages of typical sizes, more than the socket buffers hold. Returns
+ * the sum of their checksums. */
 static uint32_t send_many(struct loop *from, enum peer_link link, uint64_t to)
 {
     static uint8_t bytes[1 << 20];
@@ -170,12 +172,14 @@ static uint32_t crc_of_messages(const struct loop *loop)
     return crc;
 }
 
-Test(peer_secure, links_carry_everything)
+Test(peer_secure, tls_links_deliver_messages_of_all_sizes)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
     uint32_t to_two, to_one;
 
-    two->frames_max = 3; /* of a wake-up: the rest waits inside of TLS, too */
+    /* Limit the frames per wake-up, so that input also waits in the TLS
+     * layer. */
+    two->frames_max = 3;
     meet(one, two);
     cr_assert(was_said("tls=yes"));
     to_two = send_many(one, PEER_LINK_LEADER, 2);
@@ -186,7 +190,7 @@ Test(peer_secure, links_carry_everything)
     cr_assert_not(was_said("peer_down"));
 }
 
-Test(peer_secure, each_step_from_plain_to_tls_speaks_with_the_next)
+Test(peer_secure, adjacent_stages_of_a_rolling_tls_migration_can_connect)
 {
     static const enum how steps[][2] = {
         {PLAIN, UNIFIED},        {UNIFIED, UNIFIED},
@@ -212,7 +216,7 @@ Test(peer_secure, a_plaintext_server_suggests_ssl_quorum)
     RIG_UNTIL(&rig, was_said("if the peer requires TLS, set sslQuorum=true"));
 }
 
-Test(peer_secure, a_secret_is_proven_on_this_connection)
+Test(peer_secure, shared_secret_works_over_tls)
 {
     char file[] = "/tmp/corral-secret-XXXXXX";
     int fd = mkstemp(file);
@@ -232,7 +236,7 @@ Test(peer_secure, a_secret_is_proven_on_this_connection)
     (void)unlink(file);
 }
 
-/* ---- strangers ---- */
+/* ---- unauthorized peers ---- */
 
 struct stranger {
     struct tls_context *context;
@@ -240,8 +244,8 @@ struct stranger {
     int fd;
 };
 
-/* Connects to server 2 from an address of the loopback; certificate NULL: it
- * has none. */
+/* Connects to server 2 from a loopback address. If `certificate` is NULL, the
+ * client presents no certificate. */
 static struct stranger come(const char *from, struct certificate *certificate)
 {
     struct tls_settings settings = {
@@ -284,7 +288,7 @@ static void is_refused(struct certificate *certificate, const char *why)
     cr_assert_eq(two->told_count, 0);
 }
 
-Test(peer_secure, no_certificate_is_refused)
+Test(peer_secure, peer_without_a_certificate_is_refused)
 {
     is_refused(NULL, "peer did not return a certificate");
 }
@@ -310,8 +314,8 @@ Test(peer_secure, an_expired_certificate_is_refused)
     (void)unlink(old.file);
 }
 
-/* As public authorities sign them now: for one direction each. */
-Test(peer_secure, each_direction_may_have_a_certificate_of_its_own)
+/* Public CAs now issue certificates for either server or client use only. */
+Test(peer_secure, separate_client_and_server_certificates_are_accepted)
 {
     const struct certificate_options options = {
         .name = "member", .san = HOST, .issuer = &authority};
@@ -334,7 +338,8 @@ Test(peer_secure, each_direction_may_have_a_certificate_of_its_own)
     (void)unlink(dialling.file);
 }
 
-/* Of the authority that all members trust, but for somebody else. */
+/* Checks that a certificate from the trusted CA is refused in both directions
+ * if it does not match the server's host. */
 static void no_end_accepts(const char *san)
 {
     struct certificate other;
@@ -355,32 +360,32 @@ static void no_end_accepts(const char *san)
     (void)unlink(other.file);
 }
 
-/* CVE-2026-24281: the name that a name server gives to our address. */
+/* CVE-2026-24281: the certificate has the reverse DNS name of the address. */
 Test(peer_secure, a_certificate_for_another_host_is_refused)
 {
     no_end_accepts("DNS:localhost,IP:127.0.0.2");
 }
 
-/* CVE-2023-44981: an identity without the part that says which server it is. */
+/* CVE-2023-44981: the identity lacks the part that specifies the server. */
 Test(peer_secure, a_certificate_for_no_host_is_refused)
 {
     no_end_accepts(NULL);
 }
 
-Test(peer_secure, plain_bytes_are_refused_at_the_first)
+Test(peer_secure, plaintext_peer_is_closed_without_a_reply)
 {
     struct loop *two = serve(2, TLS_ONLY);
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
     int fd = raw_connect(&rig, rig.quorum_ports[1]);
 
     raw_say(&rig, fd, &hello);
-    cr_assert(raw_at_end(&rig, fd)); /* not a word */
+    cr_assert(raw_at_end(&rig, fd)); /* without a reply */
     cr_assert(was_said("the peer does not use TLS"));
     cr_assert_eq(two->told_count, 0);
     (void)close(fd);
 }
 
-Test(peer_secure, tls_where_it_is_off_is_named)
+Test(peer_secure, tls_connection_to_a_plaintext_server_is_logged)
 {
     struct stranger stranger;
 
@@ -392,8 +397,9 @@ Test(peer_secure, tls_where_it_is_off_is_named)
     leave(&stranger);
 }
 
-/* Strangers' handshakes are few, and a member's do not wait for them. */
-Test(peer_secure, many_handshakes_of_strangers_leave_members_theirs)
+/* Handshakes from unknown addresses are rate-limited, and members do not wait
+ * for them. */
+Test(peer_secure, handshake_flood_from_unknown_hosts_does_not_block_members)
 {
     enum { COUNT = 40 };
     static struct stranger strangers[COUNT];
@@ -427,7 +433,7 @@ static void replace(const char *file, const struct certificate *with)
     cr_assert_eq(rename(with->file, file), 0);
 }
 
-Test(peer_secure, a_certificate_that_ends_soon_is_told_once)
+Test(peer_secure, certificate_that_expires_soon_is_logged_once)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
 
@@ -439,7 +445,7 @@ Test(peer_secure, a_certificate_that_ends_soon_is_told_once)
     cr_assert_eq(net_peer_certificate_days(NULL), INT_MAX);
 }
 
-Test(peer_secure, new_certificates_are_for_new_links)
+Test(peer_secure, reloaded_certificates_apply_only_to_new_links)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
     struct certificate next;

@@ -1,4 +1,4 @@
-/* Members that change while the links between servers run. */
+/* Tests of membership changes while the links between servers are running. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -24,7 +24,7 @@ static void tear_down(void)
 
 TestSuite(peer_table, .init = set_up, .fini = tear_down, .timeout = 60);
 
-/* A server whose configuration has the first count servers. */
+/* Starts a server whose configuration lists the first `count` servers. */
 static struct loop *serve(uint64_t id, size_t count)
 {
     struct loop *loop = rig_server(&rig, id);
@@ -36,7 +36,7 @@ static struct loop *serve(uint64_t id, size_t count)
     return loop;
 }
 
-/* Names the servers from first to last. */
+/* Sets the membership to the servers from `first` to `last`. */
 static void name(struct loop *loop, uint64_t first, uint64_t last)
 {
     struct net_peer_member members[RIG_SERVERS];
@@ -51,7 +51,7 @@ static void name(struct loop *loop, uint64_t first, uint64_t last)
     net_peer_set_members(loop->net, members, count);
 }
 
-Test(peer_table, who_is_added_is_dialled_and_gets_what_is_for_its_slot)
+Test(peer_table, added_server_is_connected_and_receives_messages)
 {
     struct peer_msg msg = {.type = PEER_VOTE, .vote.state = PEER_LOOKING};
     struct loop *two = serve(2, 2), *three = serve(3, 3);
@@ -65,7 +65,7 @@ Test(peer_table, who_is_added_is_dialled_and_gets_what_is_for_its_slot)
               rig_told(two, REPLICA_PEER_MESSAGE, PEER_LINK_ELECTION, 3) == 1);
 }
 
-Test(peer_table, who_is_removed_is_not_dialled_again)
+Test(peer_table, removed_server_is_not_reconnected)
 {
     struct loop *two = serve(2, 3), *three = serve(3, 3);
 
@@ -79,7 +79,8 @@ Test(peer_table, who_is_removed_is_not_dialled_again)
     cr_expect_eq(rig_told(three, UP, PEER_LINK_ELECTION, 2), 1);
 }
 
-/* Server 1 waits to be dialled, but server 2 does not know where it is. */
+/* Server 2 would normally open the link, but it has the wrong address for
+ * server 1. */
 Test(peer_table, both_ends_dial_when_there_is_no_link)
 {
     struct loop *one = serve(1, 2), *two;
@@ -94,7 +95,7 @@ Test(peer_table, both_ends_dial_when_there_is_no_link)
     rig.lines[0].election_port = right;
 }
 
-Test(peer_table, an_address_that_changes_is_dialled_there)
+Test(peer_table, server_is_connected_at_its_changed_address)
 {
     struct loop *three = serve(3, 3);
     uint16_t right = rig.lines[0].election_port;
@@ -108,7 +109,7 @@ Test(peer_table, an_address_that_changes_is_dialled_there)
     RIG_UNTIL(&rig, rig_told(three, UP, PEER_LINK_ELECTION, 1) == 1);
 }
 
-/* -1: nobody listens there yet. */
+/* Returns a connected socket, or -1 if nothing listens on the port yet. */
 static int try_connect(uint16_t port)
 {
     struct sockaddr_in at = {.sin_family = AF_INET,
@@ -124,7 +125,7 @@ static int try_connect(uint16_t port)
     return fd;
 }
 
-Test(peer_table, our_own_ports_may_change)
+Test(peer_table, server_listens_on_its_new_port_after_a_change)
 {
     struct loop *one = serve(1, 3);
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 1);
@@ -139,9 +140,9 @@ Test(peer_table, our_own_ports_may_change)
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 3) == 1);
 }
 
-/* It may know a later configuration. The replica gives it no slot here, as if
- * it had none left. */
-Test(peer_table, a_guest_is_let_in_only_with_our_clusters_data)
+/* A non-member may know a later configuration. In this test, the replica
+ * assigns it no slot, as if all slots were in use. */
+Test(peer_table, non_member_is_accepted_only_with_a_matching_cluster_id)
 {
     struct loop *one = serve(1, 2);
     struct hello hello = raw_hello(HELLO_QUORUM, 77, 1);

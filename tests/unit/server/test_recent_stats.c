@@ -1,11 +1,11 @@
-/* What a server was like in the last minutes. */
+/* Tests of the statistics that cover the last few minutes. */
 #include <criterion/criterion.h>
 
 #include "server/recent_stats.h"
 
 #define MINUTE_MS 60000
 
-Test(recent, a_slow_disk_is_told_until_it_is_quick_or_idle)
+Test(recent, average_sync_time_stays_high_until_the_disk_is_fast_or_idle)
 {
     struct recent_syncs syncs = {0};
     int64_t now_ms = 5 * MINUTE_MS;
@@ -23,8 +23,7 @@ Test(recent, a_slow_disk_is_told_until_it_is_quick_or_idle)
     cr_expect_eq(recent_syncs_average_ms(&syncs, now_ms), 0);
 }
 
-/* One slow sync is no slow disk. */
-Test(recent, one_slow_sync_is_soon_forgotten)
+Test(recent, one_slow_sync_has_little_effect_on_the_average)
 {
     struct recent_syncs syncs = {0};
 
@@ -32,12 +31,13 @@ Test(recent, one_slow_sync_is_soon_forgotten)
     cr_expect_eq(recent_syncs_average_ms(&syncs, 1), 100);
 }
 
-Test(recent, what_happened_ten_minutes_ago_no_longer_counts)
+Test(recent, counter_excludes_events_older_than_ten_minutes)
 {
     struct recent_count recent = {0};
     int64_t now_ms = 123 * MINUTE_MS;
 
-    recent_count_sample(&recent, 7, now_ms); /* what was before is not known */
+    /* The first sample is the baseline. */
+    recent_count_sample(&recent, 7, now_ms);
     cr_expect_eq(recent_count_get(&recent, 7), 0);
     cr_expect_eq(recent_count_get(&recent, 12), 5);
     for (int minute = 1; minute < RECENT_MINUTES - 1; minute++) {

@@ -1,5 +1,5 @@
-/* The server's side of SASL against the client's side of GNU SASL. Kerberos
- * needs a KDC: tests/system/security/test_sasl.py. */
+/* Tests the server side of SASL against a GNU SASL client. Kerberos needs a
+ * KDC, and is tested in tests/system/security/test_sasl.py. */
 #include <criterion/criterion.h>
 #include <gsasl.h>
 #include <stdio.h>
@@ -49,8 +49,9 @@ static int ask(Gsasl *gsasl, Gsasl_session *session, Gsasl_property property)
                          : gsasl_property_set(session, property, value);
 }
 
-/* What a client of another make sends. name NULL: what it hashes. GNU SASL has
- * "charset=utf-8" last. */
+/* Rewrites a token as another client library would send it. If `name` is NULL,
+ * the token keeps the name that was hashed. GNU SASL puts "charset=utf-8"
+ * last. */
 static void change(struct buf *token, const char *name, bool charset)
 {
     struct buf made = {0};
@@ -68,8 +69,8 @@ static void change(struct buf *token, const char *name, bool charset)
     }
 }
 
-/* "ID", "ID super" or "failed: why (ID)", and whether the client believes the
- * server. */
+/* Runs an exchange and expects the outcome "ID", "ID super" or "failed: why
+ * (ID)". On success, also checks that the client accepts the server's proof. */
 static void expect_sent(struct person person, const char *name, bool charset,
                         const char *outcome)
 {
@@ -128,7 +129,7 @@ static void expect(struct person person, const char *outcome)
     expect_sent(person, NULL, true, outcome);
 }
 
-Test(server_sasl, a_password_proves_who_somebody_is)
+Test(server_sasl, digest_md5_requires_a_known_user_and_the_correct_password)
 {
     expect((struct person){"bob", "secret", NULL}, "bob");
     expect((struct person){"\xc3\xa9va@X", "p\xc3\xa4ss", NULL},
@@ -139,7 +140,7 @@ Test(server_sasl, a_password_proves_who_somebody_is)
            "failed: user not found in the JAAS file (bobby)");
 }
 
-Test(server_sasl, names_are_hashed_in_the_ways_that_clients_have)
+Test(server_sasl, non_ascii_user_names_are_accepted_in_utf8_and_latin1)
 {
 #define EVA "\xc3\xa9va@X"
 #define PETER "\u043f\u0451\u0442\u0440"
@@ -156,7 +157,7 @@ Test(server_sasl, names_are_hashed_in_the_ways_that_clients_have)
     expect_sent(peter, NULL, false, PETER);
 }
 
-Test(server_sasl, nobody_becomes_who_he_wants_to_be)
+Test(server_sasl, requested_authorization_id_is_ignored)
 {
     expect((struct person){"bob", "secret", "root"}, "bob");
 }
@@ -178,7 +179,7 @@ Test(server_sasl, super_password_needs_no_other_user)
     expect((struct person){"super", "new", NULL}, "super");
 }
 
-Test(server_sasl, tokens_of_strangers_fail)
+Test(server_sasl, invalid_tokens_fail_the_authentication)
 {
     static const char *const tokens[] = {"x", "\x60\x82", "username=\"bob\""};
     struct buf why = {0};
@@ -206,7 +207,7 @@ Test(server_sasl, tokens_of_strangers_fail)
 }
 
 /* GNU SASL would crash on each of these. */
-Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
+Test(server_sasl, malformed_challenge_responses_fail_the_authentication)
 {
 #define PARTS                                                       \
     "username=\"bob\",cnonce=\"x\",nc=00000001,digest-uri=\"a/b\"," \
@@ -226,7 +227,7 @@ Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
         sasl_exchange_step(exchange, SLICE_LITERAL(""), &answer);
         cr_assert_eq(answer.outcome, REPLICA_SASL_CONTINUE);
         buf_append_text(&token, tokens[i]);
-        if (strcmp(tokens[i], PARTS) == 0) { /* whole, but for the realm */
+        if (strcmp(tokens[i], PARTS) == 0) { /* complete except for the realm */
             nonce = memmem(answer.token.data, answer.token.len, "nonce=", 6);
             cr_assert_not_null(nonce);
             nonce += 6;
@@ -244,8 +245,8 @@ Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
     sasl_server_destroy(server);
 }
 
-/* As when the jaas.conf is read again in the midst of a login. */
-Test(server_sasl, an_exchange_goes_on_without_its_server)
+/* This happens when jaas.conf is reloaded during an authentication. */
+Test(server_sasl, exchange_stays_usable_after_its_sasl_server_is_destroyed)
 {
     struct sasl_answer answer = {0};
     struct sasl_exchange *exchange;
@@ -290,7 +291,7 @@ Test(server_sasl, principals_are_shortened_as_configured)
     expect_id("app/h1@A", "app/h1");
 }
 
-/* The rules, then principals and their ids. */
+/* Checks that the rules map each principal in `pairs` to its ID. */
 static void expect_rules(const char *rules, const char *const (*pairs)[2])
 {
     const char *why = "";
@@ -304,7 +305,7 @@ static void expect_rules(const char *rules, const char *const (*pairs)[2])
     config.rules = NULL;
 }
 
-Test(server_sasl, rules_make_user_names)
+Test(server_sasl, auth_to_local_rules_map_principals_to_user_names)
 {
     static const char *const others[][2] = {{"bob@B", "bob"},
                                             {"bob@A", "bob"},
@@ -336,7 +337,7 @@ Test(server_sasl, rules_make_user_names)
     name_rules_free(config.rules);
 }
 
-Test(server_sasl, rules_that_would_mean_something_else_are_refused)
+Test(server_sasl, malformed_or_unsupported_auth_to_local_rules_are_rejected)
 {
     static const char *const broken[] = {"RULE",
                                          "RULE:[1:$1",
@@ -356,8 +357,9 @@ Test(server_sasl, rules_that_would_mean_something_else_are_refused)
     }
 }
 
-/* Else the bob of any realm that ours trusts would be our bob. */
-Test(server_sasl, strangers_keep_their_realm)
+/* Otherwise, bob from any trusted realm would have the same ID as the local
+ * bob. */
+Test(server_sasl, principals_from_foreign_realms_are_not_shortened)
 {
     config.remove_host = config.remove_realm = true;
     expect_id("bob@B", "bob@B");

@@ -1,4 +1,4 @@
-/* What a quorumSecretFile may contain. */
+/* Tests of parsing a quorumSecretFile. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -9,7 +9,8 @@
 
 #define LONG "0123456789abcdef"
 
-/* why: the end of what is said, behind the file's name; "": it is accepted. */
+/* Parses text as a secrets file. `why` is the expected error after the file
+ * name, or "" if the file is valid. */
 static struct config_secrets read_bytes(struct slice text, const char *why)
 {
     char file[] = "/tmp/corral-secret-XXXXXX";
@@ -41,7 +42,7 @@ static void is_secret(const struct config_secret *secret, const char *text)
     cr_expect_eq(memcmp(secret->bytes, text, strlen(text)), 0);
 }
 
-Test(server_secrets, one_a_line)
+Test(server_secrets, file_contains_one_secret_per_line)
 {
     struct config_secrets secrets =
         read_text("# of 2026\n\n  " LONG "\r\n" LONG " too", "");
@@ -51,8 +52,8 @@ Test(server_secrets, one_a_line)
     is_secret(&secrets.items[1], LONG " too");
 }
 
-/* Whoever knows a comment knows no secret. */
-Test(server_secrets, a_comment_behind_a_mark_is_none)
+/* A comment must never be usable as a secret. */
+Test(server_secrets, comment_after_a_byte_order_mark_is_not_a_secret)
 {
     static const struct slice forms[] = {
         SLICE_LITERAL("\xef\xbb\xbf# of all our servers\n" LONG "\n"),
@@ -72,8 +73,9 @@ Test(server_secrets, a_comment_behind_a_mark_is_none)
     }
 }
 
-/* Servers of release 0.2.0 that have the same file go on knowing us. */
-Test(server_secrets, a_marked_secret_is_known_as_it_was_too)
+/* Release 0.2.0 treats the byte order mark as part of the secret, and must
+ * still be able to connect. */
+Test(server_secrets, first_secret_is_kept_with_and_without_a_byte_order_mark)
 {
     struct config_secrets secrets =
         read_text("\xef\xbb\xbf" LONG "\n" LONG "2\n", "");
@@ -87,7 +89,7 @@ Test(server_secrets, a_marked_secret_is_known_as_it_was_too)
     cr_expect_eq(secrets.count, 4);
 }
 
-Test(server_secrets, what_is_none_is_said_with_its_line)
+Test(server_secrets, invalid_secrets_are_reported_with_their_line_number)
 {
     char text[300];
 
@@ -107,7 +109,7 @@ Test(server_secrets, what_is_none_is_said_with_its_line)
     cr_expect_eq(read_text(text, "").count, 1);
 }
 
-Test(server_secrets, a_missing_file_is_said)
+Test(server_secrets, missing_file_is_reported)
 {
     struct config_secrets secrets;
     struct buf said = {0};

@@ -1,4 +1,5 @@
-/* Which directories have ZooKeeper's data and none of Corral's. */
+/* Tests the detection of directories that have ZooKeeper data but no Corral
+ * data. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -73,7 +74,7 @@ static void expect(const struct place *place, const char *path)
     buf_deinit(&what);
 }
 
-Test(server_zookeeper_data, is_found_wherever_a_zoo_cfg_puts_it)
+Test(server_zookeeper_data, zookeeper_files_are_detected_in_data_and_log_dirs)
 {
     static const struct {
         const char *name, *text;
@@ -109,8 +110,8 @@ Test(server_zookeeper_data, is_found_wherever_a_zoo_cfg_puts_it)
     expect(&place, NULL); /* there are no directories */
 }
 
-/* Then the server goes on with them, as it did before. */
-Test(server_zookeeper_data, does_not_matter_beside_our_own)
+/* If Corral has its own data, the server keeps using that data. */
+Test(server_zookeeper_data, zookeeper_files_are_ignored_if_corral_data_exists)
 {
     static const struct {
         const char *name;
@@ -139,9 +140,9 @@ Test(server_zookeeper_data, does_not_matter_beside_our_own)
     finish(&place);
 }
 
-/* Until its state file is there, an import is not done: clients would find an
- * empty tree. */
-Test(server_zookeeper_data, a_half_import_stops_the_start_too)
+/* An import is incomplete until its state file exists. Clients would otherwise
+ * find an empty tree. */
+Test(server_zookeeper_data, interrupted_import_is_detected)
 {
     char importing[128], checkpoint[128], state[128];
     struct buf what = {0};
@@ -162,7 +163,7 @@ Test(server_zookeeper_data, a_half_import_stops_the_start_too)
     buf_deinit(&what);
 }
 
-Test(server_zookeeper_data, data_that_were_given_up_count_when_they_change)
+Test(server_zookeeper_data, obsolete_data_is_detected_again_after_it_changes)
 {
     const struct timespec later = {.tv_sec = INT32_MAX};
     char path[128], mark[128];
