@@ -1,4 +1,4 @@
-/* Tests of the ids that clients prove. */
+/* Tests of the IDs with which clients authenticate. */
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
@@ -46,7 +46,7 @@ static bool has(const char *scheme, const char *id)
 }
 
 /* From ZooKeeper's documentation. */
-Test(session_auth, digest_ids_are_zookeepers)
+Test(session_auth, digest_ids_match_zookeepers)
 {
     struct arena *arena = arena_create(256);
 
@@ -59,7 +59,7 @@ Test(session_auth, digest_ids_are_zookeepers)
     cr_assert_not(list.items[0].super);
 }
 
-Test(session_auth, certificates_are_ids_and_may_be_super)
+Test(session_auth, certificate_adds_an_x509_id_and_can_grant_superuser)
 {
     cr_assert_eq(packet("x509", ""), ZK_AUTH_FAILED);
     auth_add_certificate(&list, text("CN=a"), text(NULL));
@@ -81,7 +81,7 @@ Test(session_auth, a_certificate_may_have_two_ids)
     cr_assert(has("super", ""));
 }
 
-Test(session_auth, the_user_ends_at_the_first_colon)
+Test(session_auth, digest_user_name_ends_at_the_first_colon)
 {
     cr_assert_eq(packet("digest", "u:p:q"), ZK_OK);
     cr_assert_eq(packet("digest", "up"), ZK_OK);
@@ -93,7 +93,7 @@ Test(session_auth, the_user_ends_at_the_first_colon)
     cr_assert(has("digest", ":2jmj7l5rSw0yVb/vlWAYkK/YBwk="));
 }
 
-Test(session_auth, an_id_is_there_once)
+Test(session_auth, duplicate_ids_are_stored_once)
 {
     cr_assert_eq(packet("digest", "u:p"), ZK_OK);
     cr_assert_eq(packet("digest", "u:p"), ZK_OK);
@@ -103,7 +103,7 @@ Test(session_auth, an_id_is_there_once)
     cr_assert_eq(list.count, 2);
 }
 
-Test(session_auth, super_is_who_knows_the_password)
+Test(session_auth, superuser_requires_the_correct_password)
 {
     policy.super_digest = text("super:xQJmxLMiHGwaqBvst5y6rkB6HQs=");
     cr_assert_eq(packet("digest", "super:wrong"), ZK_OK);
@@ -115,7 +115,7 @@ Test(session_auth, super_is_who_knows_the_password)
     cr_assert_not(list.items[2].super);
 }
 
-Test(session_auth, other_schemes_fail)
+Test(session_auth, unsupported_or_disabled_schemes_fail)
 {
     cr_assert_eq(packet("world", "anyone"), ZK_AUTH_FAILED);
     cr_assert_eq(packet("sasl", "x"), ZK_AUTH_FAILED);
@@ -140,7 +140,7 @@ Test(session_auth, disabling_digest_disables_the_superuser_but_not_the_operator)
     cr_assert(has("super", ""));
 }
 
-Test(session_auth, the_ensemble_must_be_ours)
+Test(session_auth, ensemble_scheme_requires_a_configured_name)
 {
     policy.ensemble_name = text("prod, prod-eu");
     cr_assert_eq(packet("ensemble", "prod"), ZK_OK);

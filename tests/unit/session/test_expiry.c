@@ -60,7 +60,7 @@ Test(session_expiry, a_deadline_is_the_timeout_rounded_up)
     cr_assert_eq(expired(1300, &ids), 0);
 }
 
-Test(session_expiry, the_earliest_come_first_and_come_again)
+Test(session_expiry, expired_sessions_are_listed_oldest_first_until_removed)
 {
     uint64_t *ids;
 
@@ -81,7 +81,7 @@ Test(session_expiry, the_earliest_come_first_and_come_again)
     cr_assert_eq(ids[0], 4);
 }
 
-Test(session_expiry, closing_sessions_are_not_told_again)
+Test(session_expiry, closing_sessions_are_not_listed_as_expired)
 {
     struct session *session = add(1, 100);
     uint64_t *ids;
@@ -102,7 +102,7 @@ Test(session_expiry, closing_sessions_are_not_told_again)
     cr_assert_eq(expired(1000, &ids), 0);
 }
 
-Test(session_expiry, a_new_leader_gives_everybody_the_whole_time)
+Test(session_expiry, touch_all_restarts_the_timeout_of_every_session)
 {
     uint64_t *ids;
 
@@ -117,7 +117,7 @@ Test(session_expiry, a_new_leader_gives_everybody_the_whole_time)
     cr_assert_eq(session_deadline_ms(session_find(table, 1)), 0);
 }
 
-Test(session_expiry, a_stall_moves_every_deadline)
+Test(session_expiry, extend_all_postpones_existing_deadlines)
 {
     struct session *one = add(1, 100), *two = add(2, 100);
     uint64_t *ids;
@@ -126,16 +126,16 @@ Test(session_expiry, a_stall_moves_every_deadline)
     session_extend_all(table, 37);
     cr_assert_eq(session_deadline_ms(one), 137);
     cr_assert_eq(expired(136, &ids), 0);
-    session_touch(table, two, 137); /* rounded up, never less than asked */
+    session_touch(table, two, 137); /* the deadline is rounded up */
     cr_assert_geq(session_deadline_ms(two), 237);
     cr_assert_lt(session_deadline_ms(two), 337);
     cr_assert_eq(expired(137, &ids), 1);
-    session_touch(table, one, 0); /* the clock may be below the shift */
+    session_touch(table, one, 0); /* the time may be less than the extension */
     cr_assert_geq(session_deadline_ms(one), 100);
     cr_assert_lt(session_deadline_ms(one), 200);
 }
 
-Test(session_expiry, years_pass_well)
+Test(session_expiry, largest_timeout_does_not_overflow_after_1000_years)
 {
     struct session *session = add(1, INT32_MAX);
     int64_t now_ms = INT64_C(1000) * 365 * 86400 * 1000;
@@ -146,8 +146,7 @@ Test(session_expiry, years_pass_well)
     cr_assert_eq(expired(now_ms + INT32_MAX + BUCKET_MS, &ids), 1);
 }
 
-/* Against a list of deadlines. */
-Test(session_expiry, random_use_gives_what_a_list_gives)
+Test(session_expiry, random_operations_match_a_reference_list)
 {
     int64_t deadlines[MODEL_SESSIONS + 1] = {0};
     struct prng prng;

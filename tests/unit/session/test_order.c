@@ -1,10 +1,10 @@
-/* Tests of the order of answers. */
+/* Tests of the queue that keeps replies in request order. */
 #include <criterion/criterion.h>
 
 #include "base/prng.h"
 #include "session/reply_queue.h"
 
-static size_t total; /* of what the orders refer to */
+static size_t total; /* bytes that the queues reference */
 
 static struct blob *blob(const char *text)
 {
@@ -33,7 +33,7 @@ Test(session_order, an_empty_queue_has_no_head)
     reply_queue_destroy(NULL);
 }
 
-Test(session_order, answers_leave_in_the_order_of_requests)
+Test(session_order, replies_are_dequeued_in_request_order)
 {
     struct reply_queue *order = reply_queue_create(&total);
     struct reply_queue_head head;
@@ -68,7 +68,7 @@ Test(session_order, answers_leave_in_the_order_of_requests)
     reply_queue_destroy(order);
 }
 
-Test(session_order, what_is_left_is_dropped_with_the_queue)
+Test(session_order, destroying_the_queue_frees_its_entries)
 {
     struct reply_queue *order = reply_queue_create(&total);
 
@@ -77,11 +77,10 @@ Test(session_order, what_is_left_is_dropped_with_the_queue)
         reply_queue_push_frame(order, blob("read"));
         reply_queue_push_reply(order, blob("reply"));
     }
-    reply_queue_destroy(order); /* the leak checker looks */
+    reply_queue_destroy(order); /* the leak checker verifies this */
 }
 
-/* Any order of answers, against a plain array. */
-Test(session_order, random_use_gives_what_an_array_gives)
+Test(session_order, random_operations_match_a_reference_array)
 {
     enum { ITEMS = 40000 };
     static enum reply_queue_type types[ITEMS];

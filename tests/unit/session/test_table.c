@@ -13,7 +13,7 @@ static struct session *add(struct session_table *table, uint64_t id)
     return session_add(table, id, 4000, secret, zxid_make(1, (uint32_t)id));
 }
 
-Test(session_table, keeps_what_it_was_given)
+Test(session_table, added_session_keeps_its_fields_until_removed)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session *session = add(table, 5);
@@ -38,7 +38,7 @@ Test(session_table, keeps_what_it_was_given)
     session_table_destroy(NULL);
 }
 
-Test(session_table, one_connection_of_one_server_speaks_for_a_session)
+Test(session_table, session_owner_is_stored_but_not_part_of_the_digest)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session *session = add(table, 5);
@@ -53,13 +53,13 @@ Test(session_table, one_connection_of_one_server_speaks_for_a_session)
     session_set_owner(session, 0, 0);
     cr_assert_eq(session_owner(session), 0);
     cr_assert_eq(session_owner_conn_token(session), 0);
-    /* It is nobody's business but the leader's. */
+    /* Only the leader tracks owners, so they do not affect the digest. */
     session_remove(table, session_find(table, 6));
     cr_assert_eq(session_digest(table), digest);
     session_table_destroy(table);
 }
 
-Test(session_table, walks_in_order_of_creation)
+Test(session_table, sessions_are_iterated_in_creation_order)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session *session = NULL;
@@ -76,7 +76,7 @@ Test(session_table, walks_in_order_of_creation)
     session_table_destroy(table);
 }
 
-Test(session_table, every_byte_of_a_password_counts)
+Test(session_table, password_comparison_checks_every_bit_and_the_length)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session *session = add(table, 5);
@@ -97,7 +97,7 @@ Test(session_table, every_byte_of_a_password_counts)
     session_table_destroy(table);
 }
 
-Test(session_table, the_digest_is_of_what_is_replicated)
+Test(session_table, digest_covers_only_replicated_state)
 {
     struct session_table *left = session_table_create(1, 100);
     struct session_table *right = session_table_create(2, 50);
@@ -124,7 +124,7 @@ Test(session_table, the_digest_is_of_what_is_replicated)
     session_table_destroy(right);
 }
 
-/* Applies what a table gave for the disk to another that is being loaded. */
+/* Loads the records that another table encoded. Returns their number. */
 static size_t load(struct session_table *table, struct slice list)
 {
     struct record_entry entry;
@@ -142,7 +142,7 @@ static size_t load(struct session_table *table, struct slice list)
     return count;
 }
 
-Test(session_table, what_is_written_loads_the_same)
+Test(session_table, encoded_sessions_load_with_the_same_digest)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session_table *copy = session_table_create(2, 100);
@@ -206,7 +206,7 @@ Test(session_table, removals_are_written_once_and_only_when_needed)
     session_table_destroy(table);
 }
 
-Test(session_table, a_load_refuses_what_cannot_be)
+Test(session_table, loading_rejects_duplicate_and_invalid_sessions)
 {
     struct session_table *table = session_table_create(1, 100);
     struct session_record record = {.id = 3, .timeout_ms = 10};
@@ -222,7 +222,7 @@ Test(session_table, a_load_refuses_what_cannot_be)
     session_table_destroy(table);
 }
 
-Test(session_table, ids_say_server_epoch_and_counter)
+Test(session_table, session_id_encodes_the_server_epoch_and_counter)
 {
     cr_assert_eq(session_id_make(1, zxid_make(2, 3)),
                  UINT64_C(0x0100000200000003));
@@ -231,8 +231,8 @@ Test(session_table, ids_say_server_epoch_and_counter)
                  UINT64_C(0xfe123456ffffffff));
 }
 
-/* 256 is the server with the number 0. */
-Test(session_table, no_servers_sessions_look_like_a_special_owner)
+/* The internal ID 256 stands for server.0. */
+Test(session_table, session_id_is_never_mistaken_for_a_ttl_or_container_owner)
 {
     for (uint64_t server = 1; server <= 256; server++) {
         uint64_t id = session_id_make(server, zxid_make(0, 1));
