@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 
-/* ---- the world, as far as clients and checkers see it */
+/* ---- the simulator functions that clients and checkers call ---- */
 
 void sim_fail(struct sim *sim, const char *format, ...)
 {
@@ -76,7 +76,7 @@ void sim_hang_up(struct sim *sim, uint64_t conn_id)
     (void)conn_id;
 }
 
-/* ---- a history by hand */
+/* ---- scripted histories ---- */
 
 void rig_found_ensemble(struct rig *rig, unsigned voters)
 {

@@ -1,5 +1,5 @@
-/* Checkers and clients without a world: what they report is caught, what they
- * do is written down, and the history that they look at is made by hand. */
+/* Runs the checkers and clients without a simulation. The rig captures their
+ * violations, records their actions, and lets a test script the history. */
 #ifndef CORRAL_TESTS_UNIT_SIM_RIG_H
 #define CORRAL_TESTS_UNIT_SIM_RIG_H
 
@@ -10,7 +10,7 @@
 #define RIG_SERVERS 3U
 
 struct sim {
-    char finding[1024]; /* the first one; "" */
+    char finding[1024]; /* the first violation, or "" */
     uint64_t now_us;
     uint64_t last_conn;
     unsigned dialled; /* server */
@@ -30,33 +30,35 @@ struct rig {
 };
 
 void rig_init(struct rig *rig); /* three voters, just started */
-/* So many of them vote. */
+/* Sets the initial membership, in which the first `voters` servers vote. */
 void rig_found_ensemble(struct rig *rig, unsigned voters);
 void rig_finish(struct rig *rig);
-bool rig_found(const struct rig *rig, const char *name); /* this finding */
+/* Returns true if the first violation has this name. */
+bool rig_found(const struct rig *rig, const char *name);
 
-/* Effects of the next step. */
+/* These functions add effects to the next step. */
 void rig_store(struct rig *rig, enum store_op_type type, zxid_t zxid,
                struct blob *payload);
 void rig_store_epochs(struct rig *rig, uint32_t accepted, uint32_t current);
-/* A step of a server with them, as of its view; then the disk does what was
- * asked when durable is set. */
+/* Shows the checker one step of a server, with its view and the added effects.
+ * If `durable` is set, the disk then completes the store operations. */
 void rig_step(struct rig *rig, unsigned server, bool durable);
 void rig_send(struct rig *rig, unsigned server, enum peer_link link,
               const struct peer_msg *msg);
-/* The server leads an epoch, which all three have on their disks. */
+/* Makes the server lead an epoch that all three servers have stored. */
 void rig_lead(struct rig *rig, unsigned server, uint32_t epoch);
-/* It is proposed by server, logged by the first `count` servers, and all of
- * them have it on their disks. */
+/* Makes `server` propose a transaction, which the first `count` servers also
+ * log durably. */
 void rig_log(struct rig *rig, unsigned server, zxid_t zxid,
              struct blob *payload, unsigned count);
-/* The server has delivered up to here. */
+/* Makes the server deliver all transactions up to `zxid`. */
 void rig_deliver(struct rig *rig, unsigned server, zxid_t zxid);
-/* All of it: proposed by 1, logged and delivered by all. */
+/* Makes server 1 propose a transaction, which all servers log and deliver. */
 void rig_commit(struct rig *rig, zxid_t zxid, struct blob *payload);
 
-/* Txns, kept until rig_finish(). */
-/* 1 to now vote from here on; old not 0: together with 1 to old. */
+/* The following functions return transactions, which rig_finish() frees. */
+/* Returns a membership record in which servers 1 to `now` vote. If `old` is not
+ * 0, the record is joint with servers 1 to `old`. */
 struct blob *rig_members(struct rig *rig, unsigned old, unsigned now);
 struct blob *rig_session(struct rig *rig, uint64_t id);
 struct blob *rig_close(struct rig *rig, uint64_t id, uint64_t origin_request);

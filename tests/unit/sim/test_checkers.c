@@ -1,5 +1,5 @@
-/* Each checker finds the history that it is there for, and takes one that is
- * as it should be. */
+/* Tests that each checker detects the violations that it is meant for, and
+ * accepts a valid history. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/sim/rig.h"
@@ -21,7 +21,7 @@ static void down(void)
 
 TestSuite(sim_checkers, .init = up, .fini = down);
 
-/* A session and a node, committed in epoch 1 by server 1. */
+/* Commits a session and a znode in epoch 1, which server 1 leads. */
 static void begin(void)
 {
     rig_lead(&rig, 1, 1);
@@ -29,7 +29,7 @@ static void begin(void)
     rig_commit(&rig, Z(1, 2), rig_create(&rig, SESSION, 1, "/a", "x"));
 }
 
-Test(sim_checkers, a_good_history_is_taken)
+Test(sim_checkers, accepts_a_valid_history)
 {
     begin();
     rig_lead(&rig, 2, 2);
@@ -41,7 +41,7 @@ Test(sim_checkers, a_good_history_is_taken)
     cr_assert_eq(model_zxid(checker_model(rig.checker)), Z(2, 1));
 }
 
-Test(sim_checkers, two_leaders_of_one_epoch_are_found)
+Test(sim_checkers, detects_two_leaders_in_one_epoch)
 {
     rig_lead(&rig, 1, 1);
     rig.views[2].role = ZAB_LEADING;
@@ -50,7 +50,7 @@ Test(sim_checkers, two_leaders_of_one_epoch_are_found)
     cr_assert(rig_found(&rig, "Leadership"));
 }
 
-Test(sim_checkers, a_leader_that_comes_back_as_another_process_is_found)
+Test(sim_checkers, detects_a_restarted_leader_that_reuses_its_epoch)
 {
     rig_lead(&rig, 1, 1);
     checker_died(rig.checker, 1);
@@ -61,7 +61,7 @@ Test(sim_checkers, a_leader_that_comes_back_as_another_process_is_found)
     cr_assert(rig_found(&rig, "Leadership"));
 }
 
-Test(sim_checkers, a_leader_without_what_is_committed_is_found)
+Test(sim_checkers, detects_a_leader_that_lacks_a_committed_transaction)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 2);
@@ -70,7 +70,7 @@ Test(sim_checkers, a_leader_without_what_is_committed_is_found)
     cr_assert(rig_found(&rig, "CommittedLost"));
 }
 
-Test(sim_checkers, commits_of_one_that_does_not_lead_yet_are_found)
+Test(sim_checkers, detects_a_commit_by_a_server_that_is_not_yet_leading)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 3);
@@ -80,7 +80,7 @@ Test(sim_checkers, commits_of_one_that_does_not_lead_yet_are_found)
     cr_assert(rig_found(&rig, "Leadership"));
 }
 
-Test(sim_checkers, a_leader_may_commit_only_in_the_step_that_ends_its_role)
+Test(sim_checkers, detects_a_commit_after_the_leader_has_stepped_down)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 3);
@@ -95,7 +95,7 @@ Test(sim_checkers, a_leader_may_commit_only_in_the_step_that_ends_its_role)
     cr_assert(rig_found(&rig, "Leadership"));
 }
 
-Test(sim_checkers, following_an_epoch_below_the_promise_is_found)
+Test(sim_checkers, detects_an_ack_for_an_epoch_below_the_accepted_epoch)
 {
     rig_lead(&rig, 1, 1);
     rig_store_epochs(&rig, 5, 1);
@@ -105,7 +105,7 @@ Test(sim_checkers, following_an_epoch_below_the_promise_is_found)
     cr_assert(rig_found(&rig, "ElectionSafety"));
 }
 
-Test(sim_checkers, commits_that_no_majority_has_are_found)
+Test(sim_checkers, detects_a_commit_that_no_majority_has_logged)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 1);
@@ -113,7 +113,7 @@ Test(sim_checkers, commits_that_no_majority_has_are_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, observers_are_no_majority)
+Test(sim_checkers, detects_a_commit_that_counts_an_observer_in_the_quorum)
 {
     rig_found_ensemble(&rig, 2);
     rig_lead(&rig, 1, 1);
@@ -125,7 +125,7 @@ Test(sim_checkers, observers_are_no_majority)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, a_change_is_committed_by_both_sides)
+Test(sim_checkers, detects_a_final_membership_commit_without_the_new_quorum)
 {
     rig_found_ensemble(&rig, 1);
     rig_lead(&rig, 1, 1);
@@ -137,7 +137,7 @@ Test(sim_checkers, a_change_is_committed_by_both_sides)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, the_old_members_alone_commit_no_change)
+Test(sim_checkers, detects_a_membership_change_committed_by_old_voters_only)
 {
     rig_found_ensemble(&rig, 1);
     rig_lead(&rig, 1, 1);
@@ -146,7 +146,7 @@ Test(sim_checkers, the_old_members_alone_commit_no_change)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, the_new_members_alone_commit_no_change)
+Test(sim_checkers, detects_a_membership_change_committed_by_new_voters_only)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_members(&rig, 3, 1), 1);
@@ -154,8 +154,8 @@ Test(sim_checkers, the_new_members_alone_commit_no_change)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-/* An epoch that only its leader has on its disk. */
-Test(sim_checkers, a_commit_in_an_epoch_without_a_quorum_is_found)
+/* Only the leader has stored the epoch. */
+Test(sim_checkers, detects_a_commit_in_an_epoch_that_no_quorum_has_stored)
 {
     rig_store_epochs(&rig, 1, 1);
     rig_step(&rig, 1, true);
@@ -179,7 +179,7 @@ static void prepare_membership_proposal(unsigned voters)
     rig_store(&rig, STORE_APPEND, Z(1, 2), rig_members(&rig, voters, 3));
 }
 
-Test(sim_checkers, the_previous_quorum_suffices_in_the_step_of_a_proposal)
+Test(sim_checkers, accepts_the_old_quorum_while_a_membership_change_is_proposed)
 {
     prepare_membership_proposal(1);
     rig_deliver(&rig, 1, Z(1, 1));
@@ -187,7 +187,7 @@ Test(sim_checkers, the_previous_quorum_suffices_in_the_step_of_a_proposal)
     cr_assert_eq(model_zxid(checker_model(rig.checker)), Z(1, 1));
 }
 
-Test(sim_checkers, the_previous_quorum_does_not_suffice_in_a_later_step)
+Test(sim_checkers, detects_use_of_the_old_quorum_after_a_membership_proposal)
 {
     prepare_membership_proposal(1);
     rig_step(&rig, 1, true);
@@ -195,14 +195,14 @@ Test(sim_checkers, the_previous_quorum_does_not_suffice_in_a_later_step)
     cr_assert(rig_found(&rig, "Established"));
 }
 
-Test(sim_checkers, a_commit_with_neither_quorum_is_reported)
+Test(sim_checkers, detects_a_commit_with_neither_the_old_nor_the_new_quorum)
 {
     prepare_membership_proposal(2);
     rig_deliver(&rig, 1, Z(1, 1));
     cr_assert(rig_found(&rig, "Established"));
 }
 
-Test(sim_checkers, an_ack_before_the_disk_is_found)
+Test(sim_checkers, detects_an_ack_before_the_transaction_is_durable)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 1);
@@ -213,7 +213,7 @@ Test(sim_checkers, an_ack_before_the_disk_is_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, an_epoch_taken_up_before_the_disk_has_it_is_found)
+Test(sim_checkers, detects_a_new_leader_ack_before_the_epoch_is_durable)
 {
     rig_store_epochs(&rig, 1, 1);
     rig_step(&rig, 2, false);
@@ -222,7 +222,7 @@ Test(sim_checkers, an_epoch_taken_up_before_the_disk_has_it_is_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, an_epoch_taken_up_before_the_records_is_found)
+Test(sim_checkers, detects_a_new_leader_ack_before_the_log_is_durable)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 1);
@@ -232,7 +232,7 @@ Test(sim_checkers, an_epoch_taken_up_before_the_records_is_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, a_promise_before_the_disk_is_found)
+Test(sim_checkers, detects_an_epoch_ack_before_the_epoch_is_durable)
 {
     struct peer_msg msg = {.type = PEER_ACK_EPOCH, .epoch = 4};
 
@@ -243,7 +243,7 @@ Test(sim_checkers, a_promise_before_the_disk_is_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, a_promise_made_twice_is_found_over_restarts)
+Test(sim_checkers, detects_an_epoch_acknowledged_twice_across_a_restart)
 {
     struct peer_msg msg = {.type = PEER_ACK_EPOCH, .epoch = 4};
 
@@ -258,7 +258,7 @@ Test(sim_checkers, a_promise_made_twice_is_found_over_restarts)
     cr_assert(rig_found(&rig, "ElectionSafety"));
 }
 
-Test(sim_checkers, a_promise_of_an_epoch_of_its_own_is_found)
+Test(sim_checkers, detects_an_ack_for_an_epoch_that_the_same_server_proposed)
 {
     struct peer_msg msg = {.type = PEER_NEW_EPOCH, .epoch = 4};
 
@@ -271,7 +271,7 @@ Test(sim_checkers, a_promise_of_an_epoch_of_its_own_is_found)
     cr_assert(rig_found(&rig, "ElectionSafety"));
 }
 
-Test(sim_checkers, epochs_that_go_down_are_found)
+Test(sim_checkers, detects_a_decreasing_epoch)
 {
     rig_lead(&rig, 1, 3);
     rig_store_epochs(&rig, 2, 2);
@@ -279,14 +279,14 @@ Test(sim_checkers, epochs_that_go_down_are_found)
     cr_assert(rig_found(&rig, "ElectionSafety"));
 }
 
-Test(sim_checkers, a_current_epoch_above_the_accepted_one_is_found)
+Test(sim_checkers, detects_a_current_epoch_above_the_accepted_epoch)
 {
     rig_store_epochs(&rig, 2, 3);
     rig_step(&rig, 2, true);
     cr_assert(rig_found(&rig, "ElectionSafety"));
 }
 
-Test(sim_checkers, a_diverged_server_may_forget_its_epoch)
+Test(sim_checkers, accepts_a_reset_of_the_current_epoch_to_zero)
 {
     rig_lead(&rig, 1, 3);
     rig_store_epochs(&rig, 3, 0);
@@ -294,7 +294,7 @@ Test(sim_checkers, a_diverged_server_may_forget_its_epoch)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, a_restart_that_lost_what_was_durable_is_found)
+Test(sim_checkers, detects_the_loss_of_durable_transactions_in_a_restart)
 {
     begin();
     checker_started(
@@ -308,7 +308,7 @@ Test(sim_checkers, a_restart_that_lost_what_was_durable_is_found)
     cr_assert(rig_found(&rig, "DurableAck"));
 }
 
-Test(sim_checkers, a_restart_may_keep_more_than_was_durable)
+Test(sim_checkers, accepts_unsynced_transactions_that_survive_a_restart)
 {
     begin();
     rig_store(&rig, STORE_APPEND, Z(1, 3),
@@ -326,7 +326,7 @@ Test(sim_checkers, a_restart_may_keep_more_than_was_durable)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, a_wiped_server_may_begin_anew)
+Test(sim_checkers, accepts_a_wiped_server_that_restarts_empty)
 {
     begin();
     checker_died(rig.checker, 3);
@@ -335,7 +335,7 @@ Test(sim_checkers, a_wiped_server_may_begin_anew)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, records_that_no_primary_proposed_are_found)
+Test(sim_checkers, detects_a_log_record_that_no_leader_proposed)
 {
     rig_lead(&rig, 1, 1);
     rig_store(&rig, STORE_APPEND, Z(1, 1), rig_session(&rig, SESSION));
@@ -343,7 +343,7 @@ Test(sim_checkers, records_that_no_primary_proposed_are_found)
     cr_assert(rig_found(&rig, "Integrity"));
 }
 
-Test(sim_checkers, a_counter_beyond_its_end_is_found)
+Test(sim_checkers, detects_a_zxid_counter_above_its_maximum)
 {
     rig.checker->counter_max = 1;
     rig_lead(&rig, 1, 1);
@@ -353,7 +353,7 @@ Test(sim_checkers, a_counter_beyond_its_end_is_found)
     cr_assert(rig_found(&rig, "Rollover"));
 }
 
-Test(sim_checkers, another_payload_at_the_same_zxid_is_found)
+Test(sim_checkers, detects_different_transactions_with_the_same_zxid)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 1);
@@ -362,7 +362,7 @@ Test(sim_checkers, another_payload_at_the_same_zxid_is_found)
     cr_assert(rig_found(&rig, "Integrity"));
 }
 
-Test(sim_checkers, a_hole_in_a_log_is_found)
+Test(sim_checkers, detects_a_gap_in_a_log)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 1);
@@ -372,16 +372,16 @@ Test(sim_checkers, a_hole_in_a_log_is_found)
     cr_assert(rig_found(&rig, "PrefixConsistency"));
 }
 
-Test(sim_checkers, a_delivery_that_the_others_do_not_have_is_found)
+Test(sim_checkers, detects_the_delivery_of_a_zxid_that_was_never_logged)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 3);
     rig_deliver(&rig, 1, Z(1, 3));
-    rig_deliver(&rig, 2, Z(1, 2) + 5); /* nobody logged it */
+    rig_deliver(&rig, 2, Z(1, 2) + 5); /* no server logged this zxid */
     cr_assert(rig_found(&rig, "Integrity"));
 }
 
-Test(sim_checkers, a_branch_beside_what_is_committed_is_found)
+Test(sim_checkers, detects_a_commit_that_conflicts_with_a_later_leaders_log)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 2);
@@ -391,7 +391,7 @@ Test(sim_checkers, a_branch_beside_what_is_committed_is_found)
     cr_assert(rig_found(&rig, "PrimaryIntegrity"));
 }
 
-Test(sim_checkers, a_proposal_before_the_initial_history_is_found)
+Test(sim_checkers, detects_a_proposal_before_earlier_epochs_are_delivered)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 3);
@@ -402,7 +402,7 @@ Test(sim_checkers, a_proposal_before_the_initial_history_is_found)
     cr_assert(rig_found(&rig, "PrimaryIntegrity"));
 }
 
-Test(sim_checkers, a_cut_below_what_was_delivered_is_found)
+Test(sim_checkers, detects_the_truncation_of_a_delivered_transaction)
 {
     begin();
     rig_store(&rig, STORE_TRUNCATE, Z(1, 1), NULL);
@@ -410,7 +410,7 @@ Test(sim_checkers, a_cut_below_what_was_delivered_is_found)
     cr_assert(rig_found(&rig, "Agreement"));
 }
 
-Test(sim_checkers, a_snapshot_of_what_was_never_committed_is_found)
+Test(sim_checkers, detects_a_snapshot_of_uncommitted_state)
 {
     rig_lead(&rig, 1, 1);
     rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 1);
@@ -420,7 +420,7 @@ Test(sim_checkers, a_snapshot_of_what_was_never_committed_is_found)
     cr_assert(rig_found(&rig, "Integrity"));
 }
 
-Test(sim_checkers, a_snapshot_counts_as_all_below_it)
+Test(sim_checkers, accepts_a_snapshot_in_place_of_earlier_log_records)
 {
     begin();
     rig_store(&rig, STORE_SNAP_BEGIN, Z(1, 2), NULL);
@@ -432,7 +432,7 @@ Test(sim_checkers, a_snapshot_counts_as_all_below_it)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, trees_that_differ_at_one_zxid_are_found)
+Test(sim_checkers, detects_different_trees_at_the_same_zxid)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 3);
@@ -443,7 +443,7 @@ Test(sim_checkers, trees_that_differ_at_one_zxid_are_found)
     cr_assert(rig_found(&rig, "Digest"));
 }
 
-Test(sim_checkers, a_tree_that_goes_back_is_found)
+Test(sim_checkers, detects_a_tree_that_reverts_to_an_earlier_zxid)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 3);
@@ -452,8 +452,8 @@ Test(sim_checkers, a_tree_that_goes_back_is_found)
     cr_assert(rig_found(&rig, "TotalOrder"));
 }
 
-/* An empty snapshot: begun and whole in one step, at zxid 0. */
-Test(sim_checkers, a_tree_that_is_loaded_anew_may_be_an_older_one)
+/* An empty snapshot is loaded completely in one step, at zxid 0. */
+Test(sim_checkers, accepts_an_earlier_zxid_after_the_tree_is_reloaded)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_create(&rig, SESSION, 2, "/b", "x"), 3);
@@ -464,7 +464,7 @@ Test(sim_checkers, a_tree_that_is_loaded_anew_may_be_an_older_one)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, a_tree_half_applied_is_not_compared)
+Test(sim_checkers, ignores_the_digest_of_a_partly_applied_transaction)
 {
     begin();
     rig.views[2].point.whole = false;
@@ -473,7 +473,7 @@ Test(sim_checkers, a_tree_half_applied_is_not_compared)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, an_answer_out_of_its_place_is_found)
+Test(sim_checkers, detects_a_rejection_sent_out_of_order_with_commits)
 {
     struct peer_msg msg = {
         .type = PEER_UP_TO_DATE, .epoch = 1, .zxid = Z(1, 2)};
@@ -493,14 +493,14 @@ Test(sim_checkers, an_answer_out_of_its_place_is_found)
     cr_assert(rig_found(&rig, "Place"));
 }
 
-Test(sim_checkers, a_session_id_used_twice_is_found)
+Test(sim_checkers, detects_a_reused_session_id)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_session(&rig, SESSION), 1);
     cr_assert(rig_found(&rig, "Sessions"));
 }
 
-Test(sim_checkers, an_early_expiry_is_found)
+Test(sim_checkers, detects_a_session_expiry_before_the_timeout)
 {
     begin();
     rig.now_ms += 999;
@@ -508,7 +508,7 @@ Test(sim_checkers, an_early_expiry_is_found)
     cr_assert(rig_found(&rig, "Expiry"));
 }
 
-Test(sim_checkers, an_expiry_in_time_is_taken)
+Test(sim_checkers, accepts_a_session_expiry_at_the_timeout)
 {
     begin();
     rig.now_ms += 1000;
@@ -516,14 +516,14 @@ Test(sim_checkers, an_expiry_in_time_is_taken)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, a_client_may_close_at_any_time)
+Test(sim_checkers, accepts_a_session_close_by_the_client_before_the_timeout)
 {
     begin();
     rig_log(&rig, 1, Z(1, 3), rig_close(&rig, SESSION, 5), 1);
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_checkers, a_new_leader_gives_the_full_time)
+Test(sim_checkers, detects_a_new_leader_that_expires_a_session_too_early)
 {
     begin();
     rig.now_ms += 5000;
@@ -533,8 +533,9 @@ Test(sim_checkers, a_new_leader_gives_the_full_time)
     cr_assert(rig_found(&rig, "Expiry"));
 }
 
-/* What another server heard of counts as soon as the leader is told. */
-Test(sim_checkers, a_touch_told_by_a_learner_counts)
+/* Session activity on another server counts as soon as the leader receives the
+ * report. */
+Test(sim_checkers, detects_an_expiry_that_ignores_activity_on_a_learner)
 {
     uint8_t id[8] = {1, 0, 0, 1, 0, 0, 0, 1};
     struct blob *ids = blob_copy(slice_make(id, 8));
@@ -554,7 +555,7 @@ Test(sim_checkers, a_touch_told_by_a_learner_counts)
     blob_unref(ids);
 }
 
-Test(sim_checkers, a_txn_of_a_closed_session_is_found)
+Test(sim_checkers, detects_a_transaction_from_a_closed_session)
 {
     begin();
     rig_commit(&rig, Z(1, 3), rig_close(&rig, SESSION, 5));

@@ -1,4 +1,5 @@
-/* Clients find what they may not be answered. The server is made by hand. */
+/* Tests that the simulated clients detect invalid replies from a scripted
+ * server. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
@@ -26,7 +27,7 @@ static void answer_session(uint64_t id)
     buf_deinit(&out);
 }
 
-/* Epoch 1, session and a node /a, committed; client 0 is connected. */
+/* Commits a session and the znode /a in epoch 1, and connects client 0. */
 static void up(void)
 {
     static const struct sim_options options = {
@@ -58,7 +59,7 @@ static void answer(const struct client_reply *reply)
 
     cr_assert_leq(size, sizeof(bytes));
     client_reply_write(reply, bytes);
-    /* In two pieces: a stream has no frames. */
+    /* Split the reply, because a stream does not preserve frame boundaries. */
     client_bytes(rig.clients, 0, CONN, slice_make(bytes, 7));
     client_bytes(rig.clients, 0, CONN, slice_make(bytes + 7, size - 7));
 }
@@ -118,13 +119,13 @@ static void commit_set(zxid_t zxid, int32_t xid, const char *data,
     rig_commit(&rig, zxid, rig_set(&rig, SESSION, xid, "/a", data, version));
 }
 
-/* By nobody who waits for it. */
+/* Commits a write that no simulated client has sent. */
 static void commit_foreign(zxid_t zxid, int32_t version)
 {
     rig_commit(&rig, zxid, rig_set(&rig, 0, 0, "/a", "f", version));
 }
 
-Test(sim_clients, right_answers_are_taken)
+Test(sim_clients, accepts_correct_replies)
 {
     client_submit(rig.clients, 0, "get /a");
     answer_data(1, Z(2), "x");
@@ -150,7 +151,7 @@ Test(sim_clients, right_answers_are_taken)
                      "setData /a: bad version\ncreate /b\ndelete /b\n");
 }
 
-Test(sim_clients, an_answer_out_of_order_is_found)
+Test(sim_clients, detects_an_out_of_order_reply)
 {
     client_submit(rig.clients, 0, "get /a");
     client_submit(rig.clients, 0, "get /a");
@@ -158,7 +159,7 @@ Test(sim_clients, an_answer_out_of_order_is_found)
     cr_assert(rig_found(&rig, "Order"));
 }
 
-Test(sim_clients, an_answer_to_nothing_is_found)
+Test(sim_clients, detects_a_reply_without_a_pending_request)
 {
     client_submit(rig.clients, 0, "get /a");
     answer_data(1, Z(2), "x");
@@ -166,7 +167,7 @@ Test(sim_clients, an_answer_to_nothing_is_found)
     cr_assert(rig_found(&rig, "Order"));
 }
 
-Test(sim_clients, a_zxid_that_goes_back_is_found)
+Test(sim_clients, detects_a_reply_with_a_decreasing_zxid)
 {
     client_submit(rig.clients, 0, "get /a");
     client_submit(rig.clients, 0, "get /a");
@@ -175,37 +176,37 @@ Test(sim_clients, a_zxid_that_goes_back_is_found)
     cr_assert(rig_found(&rig, "Monotone"));
 }
 
-Test(sim_clients, a_zxid_that_is_not_committed_is_found)
+Test(sim_clients, detects_a_reply_with_an_uncommitted_zxid)
 {
     client_submit(rig.clients, 0, "get /a");
     answer_code(1, ZK_OP_GET_DATA, Z(9), ZK_NO_NODE);
     cr_assert(rig_found(&rig, "Integrity"));
 }
 
-Test(sim_clients, a_read_of_another_state_than_its_zxids_is_found)
+Test(sim_clients, detects_a_read_that_does_not_match_the_state_at_its_zxid)
 {
     client_submit(rig.clients, 0, "get /a");
     answer_data(1, Z(2), "other");
     cr_assert(rig_found(&rig, "Read"));
 }
 
-Test(sim_clients, an_absent_node_that_is_there_is_found)
+Test(sim_clients, detects_a_no_node_error_for_an_existing_znode)
 {
     client_submit(rig.clients, 0, "get /a");
     answer_code(1, ZK_OP_GET_DATA, Z(2), ZK_NO_NODE);
     cr_assert(rig_found(&rig, "Read"));
 }
 
-Test(sim_clients, a_stale_sync_is_found)
+Test(sim_clients, detects_a_stale_sync_reply)
 {
     commit_foreign(Z(3), 1);
-    rig.clients->seen = Z(3); /* somebody has been shown it */
+    rig.clients->seen = Z(3); /* a client has already seen this zxid */
     client_submit(rig.clients, 0, "sync /a");
     answer_sync(1, Z(2));
     cr_assert(rig_found(&rig, "Linearizable"));
 }
 
-Test(sim_clients, a_write_that_never_was_is_found)
+Test(sim_clients, detects_an_acknowledged_write_that_was_never_committed)
 {
     client_submit(rig.clients, 0, "set /a y");
     commit_foreign(Z(3), 1);
@@ -213,7 +214,7 @@ Test(sim_clients, a_write_that_never_was_is_found)
     cr_assert(rig_found(&rig, "Acknowledged"));
 }
 
-Test(sim_clients, an_answer_with_another_writes_zxid_is_found)
+Test(sim_clients, detects_a_reply_with_the_zxid_of_another_write)
 {
     client_submit(rig.clients, 0, "set /a y");
     commit_set(Z(3), 1, "y", 1);
@@ -222,7 +223,7 @@ Test(sim_clients, an_answer_with_another_writes_zxid_is_found)
     cr_assert(rig_found(&rig, "Acknowledged"));
 }
 
-Test(sim_clients, a_write_done_twice_is_found)
+Test(sim_clients, detects_a_write_that_is_committed_twice)
 {
     client_submit(rig.clients, 0, "set /a y");
     commit_set(Z(3), 1, "y", 1);
@@ -230,7 +231,7 @@ Test(sim_clients, a_write_done_twice_is_found)
     cr_assert(rig_found(&rig, "Twice"));
 }
 
-Test(sim_clients, writes_done_in_another_order_are_found)
+Test(sim_clients, detects_reordered_writes_of_one_session)
 {
     client_submit(rig.clients, 0, "set /a y");
     client_submit(rig.clients, 0, "set /a z");
@@ -239,14 +240,14 @@ Test(sim_clients, writes_done_in_another_order_are_found)
     cr_assert(rig_found(&rig, "SessionOrder"));
 }
 
-Test(sim_clients, a_refusal_for_no_reason_is_found)
+Test(sim_clients, detects_the_rejection_of_a_valid_write)
 {
     client_submit(rig.clients, 0, "set /a y 0");
     answer_code(1, ZK_OP_SET_DATA, Z(2), ZK_BAD_VERSION);
     cr_assert(rig_found(&rig, "Refused"));
 }
 
-Test(sim_clients, a_refused_write_that_is_done_is_found)
+Test(sim_clients, detects_a_rejected_write_that_is_committed_later)
 {
     client_submit(rig.clients, 0, "set /a y 7");
     answer_code(1, ZK_OP_SET_DATA, Z(2), ZK_BAD_VERSION);
@@ -255,7 +256,7 @@ Test(sim_clients, a_refused_write_that_is_done_is_found)
     cr_assert(rig_found(&rig, "Moved"));
 }
 
-Test(sim_clients, a_refusal_older_than_what_was_seen_is_found)
+Test(sim_clients, detects_a_rejection_based_on_stale_state)
 {
     commit_foreign(Z(3), 1);
     rig.clients->seen = Z(3);
@@ -265,7 +266,7 @@ Test(sim_clients, a_refusal_older_than_what_was_seen_is_found)
 }
 
 /* ZOOKEEPER-417 */
-Test(sim_clients, a_stray_request_of_the_old_connection_is_found)
+Test(sim_clients, detects_a_late_commit_from_the_previous_connection)
 {
     client_submit(rig.clients, 0, "set /a y");
     client_connect_to(rig.clients, 0, 3);
@@ -277,7 +278,7 @@ Test(sim_clients, a_stray_request_of_the_old_connection_is_found)
     cr_assert(rig_found(&rig, "Moved"));
 }
 
-Test(sim_clients, a_request_in_doubt_may_be_done_until_it_is_resumed)
+Test(sim_clients, accepts_a_pending_write_committed_before_the_session_resumes)
 {
     client_submit(rig.clients, 0, "set /a y");
     client_connect_to(rig.clients, 0, 3);
@@ -289,7 +290,7 @@ Test(sim_clients, a_request_in_doubt_may_be_done_until_it_is_resumed)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_clients, an_expiry_that_was_none_is_found)
+Test(sim_clients, detects_an_expiry_reply_for_a_live_session)
 {
     client_connect_to(rig.clients, 0, 3);
     client_connected(rig.clients, 0, CONN);
@@ -297,7 +298,7 @@ Test(sim_clients, an_expiry_that_was_none_is_found)
     cr_assert(rig_found(&rig, "Expired"));
 }
 
-Test(sim_clients, an_expiry_is_believed_when_it_is_committed)
+Test(sim_clients, accepts_an_expiry_reply_after_the_expiry_is_committed)
 {
     client_connect_to(rig.clients, 0, 3);
     client_connected(rig.clients, 0, CONN);
@@ -308,7 +309,7 @@ Test(sim_clients, an_expiry_is_believed_when_it_is_committed)
     cr_assert_str_eq(client_lines(rig.clients, 0), "refused\n");
 }
 
-Test(sim_clients, a_close_that_nobody_asked_for_is_found)
+Test(sim_clients, detects_a_session_close_that_the_client_did_not_request)
 {
     client_connect_to(rig.clients, 0, 3);
     client_connected(rig.clients, 0, CONN);
@@ -317,7 +318,7 @@ Test(sim_clients, a_close_that_nobody_asked_for_is_found)
     cr_assert(rig_found(&rig, "Ended"));
 }
 
-Test(sim_clients, a_session_of_lost_data_ends)
+Test(sim_clients, accepts_a_session_expiry_after_total_data_loss)
 {
     clients_outlive(rig.clients, checker_model(rig.checker));
     client_connect_to(rig.clients, 0, 3);
@@ -326,7 +327,7 @@ Test(sim_clients, a_session_of_lost_data_ends)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_clients, a_session_of_lost_data_that_goes_on_is_found)
+Test(sim_clients, detects_a_session_that_resumes_after_total_data_loss)
 {
     clients_outlive(rig.clients, checker_model(rig.checker));
     client_connect_to(rig.clients, 0, 3);
@@ -335,7 +336,7 @@ Test(sim_clients, a_session_of_lost_data_that_goes_on_is_found)
     cr_assert(rig_found(&rig, "Outlived"));
 }
 
-Test(sim_clients, a_session_back_from_the_dead_is_found)
+Test(sim_clients, detects_an_expired_session_that_is_resumed)
 {
     rig.now_ms += 5000;
     rig_commit(&rig, Z(3), rig_close(&rig, SESSION, 0));
@@ -346,7 +347,7 @@ Test(sim_clients, a_session_back_from_the_dead_is_found)
     cr_assert(rig_found(&rig, "Sessions"));
 }
 
-Test(sim_clients, a_stale_answer_after_a_handshake_is_found)
+Test(sim_clients, detects_a_stale_read_after_a_reconnect)
 {
     commit_foreign(Z(3), 1);
     rig.clients->seen = Z(3);
@@ -365,7 +366,7 @@ static void watch(void)
     commit_foreign(Z(3), 1);
 }
 
-Test(sim_clients, an_event_before_the_answer_is_taken)
+Test(sim_clients, accepts_a_watch_event_before_the_read_that_shows_the_change)
 {
     watch();
     tell(ZK_EVENT_DATA_CHANGED, Z(3));
@@ -374,7 +375,7 @@ Test(sim_clients, an_event_before_the_answer_is_taken)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_clients, an_event_behind_the_answer_is_found)
+Test(sim_clients, detects_a_read_that_shows_a_change_before_its_watch_event)
 {
     watch();
     client_submit(rig.clients, 0, "get /a");
@@ -382,7 +383,7 @@ Test(sim_clients, an_event_behind_the_answer_is_found)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, an_event_told_twice_is_found)
+Test(sim_clients, detects_a_one_shot_watch_that_fires_twice)
 {
     watch();
     tell(ZK_EVENT_DATA_CHANGED, Z(3));
@@ -391,7 +392,7 @@ Test(sim_clients, an_event_told_twice_is_found)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, an_event_of_another_kind_than_the_change_is_found)
+Test(sim_clients, detects_a_watch_event_of_the_wrong_type)
 {
     watch();
     tell(ZK_EVENT_DELETED, Z(3));
@@ -405,7 +406,7 @@ static void reconnect(void)
     answer_session(SESSION);
 }
 
-Test(sim_clients, a_change_missed_between_connections_must_be_told)
+Test(sim_clients, detects_set_watches_that_omits_a_missed_event)
 {
     watch();
     reconnect();
@@ -413,7 +414,7 @@ Test(sim_clients, a_change_missed_between_connections_must_be_told)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, a_change_missed_between_connections_is_told)
+Test(sim_clients, accepts_set_watches_that_reports_a_missed_event)
 {
     watch();
     reconnect();
@@ -422,7 +423,7 @@ Test(sim_clients, a_change_missed_between_connections_is_told)
     cr_assert_str_empty(rig.sim.finding);
 }
 
-Test(sim_clients, a_watch_set_again_goes_on)
+Test(sim_clients, accepts_an_event_from_a_watch_restored_after_a_reconnect)
 {
     client_submit(rig.clients, 0, "get /a w");
     answer_data(1, Z(2), "x");
@@ -435,7 +436,7 @@ Test(sim_clients, a_watch_set_again_goes_on)
                      "getData /a 'x' v0\nresumed\nevent changed /a\n");
 }
 
-Test(sim_clients, an_event_of_set_watches_for_nothing_is_found)
+Test(sim_clients, detects_a_spurious_event_from_set_watches)
 {
     client_submit(rig.clients, 0, "get /a w");
     answer_data(1, Z(2), "x");
@@ -445,7 +446,7 @@ Test(sim_clients, an_event_of_set_watches_for_nothing_is_found)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, a_wrong_time_in_a_stat_is_found)
+Test(sim_clients, detects_a_wrong_mtime_in_a_stat)
 {
     struct client_reply reply = {.xid = 1, .op = ZK_OP_EXISTS, .zxid = Z(2)};
 
@@ -469,7 +470,7 @@ static void commit_closed_acl(zxid_t zxid)
                                                        &acl, 1, 1}}));
 }
 
-Test(sim_clients, a_read_that_the_acl_denies_is_found)
+Test(sim_clients, detects_a_read_that_the_acl_should_deny)
 {
     commit_closed_acl(Z(3));
     client_submit(rig.clients, 0, "get /a");
@@ -480,7 +481,7 @@ Test(sim_clients, a_read_that_the_acl_denies_is_found)
     cr_assert(rig_found(&rig, "Read"));
 }
 
-Test(sim_clients, a_write_that_the_acl_denies_is_found)
+Test(sim_clients, detects_a_write_that_the_acl_should_deny)
 {
     commit_closed_acl(Z(3));
     client_submit(rig.clients, 0, "set /a y");
@@ -491,7 +492,7 @@ Test(sim_clients, a_write_that_the_acl_denies_is_found)
     cr_assert(rig_found(&rig, "Committed"));
 }
 
-Test(sim_clients, an_event_that_the_acl_denies_is_found)
+Test(sim_clients, detects_a_watch_event_that_the_acl_should_deny)
 {
     client_submit(rig.clients, 0, "get /a w");
     answer_data(1, Z(2), "x");
@@ -501,14 +502,14 @@ Test(sim_clients, an_event_that_the_acl_denies_is_found)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, a_quota_error_without_a_quota_is_found)
+Test(sim_clients, detects_a_quota_error_without_a_quota)
 {
     client_submit(rig.clients, 0, "set /a y");
     answer_code(1, ZK_OP_SET_DATA, Z(2), ZK_QUOTA_EXCEEDED);
     cr_assert(rig_found(&rig, "Refused"));
 }
 
-Test(sim_clients, a_ping_between_the_events_of_a_transaction_is_found)
+Test(sim_clients, detects_a_ping_reply_with_a_zxid_whose_events_are_missing)
 {
     struct txn set_and_create[] = {
         {.op = ZK_OP_SET_DATA,

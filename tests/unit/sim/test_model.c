@@ -1,5 +1,5 @@
-/* The fold of what is committed: right histories give the right states, wrong
- * ones are told. */
+/* Tests that the reference model computes the right states from a valid
+ * history, and reports an invalid history. */
 #include <criterion/criterion.h>
 
 #include "tests/sim/model_write.h"
@@ -41,7 +41,7 @@ static const struct model_state *at(const char *path, zxid_t zxid)
     return model_at(model, slice_from_text(path), zxid);
 }
 
-Test(sim_model, keeps_the_states_of_a_path)
+Test(sim_model, returns_the_state_of_a_znode_at_each_zxid)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
@@ -71,7 +71,7 @@ static void expect_event(zxid_t zxid, size_t index, enum zk_event_type type,
     cr_assert(slice_equal_text(txn->events[index].node->path, path));
 }
 
-Test(sim_model, knows_what_a_watch_must_tell)
+Test(sim_model, predicts_the_watch_events_of_each_transaction)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
@@ -86,7 +86,7 @@ Test(sim_model, knows_what_a_watch_must_tell)
     cr_assert_eq(model_txn(model, 3)->events_count, 1);
 }
 
-Test(sim_model, keeps_old_states)
+Test(sim_model, keeps_old_states_after_many_updates)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
@@ -103,7 +103,7 @@ Test(sim_model, keeps_old_states)
     cr_assert_eq(at("/a", 1000)->version, 998);
 }
 
-Test(sim_model, tells_of_txns_that_do_not_fit)
+Test(sim_model, rejects_transactions_that_conflict_with_the_state)
 {
     cr_assert_not_null(apply(1, rig_create(&rig, SESSION, 1, "/a", "x")));
     cr_assert_null(apply(2, rig_session(&rig, SESSION)));
@@ -117,7 +117,7 @@ Test(sim_model, tells_of_txns_that_do_not_fit)
     cr_assert_not_null(apply(9, rig_session(&rig, SESSION)));
 }
 
-Test(sim_model, tells_of_sequential_names_that_do_not_rise)
+Test(sim_model, rejects_a_decreasing_sequence_number)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(
@@ -128,7 +128,7 @@ Test(sim_model, tells_of_sequential_names_that_do_not_rise)
         apply(4, rig_create(&rig, SESSION, 3, "/n-0000000005", "x")));
 }
 
-Test(sim_model, ephemerals_go_with_their_session)
+Test(sim_model, closing_a_session_deletes_its_ephemeral_znodes)
 {
     struct txn txn = {.session_id = SESSION,
                       .op = ZK_OP_CREATE,
@@ -146,7 +146,7 @@ Test(sim_model, ephemerals_go_with_their_session)
     cr_assert_eq(model_sessions_open(model), 0);
 }
 
-Test(sim_model, finds_the_difference_between_itself_and_a_tree)
+Test(sim_model, comparison_with_a_tree_detects_missing_changed_and_extra_znodes)
 {
     struct tree *tree = tree_create(1);
     struct apply_result result;
@@ -155,14 +155,14 @@ Test(sim_model, finds_the_difference_between_itself_and_a_tree)
     cr_assert_null(model_compare(model, tree));
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
-    cr_assert_not_null(model_compare(model, tree)); /* it lacks a node */
+    cr_assert_not_null(model_compare(model, tree)); /* a missing znode */
     cr_assert_eq(txn_decode(blob_bytes(rig.blobs[1]), arena, &txn), 0);
     cr_assert(tree_apply(tree, 2, &txn, arena, &result));
     cr_assert_null(model_compare(model, tree));
     cr_assert_null(apply(3, rig_set(&rig, SESSION, 2, "/a", "y", 1)));
-    cr_assert_not_null(model_compare(model, tree)); /* another value */
+    cr_assert_not_null(model_compare(model, tree)); /* different data */
     cr_assert_null(apply(4, rig_delete(&rig, SESSION, 3, "/a")));
-    cr_assert_not_null(model_compare(model, tree)); /* one too many */
+    cr_assert_not_null(model_compare(model, tree)); /* an extra znode */
     tree_destroy(tree);
 }
 

@@ -356,7 +356,7 @@ Test(store_faults, a_denied_access_at_startup_does_not_delete_the_history)
     expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, EACCES);
 }
 
-Test(store_faults, a_shortage_at_startup_does_not_delete_the_history)
+Test(store_faults, resource_exhaustion_at_startup_does_not_delete_the_history)
 {
     expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, EMFILE);
     expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, ENFILE);
@@ -441,7 +441,7 @@ Test(store_faults, an_io_error_does_not_overwrite_the_old_ensembles_archive)
 
 /* An import overwrites a directory without a store, and deletes a directory
  * that contains only the files of a store. */
-Test(store_faults, a_failed_listing_does_not_make_a_directory_disposable)
+Test(store_faults, failed_listing_does_not_let_an_import_overwrite_a_directory)
 {
     bool fired = true;
 
@@ -590,7 +590,7 @@ static void expect_missing_end(void)
                        error);
 }
 
-Test(store_faults, the_last_write_before_a_crash_cannot_vanish)
+Test(store_faults, loss_of_the_last_synced_write_is_detected)
 {
     for (enum damage damage = 0; damage < DAMAGE_KINDS; damage++) {
         create_log(1, 5);
@@ -638,7 +638,7 @@ Test(store_faults, a_start_records_the_end_of_the_log)
 
 /* Stops at each system call of an operation that writes the state files. The
  * end must be known throughout, and must never lie beyond the actual end. */
-Test(store_faults, the_end_is_known_while_the_state_files_change)
+Test(store_faults, log_end_stays_valid_after_a_crash_in_a_state_file_update)
 {
     static const struct store_op ops[] = {
         {.type = STORE_EPOCHS, .epoch_accepted = 2},
@@ -701,7 +701,7 @@ Test(store_faults, the_end_record_is_created_once_a_full_disk_has_space)
     expect_missing_end();
 }
 
-Test(store_faults, the_operator_can_accept_a_missing_end)
+Test(store_faults, operator_can_accept_a_log_that_lost_its_last_record)
 {
     create_log(1, 5);
     damage_log_end(ZEROED_SECTOR);
@@ -718,7 +718,7 @@ Test(store_faults, the_operator_can_accept_a_missing_end)
     cr_assert_eq(restart_after_power_failure(), E1 + 4);
 }
 
-Test(store_faults, the_end_is_not_recorded_without_syncs)
+Test(store_faults, log_end_is_not_recorded_when_syncing_is_disabled)
 {
     create_disk(1);
     options.sync = false;
