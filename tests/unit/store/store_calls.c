@@ -1,4 +1,5 @@
-/* Ends a process in the middle of a start, as a power cut would. */
+/* Overrides system calls to inject faults, including a process exit during
+ * startup that simulates a power failure. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -11,8 +12,8 @@
 
 #include "store_test.h"
 
-/* Calls of these kinds until the process ends; 0: never. They stand before
- * libc's, for store/ in this program. */
+/* The number of crash points until the process exits, or 0 for never. The
+ * functions below override those of libc for store/ in this program. */
 static int calls_left;
 int bench_renames_left = -1;
 char bench_watched[512];

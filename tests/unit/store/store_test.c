@@ -1,4 +1,4 @@
-/* A store in a fresh directory, and short ways to drive it. */
+/* Helpers that create a store in a temporary directory and operate on it. */
 #include "store_test.h"
 
 #include <dirent.h>
@@ -118,7 +118,7 @@ void bench_in_child(struct bench *bench, void (*body)(struct bench *bench))
 
 static size_t record_text(zxid_t zxid, char *text)
 {
-    /* Lengths of all remainders by 8. */
+    /* Vary the length to cover every remainder modulo 8. */
     return (size_t)snprintf(text, 64, "record %llx%.*s",
                             (unsigned long long)zxid, (int)(zxid % 8),
                             "xxxxxxxx");

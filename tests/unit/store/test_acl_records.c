@@ -164,7 +164,7 @@ Test(store_acl_records, the_format_changes_before_the_first_record_is_stored)
     cr_assert_eq(stored_format(), 4);
 }
 
-Test(store_acl_records, a_quarantine_keeps_the_format)
+Test(store_acl_records, quarantine_keeps_the_disk_format_version)
 {
     write_base(&bench);
     file_flip(&bench, "checkpoint/base.1", 20);

@@ -1,4 +1,4 @@
-/* Segments that the log does not need any more, and the archive they go to. */
+/* Tests of archiving the segments that the log no longer needs. */
 #include "store_test.h"
 
 #include <stdio.h>
@@ -32,7 +32,7 @@ TestSuite(store_archive, .init = start, .fini = stop);
 
 #define E1 (UINT64_C(1) << 32)
 
-/* Three segments, of which the first two are purged. */
+/* Writes three segments and purges the first two. */
 static void fill(void)
 {
     bench_open(&bench);
@@ -44,7 +44,8 @@ static void fill(void)
     cr_assert_eq(run_zxid(&bench, STORE_PURGE, E1 + 9), 0);
 }
 
-/* The first and the last zxid of a file of the archive. */
+/* Reads an archive file, and returns the zxid that precedes it and its first
+ * and last zxids. */
 static void read_file(const char *name, zxid_t *before, zxid_t *first,
                       zxid_t *last)
 {
@@ -84,7 +85,7 @@ static void read_file(const char *name, zxid_t *before, zxid_t *first,
     free(bytes);
 }
 
-Test(store_archive, it_gets_each_record_of_what_is_purged)
+Test(store_archive, purged_segments_are_archived_without_gaps)
 {
     zxid_t before, first, last = 0, next = E1 + 1;
     char name[256];
@@ -107,7 +108,7 @@ Test(store_archive, it_gets_each_record_of_what_is_purged)
     cr_assert_eq(archive.waiting, 0);
     cr_assert_not(find_file(&bench, "", "kept.", "", name));
     bench_close(&bench);
-    bench_open(&bench); /* what is left is whole */
+    bench_open(&bench); /* the remaining log is valid */
 }
 
 static void change_cluster_id(const uint8_t *id)
@@ -120,8 +121,9 @@ static void change_cluster_id(const uint8_t *id)
     cr_assert_eq(result.err, 0);
 }
 
-/* Another server has archived a segment that still waits here. */
-Test(store_archive, a_new_ensemble_leaves_the_files_of_the_old_one)
+/* Another server has archived a segment that is still pending on this
+ * server. */
+Test(store_archive, new_ensemble_does_not_overwrite_the_old_ensembles_archive)
 {
     char name[256], kept[600], second[600], archived[600];
     uint8_t id[CLUSTER_ID_SIZE] = {1};
@@ -148,7 +150,7 @@ Test(store_archive, a_new_ensemble_leaves_the_files_of_the_old_one)
     cr_expect_neq(access(kept, F_OK), 0);
 }
 
-Test(store_archive, what_it_cannot_take_waits_or_is_given_up)
+Test(store_archive, unarchived_segments_are_kept_until_retried_or_discarded)
 {
     size_t waiting;
 
@@ -165,12 +167,12 @@ Test(store_archive, what_it_cannot_take_waits_or_is_given_up)
     cr_assert_eq(archive_next_segment(&archive), 0);
 }
 
-Test(store_archive, an_old_segment_is_finished)
+Test(store_archive, segment_is_rolled_after_the_archive_interval)
 {
     bench.options.archive_ms = 1;
     bench_open(&bench);
     put(&bench, E1 + 1);
-    (void)usleep(2000); /* it gets old */
+    (void)usleep(2000); /* exceeds archive_ms */
     put(&bench, E1 + 2);
     cr_assert_eq(checkpoint(&bench, E1 + 2, 1), 0);
     cr_assert_eq(run_zxid(&bench, STORE_PURGE, E1 + 2), 0);
@@ -178,13 +180,13 @@ Test(store_archive, an_old_segment_is_finished)
     expect_log(&bench, E1 + 1, E1 + 2, E1 + 2);
 }
 
-Test(store_archive, only_its_own_files_get_too_old)
+Test(store_archive, archive_expiry_deletes_only_archive_files)
 {
     fill();
     cr_assert_eq(mkdir(dir, 0700), 0);
     cr_assert_eq(archive_next_segment(&archive), 1);
     cr_assert_eq(archive_expire(&archive, INT64_MAX / 1000), 1);
-    /* Even where somebody archives into the directory of the log. */
+    /* The live log survives even if the archive is in the log directory. */
     archive.dir = bench.dir;
     while (archive_next_segment(&archive) > 0) {
     }
@@ -194,7 +196,7 @@ Test(store_archive, only_its_own_files_get_too_old)
     expect_log(&bench, E1 + 8, E1 + 9, E1 + 9);
 }
 
-Test(store_archive, it_tells_what_a_damaged_segment_has_lost)
+Test(store_archive, corrupt_segment_is_reported_and_archived_up_to_the_error)
 {
     zxid_t before, first, last;
     char name[256];
@@ -209,6 +211,5 @@ Test(store_archive, it_tells_what_a_damaged_segment_has_lost)
     read_file(name, &before, &first, &last);
     cr_assert_eq(first, E1 + 1);
     cr_assert_eq(last, E1 + 2);
-    cr_assert_eq(archive_next_segment(&archive),
-                 1); /* it does not stop there */
+    cr_assert_eq(archive_next_segment(&archive), 1); /* archiving continues */
 }

@@ -27,7 +27,7 @@ TestSuite(store_checkpoint, .init = start, .fini = stop);
 
 #define E1 (UINT64_C(1) << 32)
 
-Test(store_checkpoint, is_read_back_in_chunks)
+Test(store_checkpoint, checkpoint_is_read_back_in_chunks)
 {
     zxid_t zxid;
 
@@ -45,7 +45,7 @@ Test(store_checkpoint, is_read_back_in_chunks)
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 20, &zxid), 1000);
 }
 
-Test(store_checkpoint, later_ones_change_and_delete)
+Test(store_checkpoint, later_checkpoint_can_delete_a_znode)
 {
     struct buf list = {0};
     zxid_t zxid;
@@ -63,7 +63,7 @@ Test(store_checkpoint, later_ones_change_and_delete)
     cr_assert_eq(verify(&bench), 0, "%s", bench.error);
 }
 
-Test(store_checkpoint, without_its_marker_is_refused)
+Test(store_checkpoint, checkpoint_without_a_marker_record_is_rejected)
 {
     struct buf list = {0};
 
@@ -77,8 +77,7 @@ Test(store_checkpoint, without_its_marker_is_refused)
                  ERR_MALFORMED);
 }
 
-/* A reader sees one moment, whatever is written while it reads. */
-Test(store_checkpoint, a_reader_sees_one_moment)
+Test(store_checkpoint, reader_is_isolated_from_later_checkpoints)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .reader_id = 3};
     struct store_result result;
@@ -130,7 +129,7 @@ Test(store_checkpoint, a_reader_can_be_closed)
     cr_assert_eq(read_checkpoint(&bench, 3, 200, &zxid), 100);
     op.type = STORE_READ_SNAP;
     store_run(bench.store, &op, 1, &result);
-    blob_unref(result.payload); /* left open: the store's end closes it */
+    blob_unref(result.payload); /* closing the store closes this reader */
 }
 
 static void receive(struct bench *b, unsigned steps)
@@ -181,7 +180,7 @@ static void expect_new(struct bench *b)
     cr_assert_eq(store_durable_state(b->store)->zxid_last, 0);
 }
 
-Test(store_checkpoint, a_received_snapshot_takes_over_at_its_end)
+Test(store_checkpoint, received_snapshot_replaces_the_data_only_when_complete)
 {
     char name[256];
 
@@ -197,7 +196,7 @@ Test(store_checkpoint, a_received_snapshot_takes_over_at_its_end)
     }
     cr_assert_not(find_file(&bench, "", "log.1.", "", name), "%s", name);
     cr_assert_not(has_file(&bench, "checkpoint"));
-    cr_assert_not(has_file(&bench, "checkpoint.2")); /* given up */
+    cr_assert_not(has_file(&bench, "checkpoint.2")); /* abandoned */
     cr_assert(has_file(&bench, "checkpoint.3"));
     bench_close(&bench);
     cr_assert_eq(verify(&bench), 0, "%s", bench.error);
@@ -236,7 +235,7 @@ Test(store_checkpoint, an_interrupted_transfer_changes_nothing)
     }
 }
 
-Test(store_checkpoint, a_snapshot_without_its_marker_does_not_take_over)
+Test(store_checkpoint, snapshot_without_a_matching_marker_is_not_installed)
 {
     struct buf list = {0};
 
@@ -267,7 +266,7 @@ Test(store_checkpoint, a_snapshot_with_a_rejected_chunk_is_not_installed)
     cr_assert_eq(read_checkpoint(&bench, 1, 1000, &(zxid_t){0}), 50);
 }
 
-/* Large enough to be written out in parts. */
+/* Receives a snapshot that is large enough to be flushed incrementally. */
 static int receive_large(struct bench *b)
 {
     struct buf list = {0};
@@ -278,7 +277,7 @@ static int receive_large(struct bench *b)
     return run_list(b, STORE_SNAP_CHUNK, 0, &list);
 }
 
-Test(store_checkpoint, a_snapshot_is_lost_with_a_part_that_cannot_be_written)
+Test(store_checkpoint, snapshot_fails_if_an_incremental_flush_fails)
 {
     bench_open(&bench);
     bench_write_outs_end = EIO;
@@ -288,7 +287,7 @@ Test(store_checkpoint, a_snapshot_is_lost_with_a_part_that_cannot_be_written)
 }
 
 /* Some sandboxes have no sync_file_range(). */
-Test(store_checkpoint, a_snapshot_needs_no_writing_in_parts)
+Test(store_checkpoint, snapshot_is_installed_without_sync_file_range)
 {
     zxid_t zxid;
 
@@ -316,8 +315,8 @@ Test(store_checkpoint, many_changes_survive_merges_and_restart)
     cr_assert_eq(zxid, E1 + 60);
 }
 
-/* What a merge leaves that the power broke off, or did not remove. */
-Test(store_checkpoint, leftovers_are_removed)
+/* A merge that a power failure interrupted can leave such files. */
+Test(store_checkpoint, leftover_checkpoint_files_are_removed_at_startup)
 {
     static const char *const names[] = {"base.7.new", "delta.1", "LOG"};
     char path[512];
@@ -364,9 +363,9 @@ static void change_some(struct bench *b, zxid_t zxid, unsigned first,
     cr_assert_eq(run_list(b, STORE_CHECKPOINT, zxid, &list), 0);
 }
 
-/* A reader begins with what is only in memory, and keeps the files that a merge
- * removes. */
-Test(store_checkpoint, deltas_are_merged_while_somebody_reads)
+/* The reader starts with changes that are only in memory, and keeps using files
+ * that a merge deletes. */
+Test(store_checkpoint, open_reader_is_unaffected_by_a_merge_of_deltas)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .reader_id = 3};
     struct store_result result;
@@ -411,8 +410,7 @@ Test(store_checkpoint, deltas_are_merged_while_somebody_reads)
     cr_assert_eq(op.zxid, zxid);
 }
 
-/* Few znodes that change often do not fill files. */
-Test(store_checkpoint, the_same_records_again_stay_in_memory)
+Test(store_checkpoint, repeated_updates_of_few_znodes_create_no_delta_files)
 {
     char name[256];
     zxid_t zxid;
@@ -427,11 +425,12 @@ Test(store_checkpoint, the_same_records_again_stay_in_memory)
     cr_assert_eq(zxid, E1 + 200);
 }
 
-/* ---- any order of changes, reads, merges, stops and kills ---- */
+/* ---- random sequences of changes, reads, merges, stops and kills ---- */
 
 enum { NODES = 30000, STEPS = 600 };
 
-static zxid_t model[NODES]; /* who changed the node last; 0: it is not there */
+/* Holds the zxid of each znode's last change, or 0 if the znode is absent. */
+static zxid_t model[NODES];
 
 static void change_model(zxid_t zxid, struct prng *prng)
 {
@@ -496,7 +495,8 @@ static void compare_with_model(zxid_t zxid)
     arena_destroy(arena);
 }
 
-/* After a read the files have all. */
+/* Simulates a kill and a restart. Call this after a read, which flushes all
+ * changes to the files. */
 static void kill_and_start(void)
 {
     bench_save(&bench);
@@ -505,7 +505,7 @@ static void kill_and_start(void)
     bench_open(&bench);
 }
 
-Test(store_checkpoint, the_newest_record_counts_whatever_happens)
+Test(store_checkpoint, random_changes_and_restarts_match_a_reference_model)
 {
     struct prng prng;
 
@@ -545,9 +545,10 @@ static void with_delta(struct bench *b)
     }
 }
 
-/* The process before may have been killed between a rename and its sync: before
- * that is made good, nothing may be removed because of the file. */
-Test(store_checkpoint, a_start_syncs_the_names_that_it_finds)
+/* The previous process may have been killed between a rename and the directory
+ * sync. Until that sync, no file that the renamed file replaces may be
+ * deleted. */
+Test(store_checkpoint, startup_syncs_the_data_and_checkpoint_directories)
 {
     const char *const below[] = {"checkpoint", "."};
     char log_dir[300];
@@ -628,17 +629,17 @@ static void expect_parts_apply_together(size_t spill_bytes, bool has_base)
     cr_assert_eq(zxid, E1 + 6);
 }
 
-Test(store_checkpoint, parts_in_memory_apply_together)
+Test(store_checkpoint, checkpoint_parts_in_memory_are_applied_atomically)
 {
     expect_parts_apply_together(SIZE_MAX, true);
 }
 
-Test(store_checkpoint, spilled_parts_become_a_delta)
+Test(store_checkpoint, checkpoint_parts_spilled_to_disk_become_a_delta)
 {
     expect_parts_apply_together(1000, true);
 }
 
-Test(store_checkpoint, spilled_parts_become_the_first_base)
+Test(store_checkpoint, checkpoint_parts_spilled_to_disk_become_the_first_base)
 {
     expect_parts_apply_together(1000, false);
 }

@@ -13,7 +13,9 @@ static struct bench bench;
 static void start(void)
 {
     bench_init(&bench);
-    bench.options.sync = false; /* hundreds of starts, and no power cut */
+    /* Skip syncs, because the tests restart hundreds of times and never lose
+     * power. */
+    bench.options.sync = false;
 }
 
 static void stop(void)
@@ -26,7 +28,8 @@ TestSuite(store_damage, .init = start, .fini = stop, .timeout = 300);
 #define E1 (UINT64_C(1) << 32)
 #define SEGMENT "log.1.100000001"
 
-/* Three batches: what a flip in the first two means is known. */
+/* Writes three batches. A later batch proves that the first two were complete,
+ * so a flipped bit in them is corruption. */
 static void three_batches(struct bench *b)
 {
     bench_open(b);
@@ -35,7 +38,8 @@ static void three_batches(struct bench *b)
     put_range(b, E1 + 11, E1 + 15);
 }
 
-/* Offsets where the batches begin: header 48, records 16 + text padded. */
+/* The offsets at which the batches begin. A header has 48 bytes, and a record
+ * has 16 bytes plus its padded text. */
 static uint64_t batch_at[5];
 
 static void measure(void)
@@ -52,7 +56,7 @@ static void measure(void)
     batch_at[3] = at;
 }
 
-Test(store_damage, a_torn_last_batch_is_cut_at_every_byte)
+Test(store_damage, last_batch_torn_at_any_offset_is_truncated)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -74,8 +78,8 @@ Test(store_damage, a_torn_last_batch_is_cut_at_every_byte)
     }
 }
 
-/* The first sectors of the last write lost, later ones kept. */
-Test(store_damage, a_torn_last_batch_may_lack_its_beginning)
+/* The first sectors of the last write are lost, but later sectors survive. */
+Test(store_damage, last_batch_with_a_missing_start_is_discarded)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -94,7 +98,7 @@ Test(store_damage, a_torn_last_batch_may_lack_its_beginning)
     }
 }
 
-Test(store_damage, a_flipped_bit_before_the_last_batch_is_named)
+Test(store_damage, bit_flip_before_the_last_batch_is_reported_with_its_offset)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -114,8 +118,8 @@ Test(store_damage, a_flipped_bit_before_the_last_batch_is_named)
     }
 }
 
-/* A clean stop writes a batch behind the last real one. */
-Test(store_damage, after_a_clean_stop_no_record_can_be_lost)
+/* A clean shutdown writes an empty batch after the last batch of records. */
+Test(store_damage, any_bit_flip_in_the_log_is_detected_after_a_clean_shutdown)
 {
     measure();
     three_batches(&bench);
@@ -129,7 +133,7 @@ Test(store_damage, after_a_clean_stop_no_record_can_be_lost)
     }
 }
 
-Test(store_damage, verify_names_every_damaged_place)
+Test(store_damage, verify_fails_for_a_log_with_two_corrupt_batches)
 {
     measure();
     three_batches(&bench);
@@ -148,7 +152,7 @@ static void segments(struct bench *b)
     }
 }
 
-Test(store_damage, a_segment_that_is_not_the_last_has_no_torn_tail)
+Test(store_damage, zeroed_tail_of_an_earlier_segment_is_corruption)
 {
     bench_in_child(&bench, segments);
     file_zero(&bench, SEGMENT, 800000, 1 << 20);
@@ -204,7 +208,7 @@ static void lose_two_segments(void)
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
 }
 
-Test(store_damage, a_log_that_ends_before_the_checkpoint_is_damage)
+Test(store_damage, log_that_ends_before_the_checkpoint_is_corruption)
 {
     bench_in_child(&bench, with_checkpoint);
     lose_two_segments();
@@ -212,7 +216,7 @@ Test(store_damage, a_log_that_ends_before_the_checkpoint_is_damage)
                        "%s", bench.error);
 }
 
-Test(store_damage, after_a_clean_stop_no_segment_can_be_lost)
+Test(store_damage, missing_last_segments_are_detected_after_a_clean_shutdown)
 {
     with_checkpoint(&bench);
     bench_close(&bench);
@@ -246,7 +250,7 @@ static void flip_all(const char *name)
     bench_restore(&bench);
 }
 
-Test(store_damage, a_flipped_bit_in_the_checkpoint_is_named)
+Test(store_damage, bit_flip_in_a_checkpoint_is_reported_with_file_and_offset)
 {
     two_checkpoints(&bench);
     bench_close(&bench);
@@ -289,13 +293,13 @@ Test(store_damage, a_missing_file_of_the_checkpoint_is_noticed)
     expect_named(
         "checkpoint/delta.2 at offset 0: a checkpoint file is missing");
     bench_restore(&bench);
-    lose("checkpoint/delta.3"); /* the state files know of it */
+    lose("checkpoint/delta.3"); /* the state files record this checkpoint */
     expect_named("checkpoint is outdated: it is at zxid 0x10000001e, but a "
                  "checkpoint at 0x10000002d had been "
                  "synced to disk");
 }
 
-/* The large record does not fit where the one before it was. */
+/* The large record does not fit into the buffer of the preceding record. */
 Test(store_damage, a_running_server_finds_damage_in_a_large_record)
 {
     static const uint8_t data[1 << 20];
@@ -328,7 +332,7 @@ Test(store_damage, a_running_server_finds_damage_in_a_large_record)
     cr_assert_not_null(strstr(store_failure(bench.store), "checkpoint/base.1"));
 }
 
-Test(store_damage, what_a_merge_finds_is_named)
+Test(store_damage, corruption_found_by_a_merge_is_reported_with_its_offset)
 {
     struct buf list = {0};
     zxid_t zxid = E1 + 1;
@@ -347,8 +351,9 @@ Test(store_damage, what_a_merge_finds_is_named)
         "%s", store_failure(bench.store));
 }
 
-/* Data of a client that look like a batch header do not fool the search. */
-Test(store_damage, a_planted_header_is_no_later_batch)
+/* The search for a later batch must ignore client data that resembles a batch
+ * header. */
+Test(store_damage, client_data_is_not_mistaken_for_a_batch_header)
 {
     uint8_t *bytes;
     struct store_op op = {.type = STORE_APPEND, .zxid = E1 + 1};

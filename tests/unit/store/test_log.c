@@ -36,8 +36,9 @@ Test(store_log, what_was_appended_is_read_back)
     expect_log(&bench, E1 + 200, E1 + 201, E1 + 500);
 }
 
-/* A sync of a block that was only allocated commits the journal, too. */
-Test(store_log, small_batches_go_into_blocks_that_were_written_before)
+/* Syncing a block that was allocated but never written also commits the file
+ * system's journal. */
+Test(store_log, small_batches_are_written_into_prezeroed_blocks)
 {
     struct store_stats before, after;
 
@@ -72,7 +73,7 @@ static zxid_t put_heavy_load(zxid_t zxid, int batches)
     return zxid;
 }
 
-Test(store_log, heavy_load_is_written_once_despite_some_small_batches)
+Test(store_log, heavy_load_skips_prezeroing_despite_some_small_batches)
 {
     const struct segment *segment;
     uint64_t written, end;
@@ -95,7 +96,7 @@ Test(store_log, heavy_load_is_written_once_despite_some_small_batches)
     expect_log(&bench, 0, E1 + 1, zxid);
 }
 
-Test(store_log, zeros_resume_after_heavy_load_without_overwriting_records)
+Test(store_log, prezeroing_resumes_after_heavy_load_without_overwriting_records)
 {
     uint64_t written;
     zxid_t zxid;
@@ -145,7 +146,7 @@ Test(store_log, what_was_appended_is_there_after_a_restart)
     expect_log(&bench, E1 + 500, 0, 0);
 }
 
-Test(store_log, each_epoch_has_its_end)
+Test(store_log, last_zxid_of_each_epoch_is_recovered_at_startup)
 {
     const struct durable_state *durable;
 
@@ -161,7 +162,7 @@ Test(store_log, each_epoch_has_its_end)
     cr_assert_eq(durable->epoch_ends[1], E2 + 9);
 }
 
-Test(store_log, goes_on_in_the_next_segment)
+Test(store_log, log_continues_in_a_new_segment_when_one_is_full)
 {
     char name[256];
 
@@ -179,7 +180,7 @@ Test(store_log, goes_on_in_the_next_segment)
     expect_log(&bench, E1 + 33, E1 + 34, E1 + 40);
 }
 
-Test(store_log, a_prepared_segment_is_used)
+Test(store_log, preallocated_segment_is_used_for_the_next_append)
 {
     bench_open(&bench);
     cr_assert_eq(store_run_idle_tasks(bench.store), 0);
@@ -190,7 +191,7 @@ Test(store_log, a_prepared_segment_is_used)
     cr_assert_eq(file_length(&bench, SEGMENT), 1 << 20);
 }
 
-Test(store_log, a_record_larger_than_a_segment_gets_its_own)
+Test(store_log, record_larger_than_a_segment_can_be_read_back)
 {
     bench_open(&bench);
     put(&bench, E1 + 1);
@@ -243,7 +244,7 @@ Test(store_log, truncation_cuts_within_a_batch)
     cr_assert_eq(store_durable_state(bench.store)->epoch_ends[0], E1 + 15);
 }
 
-Test(store_log, truncation_takes_later_segments_away)
+Test(store_log, truncation_removes_later_segments)
 {
     bench_open(&bench);
     for (zxid_t i = 1; i <= 40; i++) {
@@ -283,7 +284,7 @@ static void truncate_and_append(struct bench *b)
     put_range(b, E2 + 1, E2 + 2);
 }
 
-Test(store_log, truncate_append_crash_keeps_what_was_appended)
+Test(store_log, records_appended_after_a_truncation_survive_a_crash)
 {
     bench_in_child(&bench, truncate_and_append);
     bench_open(&bench);
@@ -291,7 +292,7 @@ Test(store_log, truncate_append_crash_keeps_what_was_appended)
     cr_assert_eq(store_durable_state(bench.store)->epoch_ends[0], E1 + 8);
 }
 
-Test(store_log, an_empty_batch_follows_the_last_real_one)
+Test(store_log, idle_log_writes_one_empty_batch_after_the_last_records)
 {
     struct store_stats before;
     struct store_stats after;
@@ -308,7 +309,7 @@ Test(store_log, an_empty_batch_follows_the_last_real_one)
     cr_assert_eq(after.bytes_written, before.bytes_written, "one is enough");
 }
 
-/* ZK-2332: a crash after a segment was made and before its first batch. */
+/* ZK-2332: a crash after a segment is created and before its first batch. */
 static void empty_segment(struct bench *b)
 {
     char path[512];
@@ -322,7 +323,7 @@ static void empty_segment(struct bench *b)
     (void)close(fd);
 }
 
-Test(store_log, an_empty_last_segment_is_no_damage)
+Test(store_log, empty_last_segment_is_not_corruption)
 {
     bench_in_child(&bench, empty_segment);
     bench_open(&bench);
@@ -333,7 +334,7 @@ Test(store_log, an_empty_last_segment_is_no_damage)
     expect_log(&bench, 0, E1 + 1, E1 + 4);
 }
 
-Test(store_log, a_hundred_batches_of_one_call_are_one_sync)
+Test(store_log, appends_submitted_together_need_only_one_sync)
 {
     struct store_stats before;
     struct store_stats after;
@@ -369,8 +370,7 @@ static size_t read_some(zxid_t *after, bool *last)
     return count;
 }
 
-/* Each read goes on where one ended before, whatever happened to the log. */
-Test(store_log, readers_go_on_while_the_log_changes)
+Test(store_log, readers_continue_correctly_after_appends_and_truncation)
 {
     zxid_t slow = E1;
     zxid_t fast = E1;
@@ -388,7 +388,7 @@ Test(store_log, readers_go_on_while_the_log_changes)
     cr_assert_eq(read_some(&fast, &last), 0, "at the end");
     put_range(&bench, E1 + 501, E1 + 600);
     cr_assert_gt(read_some(&fast, &last), 0);
-    /* Others stand now where both have read. */
+    /* Replace the records at the end of the log with different records. */
     cr_assert_eq(run_zxid(&bench, STORE_TRUNCATE, E1 + 450), 0);
     fast = E1 + 450;
     cr_assert_eq(read_some(&fast, &last), 0);

@@ -1,4 +1,4 @@
-/* Records of members: a start knows the last one. */
+/* Tests that the store recovers the membership records at startup. */
 #include <stdio.h>
 
 #include "tests/unit/store/store_test.h"
@@ -20,7 +20,7 @@ static void tear_down(void)
 
 TestSuite(store_members, .init = set_up, .fini = tear_down);
 
-/* What store/ looks at is the first byte. */
+/* Returns a membership record. store/ examines only the first byte. */
 static struct slice record(zxid_t zxid, char text[32])
 {
     return slice_make(text, (size_t)snprintf(text, 32, "\x42 %llx",
@@ -60,7 +60,7 @@ static void expect(size_t count, const zxid_t *zxids)
     }
 }
 
-Test(store_members, are_found_behind_the_checkpoint_and_in_it)
+Test(store_members, membership_records_are_recovered_from_log_and_checkpoint)
 {
     const zxid_t log[] = {E1 + 2, E1 + 4}, both[] = {E1 + 2, E1 + 4};
     struct buf list = {0};
@@ -85,7 +85,7 @@ Test(store_members, are_found_behind_the_checkpoint_and_in_it)
     expect(1, both);
 }
 
-Test(store_members, come_with_a_snapshot)
+Test(store_members, snapshot_installs_its_membership_record)
 {
     struct store_op op = {.type = STORE_SNAP_END, .zxid = 2 * E1 + 9};
     const zxid_t kept[] = {2 * E1 + 5};
@@ -106,7 +106,7 @@ Test(store_members, come_with_a_snapshot)
     expect(1, kept);
 }
 
-Test(store_members, are_read_with_the_checkpoint)
+Test(store_members, checkpoint_read_includes_the_membership_record)
 {
     struct store_op op = {
         .type = STORE_READ_SNAP, .reader_id = 1, .size_max = 1000000};
@@ -134,7 +134,7 @@ Test(store_members, are_read_with_the_checkpoint)
     arena_destroy(arena);
 }
 
-Test(store_members, and_the_id_of_the_data_stays)
+Test(store_members, data_id_survives_a_restart)
 {
     uint64_t id = store_durable_state(bench.store)->data_id;
 

@@ -1,4 +1,4 @@
-/* Data of releases that kept the checkpoint in LevelDB. */
+/* Tests with data from releases that kept the checkpoint in LevelDB. */
 #include <leveldb/c.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,9 @@ static struct bench bench;
 static void start(void)
 {
     bench_init(&bench);
-    bench.options.sync = false; /* hundreds of starts, and no power cut */
+    /* Skip syncs, because the tests restart hundreds of times and never lose
+     * power. */
+    bench.options.sync = false;
 }
 
 static void stop(void)
@@ -43,7 +45,7 @@ static leveldb_t *open_leveldb(void)
     return db;
 }
 
-/* One batch, as older releases wrote a checkpoint. */
+/* Writes a checkpoint as one LevelDB batch, as older releases did. */
 static void write_old(zxid_t zxid, unsigned count)
 {
     leveldb_t *db = open_leveldb();
@@ -92,7 +94,7 @@ static void expect_taken_over(zxid_t marker, unsigned count)
     cr_assert_not(has_file(&bench, "checkpoint.copy"));
 }
 
-Test(store_old, a_checkpoint_in_leveldb_is_taken_over)
+Test(store_old, leveldb_checkpoint_is_converted_at_startup)
 {
     uint64_t before;
     zxid_t zxid;
@@ -115,8 +117,8 @@ Test(store_old, a_checkpoint_in_leveldb_is_taken_over)
     }
 }
 
-/* Else it would be in the root of all files. */
-Test(store_old, a_look_with_an_empty_tmpdir_copies_into_tmp)
+/* Otherwise, the copy would be created in the root directory. */
+Test(store_old, read_only_open_uses_tmp_if_tmpdir_is_empty)
 {
     bench_in_child(&bench, with_log);
     cr_assert_eq(setenv("TMPDIR", "", 1), 0); // NOLINT(concurrency-mt-unsafe)
@@ -127,19 +129,19 @@ Test(store_old, a_look_with_an_empty_tmpdir_copies_into_tmp)
     bench_close(&bench);
 }
 
-Test(store_old, it_is_taken_over_where_there_are_no_symbolic_links)
+Test(store_old, leveldb_checkpoint_is_converted_without_symlink_support)
 {
     bench_in_child(&bench, with_log);
     write_old(E1 + 30, 300);
-    leveldb_close(open_leveldb()); /* makes a table of its log */
+    leveldb_close(open_leveldb()); /* converts its log to a table */
     bench_no_symlinks = true;
     bench_open(&bench);
     expect_taken_over(E1 + 30, 300);
 }
 
-/* ---- the way back ---- */
+/* ---- downgrade ---- */
 
-/* All records, as they are stored. */
+/* Reads all checkpoint records in their stored form. */
 static void read_all(struct buf *all)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .size_max = 1000};
@@ -156,7 +158,7 @@ static void read_all(struct buf *all)
     }
 }
 
-/* A base and a delta, which removes a znode and changes others. */
+/* Writes a base, and a delta that deletes one znode and changes the others. */
 static void with_runs(bool members)
 {
     struct buf list = {0};
@@ -232,17 +234,17 @@ static void go_back_and_come_again(bool members)
     buf_deinit(&before);
 }
 
-Test(store_old, data_go_back_and_come_again)
+Test(store_old, data_survives_a_downgrade_and_an_upgrade)
 {
     go_back_and_come_again(false);
 }
 
-Test(store_old, data_with_members_go_back_and_come_again)
+Test(store_old, membership_record_survives_a_downgrade_and_an_upgrade)
 {
     go_back_and_come_again(true);
 }
 
-Test(store_old, a_server_without_a_checkpoint_goes_back)
+Test(store_old, store_without_a_checkpoint_can_be_downgraded)
 {
     with_log(&bench);
     go_back(&bench);
@@ -250,8 +252,8 @@ Test(store_old, a_server_without_a_checkpoint_goes_back)
     expect_log(&bench, 0, E1 + 1, E1 + 40);
 }
 
-/* The older release may start as soon as both state files have its format. It
- * does not know the runs. */
+/* The older release can start as soon as both state files have its format. It
+ * ignores the run files. */
 static void remove_runs_if_older_may_start(void)
 {
     char name[256];
@@ -264,7 +266,7 @@ static void remove_runs_if_older_may_start(void)
     }
 }
 
-Test(store_old, the_power_may_go_on_the_way_back)
+Test(store_old, crash_at_any_point_of_a_downgrade_loses_nothing)
 {
     int status = 77;
     int call = 0;
@@ -289,8 +291,8 @@ Test(store_old, the_power_may_go_on_the_way_back)
     cr_assert_gt(call, 12);
 }
 
-/* A run that an interrupted way back left does not count. */
-Test(store_old, the_power_may_go_while_it_is_taken_over)
+/* A run file that an interrupted downgrade left behind must be ignored. */
+Test(store_old, crash_at_any_point_of_the_leveldb_conversion_loses_nothing)
 {
     char path[512];
     FILE *left;
@@ -316,8 +318,8 @@ Test(store_old, the_power_may_go_while_it_is_taken_over)
     cr_assert_gt(call, 12);
 }
 
-/* An empty database is that of a server that had no checkpoint yet. */
-Test(store_old, without_a_marker_it_is_empty)
+/* A server that had not written a checkpoint yet has an empty database. */
+Test(store_old, empty_leveldb_database_is_treated_as_no_checkpoint)
 {
     zxid_t zxid;
 
@@ -336,7 +338,7 @@ Test(store_old, without_a_marker_it_is_empty)
     cr_assert_eq(read_checkpoint(&bench, 1, 1000, &zxid), 100);
 }
 
-Test(store_old, the_power_may_go_while_an_empty_one_is_taken_over)
+Test(store_old, crash_while_converting_an_empty_leveldb_database_loses_nothing)
 {
     int status = 77;
     int call = 0;
@@ -355,7 +357,8 @@ Test(store_old, the_power_may_go_while_an_empty_one_is_taken_over)
     cr_assert_eq(status, 0);
 }
 
-/* Each byte of LevelDB's files, or of every so many of the larger ones. */
+/* Flips a bit in every `step`th byte of a LevelDB file in turn, and checks that
+ * the corruption is reported. */
 static void flip_all(const char *prefix, const char *suffix, unsigned step)
 {
     char name[256];
@@ -379,7 +382,7 @@ static void flip_all(const char *prefix, const char *suffix, unsigned step)
     bench_restore(&bench);
 }
 
-/* So that the state files know the checkpoint. */
+/* Writes a LevelDB checkpoint whose zxid is recorded in the state files. */
 static void with_known_checkpoint(void)
 {
     char path[512];
@@ -392,19 +395,20 @@ static void with_known_checkpoint(void)
     write_old(E1 + 30, 200);
 }
 
-Test(store_old, a_flipped_bit_in_leveldbs_files_is_named)
+Test(store_old, bit_flip_in_a_leveldb_file_is_reported_with_file_and_offset)
 {
     with_known_checkpoint();
     flip_all("", ".log", 97);
     flip_all("CURRENT", "", 1);
-    leveldb_close(open_leveldb()); /* makes a table of its log */
+    leveldb_close(open_leveldb()); /* converts its log to a table */
     flip_all("", ".ldb", 61);
     flip_all("MANIFEST", "", 1);
 }
 
-/* The last write of LevelDB's log torn, and nobody knows better: the checkpoint
- * before it and the log make up for it. */
-Test(store_old, a_torn_checkpoint_is_cut)
+/* The last write to LevelDB's log is torn, and the state files do not record
+ * it. The store recovers from the previous checkpoint and the transaction
+ * log. */
+Test(store_old, torn_leveldb_checkpoint_falls_back_to_the_previous_checkpoint)
 {
     char name[256];
     uint64_t first;

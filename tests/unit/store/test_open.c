@@ -31,7 +31,7 @@ TestSuite(store_open, .init = start, .fini = stop);
 
 #define E1 (UINT64_C(1) << 32)
 
-Test(store_open, an_empty_directory_is_a_new_one)
+Test(store_open, empty_directory_is_initialized_as_a_new_store)
 {
     const struct durable_state *durable;
 
@@ -46,7 +46,7 @@ Test(store_open, an_empty_directory_is_a_new_one)
     cr_assert(has_file(&bench, "state.1"));
 }
 
-Test(store_open, directories_are_made)
+Test(store_open, missing_directories_are_created)
 {
     char dir[512];
 
@@ -66,7 +66,7 @@ static void must_belong_to(const char *path, uid_t owner)
     cr_assert_eq(status.st_uid, owner, "%s belongs to %u", path, status.st_uid);
 }
 
-Test(store_open, what_root_makes_belongs_to_the_owner_of_the_directory)
+Test(store_open, files_created_by_root_belong_to_the_directory_owner)
 {
     char path[512];
     static const char *const names[] = {"", "/lock", "/state.0", "/checkpoint",
@@ -84,7 +84,7 @@ Test(store_open, what_root_makes_belongs_to_the_owner_of_the_directory)
     }
 }
 
-Test(store_open, a_second_instance_is_told_the_pid)
+Test(store_open, second_instance_fails_with_the_pid_of_the_lock_holder)
 {
     struct bench second = bench;
     char pid[32];
@@ -100,9 +100,9 @@ Test(store_open, a_second_instance_is_told_the_pid)
     store_close(second.store);
 }
 
-/* ---- behind a killed process ---- */
+/* ---- after a killed process ---- */
 
-static int ending[2]; /* a pipe: a byte ends the process */
+static int ending[2]; /* a byte on this pipe makes the child exit */
 
 static void *hold_on(void *arg)
 {
@@ -119,9 +119,9 @@ static void end_it(void)
     bench_on_wait = NULL;
 }
 
-/* Its first thread has ended and another one has not, as when that waits for
- * the disk. */
-Test(store_open, a_killed_process_may_take_a_while_to_end)
+/* The main thread has exited but another thread has not, as happens when that
+ * thread is waiting for the disk. */
+Test(store_open, open_waits_for_an_exiting_process_to_release_the_lock)
 {
     char path[64], text[256] = "";
     pid_t pid;
@@ -150,7 +150,7 @@ Test(store_open, a_killed_process_may_take_a_while_to_end)
     cr_assert_eq(waitpid(pid, NULL, 0), pid);
 }
 
-Test(store_open, epochs_survive)
+Test(store_open, epochs_survive_a_restart)
 {
     const struct durable_state *durable;
 
@@ -165,7 +165,6 @@ Test(store_open, epochs_survive)
     cr_assert_eq(durable->cluster_id[1], 2);
 }
 
-/* Each copy alone is enough, whatever happened to the other. */
 Test(store_open, one_good_state_file_is_enough)
 {
     static const char *const names[] = {"state.0", "state.1"};
@@ -189,7 +188,7 @@ Test(store_open, one_good_state_file_is_enough)
     }
 }
 
-Test(store_open, verify_names_a_bad_state_file)
+Test(store_open, verify_reports_a_corrupt_state_file)
 {
     bench_open(&bench);
     epochs(&bench, 6, 6);
@@ -199,7 +198,7 @@ Test(store_open, verify_names_a_bad_state_file)
     cr_assert_not_null(strstr(bench.error, "state.1 at offset"));
 }
 
-Test(store_open, no_good_state_file_is_damage)
+Test(store_open, open_fails_if_both_state_files_are_corrupt)
 {
     bench_open(&bench);
     epochs(&bench, 6, 6);
@@ -210,7 +209,7 @@ Test(store_open, no_good_state_file_is_damage)
     cr_assert_not_null(strstr(bench.error, "state.0 at offset 0"));
 }
 
-Test(store_open, data_without_state_files_are_damage)
+Test(store_open, data_without_state_files_is_corruption)
 {
     char path[512];
 
@@ -266,7 +265,7 @@ static void leave_torn(struct bench *b)
     put_range(b, E1 + 101, E1 + 200);
 }
 
-Test(store_open, reading_only_changes_nothing_either)
+Test(store_open, read_only_open_changes_no_files)
 {
     uint64_t before;
     zxid_t zxid;
@@ -285,7 +284,7 @@ Test(store_open, reading_only_changes_nothing_either)
     bench_open(&bench);
 }
 
-Test(store_open, a_read_only_look_at_nothing_finds_nothing)
+Test(store_open, read_only_open_accepts_an_empty_but_not_a_missing_directory)
 {
     zxid_t zxid;
 
@@ -298,7 +297,7 @@ Test(store_open, a_read_only_look_at_nothing_finds_nothing)
     cr_assert_not_null(strstr(bench.error, "/nonexistent/corral"));
 }
 
-Test(store_open, leftovers_are_harmless)
+Test(store_open, leftover_files_are_removed_and_unknown_files_are_kept)
 {
     static const char *const names[] = {"log.next", "log.7.5", "log.junk",
                                         "reserve"};
@@ -326,7 +325,7 @@ Test(store_open, leftovers_are_harmless)
     expect_log(&bench, 0, E1 + 1, E1 + 1);
 }
 
-Test(store_open, the_reserve_is_kept_when_idle)
+Test(store_open, reserve_file_is_created_and_resized_when_idle)
 {
     struct store_space space;
 
@@ -345,14 +344,14 @@ Test(store_open, the_reserve_is_kept_when_idle)
     cr_assert_eq(file_length(&bench, "reserve"), 2 << 20);
 }
 
-Test(store_open, a_failed_write_is_told_with_operation_file_and_reason)
+Test(store_open, failed_write_reports_the_operation_and_the_reason)
 {
     struct store_op op = {.type = STORE_APPEND, .zxid = E1 + 1};
     struct store_result result;
     char path[512];
 
     bench_open(&bench);
-    /* A directory where the next segment belongs. */
+    /* Put a directory at the path of the next segment. */
     (void)snprintf(path, sizeof(path), "%s/log.1.100000001", bench.dir);
     cr_assert_eq(mkdir(path, 0700), 0);
     op.payload = blob_copy(SLICE_LITERAL("x"));
@@ -365,7 +364,7 @@ Test(store_open, a_failed_write_is_told_with_operation_file_and_reason)
     blob_unref(op.payload);
 }
 
-/* ---- whose they are */
+/* ---- the server ID of the data ---- */
 
 static void as_server(uint64_t id)
 {
@@ -386,20 +385,20 @@ static void expect_not_of_two(void)
     cr_assert_eq(tree_hash(bench.dir), before);
 }
 
-/* A wrong myid at the first start, without a quorum. */
-Test(store_open, an_id_that_nobody_was_promised_anything_by_can_be_corrected)
+/* The server was first started with a wrong myid, and never joined a quorum. */
+Test(store_open, server_id_can_change_until_an_epoch_is_accepted)
 {
     as_server(7);
     as_server(2);
     as_server(1);
     bench.options.server_id = 1;
     bench_open(&bench);
-    epochs(&bench, 1, 0); /* a promise, and nothing else */
+    epochs(&bench, 1, 0); /* accepts an epoch, but logs nothing */
     bench_close(&bench);
     expect_not_of_two();
 }
 
-Test(store_open, the_server_with_the_number_0_has_its_data)
+Test(store_open, data_of_server_0_is_refused_with_another_server_id)
 {
     bench.options.server_id = SERVER_ID_MAX;
     bench_open(&bench);
@@ -413,7 +412,7 @@ Test(store_open, the_server_with_the_number_0_has_its_data)
         bench.error);
 }
 
-Test(store_open, what_was_logged_without_a_promise_is_data_too)
+Test(store_open, server_id_cannot_change_after_a_record_is_logged)
 {
     bench.options.server_id = 1;
     bench_open(&bench);
@@ -433,18 +432,18 @@ Test(store_open, another_servers_data_are_refused)
     as_server(1);
 }
 
-Test(store_open, data_of_nobody_are_the_firsts)
+Test(store_open, data_without_a_server_id_is_claimed_by_the_first_id)
 {
     bench_open(&bench);
     epochs(&bench, 1, 1);
     bench_close(&bench);
     as_server(1);
     expect_not_of_two();
-    as_server(0); /* alone nobody was promised anything */
+    as_server(0); /* a standalone server can open any data */
     expect_not_of_two();
 }
 
-Test(store_open, another_servers_damaged_data_are_not_set_aside)
+Test(store_open, corrupt_data_of_another_server_is_not_quarantined)
 {
     bench.options.server_id = 1;
     bench_open(&bench);

@@ -1,4 +1,5 @@
-/* Damage in an ensemble: set aside, and a beginning as one that recovers. */
+/* Tests of corruption in an ensemble. The store quarantines the data and starts
+ * empty, in the recovering state. */
 #include "store_test.h"
 
 #include <dirent.h>
@@ -22,9 +23,11 @@ static struct bench bench;
 static void start(void)
 {
     bench_init(&bench);
-    bench.options.sync = false; /* hundreds of starts, and no power cut */
+    /* Skip syncs, because the tests restart hundreds of times and never lose
+     * power. */
+    bench.options.sync = false;
     bench.options.quarantine = true;
-    log_set_level(LOG_ERROR); /* each time is a warning */
+    log_set_level(LOG_ERROR); /* each quarantine logs a warning */
 }
 
 static void stop(void)
@@ -43,14 +46,14 @@ static void fill(struct bench *b)
     put_range(b, E5 + 21, E5 + 40);
 }
 
-/* Stopped cleanly. */
 static void fill_and_stop(void)
 {
     fill(&bench);
     bench_close(&bench);
 }
 
-/* Empty, and known to be: no vote can come of it. */
+/* Checks that the store is empty and marked as recovering, so that the server
+ * cannot vote with it. */
 static void expect_recovering(uint32_t accepted)
 {
     const struct durable_state *durable = store_durable_state(bench.store);
@@ -78,7 +81,7 @@ static void expect_whole(void)
     expect_log(&bench, 0, E5 + 1, E5 + 40);
 }
 
-/* A whole copy from a leader, and its epoch. */
+/* Receives a snapshot and some log records, as if from a leader. */
 static void receive_copy(void)
 {
     struct buf list = {0};
@@ -90,7 +93,7 @@ static void receive_copy(void)
     put_range(&bench, E5 + 51, E5 + 60);
 }
 
-Test(store_quarantine, damage_is_kept_and_the_promise_is_not_forgotten)
+Test(store_quarantine, quarantine_keeps_the_files_and_the_accepted_epoch)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
@@ -103,7 +106,7 @@ Test(store_quarantine, damage_is_kept_and_the_promise_is_not_forgotten)
     cr_assert_not(has_file(&bench, SEGMENT));
 }
 
-Test(store_quarantine, it_recovers_until_it_takes_up_an_epoch)
+Test(store_quarantine, recovering_state_lasts_until_the_current_epoch_is_set)
 {
     zxid_t zxid;
 
@@ -113,7 +116,7 @@ Test(store_quarantine, it_recovers_until_it_takes_up_an_epoch)
     bench_close(&bench);
     bench_open(&bench);
     expect_recovering(5);
-    epochs(&bench, 6, 0); /* a cluster id, say, but nothing taken up */
+    epochs(&bench, 6, 0); /* updates the state without a current epoch */
     receive_copy();
     bench_close(&bench);
     bench_open(&bench);
@@ -128,7 +131,7 @@ Test(store_quarantine, it_recovers_until_it_takes_up_an_epoch)
     expect_log(&bench, E5 + 50, E5 + 51, E5 + 60);
 }
 
-Test(store_quarantine, without_state_files_nothing_is_known_of_promises)
+Test(store_quarantine, accepted_epoch_is_lost_if_both_state_files_are_corrupt)
 {
     fill_and_stop();
     file_flip(&bench, "state.0", 50);
@@ -137,7 +140,7 @@ Test(store_quarantine, without_state_files_nothing_is_known_of_promises)
     expect_recovering(0);
 }
 
-Test(store_quarantine, a_lost_log_beside_a_checkpoint_is_damage)
+Test(store_quarantine, checkpoint_without_its_log_is_quarantined)
 {
     char path[512];
 
@@ -148,14 +151,14 @@ Test(store_quarantine, a_lost_log_beside_a_checkpoint_is_damage)
     expect_recovering(5);
 }
 
-Test(store_quarantine, an_empty_directory_is_a_new_one)
+Test(store_quarantine, empty_directory_is_not_marked_as_recovering)
 {
     bench_open(&bench);
     cr_assert_not(store_durable_state(bench.store)->recovering);
     cr_assert_eq(store_durable_state(bench.store)->epoch_accepted, 0);
 }
 
-Test(store_quarantine, what_is_not_the_servers_own_stays)
+Test(store_quarantine, quarantine_leaves_myid_in_place)
 {
     char path[512];
     int fd;
@@ -171,7 +174,7 @@ Test(store_quarantine, what_is_not_the_servers_own_stays)
     cr_assert(has_file(&bench, "myid"));
 }
 
-Test(store_quarantine, both_directories_keep_their_own)
+Test(store_quarantine, data_and_log_directories_are_quarantined_separately)
 {
     char log_dir[512];
 
@@ -185,7 +188,7 @@ Test(store_quarantine, both_directories_keep_their_own)
     cr_assert(has_file(&bench, "damaged.1/checkpoint/base.1"));
 }
 
-Test(store_quarantine, alone_it_stops_the_start)
+Test(store_quarantine, corruption_fails_a_standalone_or_read_only_open)
 {
     uint64_t before;
 
@@ -202,7 +205,7 @@ Test(store_quarantine, alone_it_stops_the_start)
     cr_assert_eq(tree_hash(bench.dir), before);
 }
 
-Test(store_quarantine, three_are_kept)
+Test(store_quarantine, only_the_last_three_quarantine_directories_are_kept)
 {
     for (unsigned i = 1; i <= 5; i++) {
         char name[256];
@@ -221,8 +224,8 @@ Test(store_quarantine, three_are_kept)
     cr_assert(has_file(&bench, "damaged.5/checkpoint"));
 }
 
-/* The checkpoint's files are read long after they were looked at. */
-Test(store_quarantine, damage_that_is_read_while_serving_is_set_aside_next_time)
+/* The checkpoint files can be read long after they were verified at startup. */
+Test(store_quarantine, corruption_found_at_runtime_is_quarantined_at_restart)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .reader_id = 1};
     struct store_result result;
@@ -238,14 +241,14 @@ Test(store_quarantine, damage_that_is_read_while_serving_is_set_aside_next_time)
     cr_assert_not_null(strstr(store_failure(bench.store), " at offset 0"));
     blob_unref(result.payload);
     bench_close(&bench);
-    file_flip(&bench, name, 300); /* a fault that comes and goes */
+    file_flip(&bench, name, 300); /* a transient fault */
     bench_open(&bench);
     expect_recovering(5);
     cr_assert(has_file(&bench, "damaged.1/checkpoint/base.1"));
 }
 
-/* The bytes are as they were written, and what they say cannot be. */
-Test(store_quarantine, damage_that_only_the_tree_tells_is_set_aside_next_time)
+/* The files are intact, but their contents are logically inconsistent. */
+Test(store_quarantine, store_marked_as_corrupt_is_quarantined_at_restart)
 {
     fill_and_stop();
     bench_open(&bench);
@@ -269,8 +272,8 @@ static void bring_back(const char *name)
     cr_assert_eq(rename(from, to), 0, "%s", name);
 }
 
-/* Whoever finds that nothing was wrong with them has the epochs, too. */
-Test(store_quarantine, what_was_marked_while_serving_can_be_brought_back)
+/* An operator who finds that the data was intact can restore the epochs too. */
+Test(store_quarantine, quarantined_files_can_be_moved_back_and_used)
 {
     char from[512];
     char to[512];
@@ -293,7 +296,7 @@ Test(store_quarantine, what_was_marked_while_serving_can_be_brought_back)
     expect_whole();
 }
 
-Test(store_quarantine, alone_nothing_is_marked)
+Test(store_quarantine, standalone_store_is_never_marked_as_corrupt)
 {
     bench.options.quarantine = false;
     fill_and_stop();
@@ -306,7 +309,8 @@ Test(store_quarantine, alone_nothing_is_marked)
 
 /* ---- every byte ---- */
 
-/* Recovering or right; a copy goes over either. True: recovering. */
+/* Checks that the store is either recovering or intact, and that it accepts a
+ * snapshot. Returns true if it was recovering. */
 static bool expect_no_damage_served(const char *name, uint64_t at)
 {
     bool recovering;
@@ -348,7 +352,7 @@ static void flip_each(const char *sub, const char *prefix, const char *suffix,
 Test(store_quarantine, no_flipped_bit_of_the_log_is_served)
 {
     fill_and_stop();
-    flip_each("", SEGMENT, "", 1400, 23, true); /* all in use */
+    flip_each("", SEGMENT, "", 1400, 23, true); /* all 1400 are in use */
 }
 
 Test(store_quarantine, no_flipped_bit_of_a_state_file_is_served)
@@ -363,7 +367,7 @@ Test(store_quarantine, no_flipped_bit_of_the_checkpoint_is_served)
     flip_each("checkpoint", "base.", "", 0, 31, true);
 }
 
-/* ---- the power goes in the middle ---- */
+/* ---- crashes during a quarantine ---- */
 
 static bool kept_somewhere(const char *name)
 {
@@ -378,8 +382,9 @@ static bool kept_somewhere(const char *name)
     return false;
 }
 
-/* A supervisor starts it again and again: that makes nothing older. */
-Test(store_quarantine, a_disk_that_lets_nothing_be_moved_loses_nothing)
+/* Repeated restarts by a supervisor must not rotate out the quarantined
+ * data. */
+Test(store_quarantine, repeated_rename_failures_lose_no_quarantined_files)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
@@ -415,14 +420,14 @@ static void end_at_every_call(uint32_t accepted)
     cr_assert_gt(call, 12);
 }
 
-Test(store_quarantine, it_may_end_anywhere_in_between)
+Test(store_quarantine, crash_at_any_point_of_a_quarantine_loses_no_files)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
     end_at_every_call(5);
 }
 
-Test(store_quarantine, it_may_end_anywhere_without_state_files_too)
+Test(store_quarantine, crash_in_a_quarantine_without_valid_state_loses_no_files)
 {
     fill_and_stop();
     file_flip(&bench, "state.0", 60);
@@ -457,7 +462,7 @@ static void open_lost_writes(void)
     bench_open(&bench);
 }
 
-Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
+Test(store_quarantine, later_checkpoint_does_not_modify_quarantined_writes)
 {
     fill(&bench);
     quarantine_lost_writes();
@@ -472,7 +477,7 @@ Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
     expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
 }
 
-Test(store_quarantine, a_failed_attempt_leaves_no_copies_of_the_lost_writes)
+Test(store_quarantine, failed_quarantine_of_lost_writes_leaves_no_directory)
 {
     struct store_op op = {.type = STORE_SNAP_BEGIN, .lost_txns = true};
     struct store_result result;
@@ -495,7 +500,7 @@ static void fill_two_segments(struct bench *b)
     put_sized(b, E5 + 41, b->options.segment_size);
 }
 
-Test(store_quarantine, reusing_an_empty_segment_does_not_modify_the_lost_writes)
+Test(store_quarantine, reusing_a_segment_does_not_modify_quarantined_writes)
 {
     const char *last = "log.1.500000029";
 
@@ -510,7 +515,7 @@ Test(store_quarantine, reusing_an_empty_segment_does_not_modify_the_lost_writes)
     expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
 }
 
-Test(store_quarantine, a_truncation_does_not_modify_the_lost_writes)
+Test(store_quarantine, truncation_does_not_modify_quarantined_writes)
 {
     fill_two_segments(&bench);
     quarantine_lost_writes();
@@ -521,7 +526,7 @@ Test(store_quarantine, a_truncation_does_not_modify_the_lost_writes)
 }
 
 /* Such a truncation reopens a segment that the checkpoint covers entirely. */
-Test(store_quarantine, a_truncation_to_the_checkpoint_keeps_the_lost_writes)
+Test(store_quarantine, truncation_to_the_checkpoint_keeps_quarantined_writes)
 {
     fill_two_segments(&bench);
     put_sized(&bench, E5 + 42, bench.options.segment_size);

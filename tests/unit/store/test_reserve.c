@@ -1,5 +1,5 @@
-/* The reserve on disks that the test makes up: statvfs() and fallocate() of the
- * whole program are below. */
+/* Tests of the reserve file on simulated disks. This file overrides statvfs()
+ * and fallocate() for the whole program. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,11 +19,11 @@
 enum allocates {
     ALLOCATES, /* as the real disk does */
     ALLOCATES_NOT,
-    ALLOCATES_NOTHING /* says that it did */
+    ALLOCATES_NOTHING /* reports success without allocating */
 };
 
 static struct {
-    uint64_t size; /* 0: the real disk; UNTOLD */
+    uint64_t size; /* 0 for the real disk, or UNTOLD */
     uint64_t others;
     enum allocates allocates;
     char dir[256];
@@ -93,7 +93,7 @@ static void rest(int rounds)
     }
 }
 
-Test(store_reserve, an_empty_disk_is_never_low_by_our_own_files)
+Test(store_reserve, empty_disk_of_any_size_is_not_low_on_space)
 {
     static const uint64_t sizes[] = {16, 64, 200, 576, 768, 1024, 2048, 4096};
 
@@ -110,7 +110,7 @@ Test(store_reserve, an_empty_disk_is_never_low_by_our_own_files)
     }
 }
 
-Test(store_reserve, the_file_is_never_why_the_disk_is_low)
+Test(store_reserve, reserve_file_never_causes_low_disk_space)
 {
     disk.size = 800 * MB;
     for (uint64_t others = 0; others < 760; others += 20) {
@@ -128,7 +128,7 @@ Test(store_reserve, the_file_is_never_why_the_disk_is_low)
     }
 }
 
-Test(store_reserve, a_disk_without_so_much_room_is_low)
+Test(store_reserve, disk_without_space_for_the_reserve_is_low_on_space)
 {
     struct store_space space;
 
@@ -142,7 +142,7 @@ Test(store_reserve, a_disk_without_so_much_room_is_low)
     cr_assert_not(has_file(&bench, "reserve"));
 }
 
-Test(store_reserve, a_disk_that_tells_no_size_is_not_low)
+Test(store_reserve, disk_that_reports_no_size_is_not_low_on_space)
 {
     disk.size = UNTOLD;
     bench.options.reserve_size = MB;
@@ -152,8 +152,8 @@ Test(store_reserve, a_disk_that_tells_no_size_is_not_low)
     cr_assert_eq(file_length(&bench, "reserve"), MB);
 }
 
-/* Where blocks are not promised, they are written. */
-Test(store_reserve, it_is_made_of_blocks_on_every_file_system)
+/* If fallocate() does not allocate the blocks, the store writes them. */
+Test(store_reserve, reserve_file_is_never_sparse_even_without_fallocate)
 {
     static const enum allocates kinds[] = {ALLOCATES, ALLOCATES_NOT,
                                            ALLOCATES_NOTHING};
@@ -173,14 +173,15 @@ Test(store_reserve, it_is_made_of_blocks_on_every_file_system)
         cr_assert_geq((uint64_t)st.st_blocks * 512, 5 * MB);
         cr_assert_not(is_low());
         bench_close(&bench);
-        cr_assert_eq(truncate(path, 0), 0); /* as an earlier one left it */
+        cr_assert_eq(truncate(path, 0), 0); /* leaves a sparse file */
         cr_assert_eq(truncate(path, 5 * (off_t)MB), 0);
     }
 }
 
-/* A merge goes on with each checkpoint. If it made the disk low, there would be
- * few of them, and it would keep its space. */
-Test(store_reserve, a_merge_is_never_why_the_disk_is_low)
+/* A merge advances with each checkpoint. If the merge caused low disk space,
+ * checkpoints would become rare, and the merge would never release its
+ * space. */
+Test(store_reserve, merge_is_postponed_or_aborted_when_disk_space_is_low)
 {
     zxid_t zxid = ((zxid_t)1 << 32) + 1;
     char name[256];
@@ -212,7 +213,7 @@ Test(store_reserve, a_merge_is_never_why_the_disk_is_low)
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 18, &zxid), 20000);
 }
 
-/* Each is open, and a start reads all of them at once. */
+/* Each file needs a descriptor, and startup reads all files at once. */
 Test(store_reserve, small_files_do_not_pile_up_without_room_for_a_merge)
 {
     zxid_t zxid = ((zxid_t)1 << 32) + 1;
@@ -237,8 +238,8 @@ Test(store_reserve, small_files_do_not_pile_up_without_room_for_a_merge)
     cr_assert_eq(read, zxid);
 }
 
-/* Some file systems need room for a new file's name. */
-Test(store_reserve, a_disk_may_be_too_full_for_a_new_file)
+/* Some file systems need free space for a new directory entry. */
+Test(store_reserve, store_recovers_when_file_creation_fails_with_enospc)
 {
     zxid_t zxid = ((zxid_t)1 << 32) + 1;
 
@@ -263,7 +264,7 @@ Test(store_reserve, a_disk_may_be_too_full_for_a_new_file)
     cr_assert_eq(store_durable_state(bench.store)->zxid_last, zxid);
 }
 
-/* ---- deletes make room on a full disk ---- */
+/* ---- deletes free space on a full disk ---- */
 
 #define E1 ((zxid_t)1 << 32)
 enum { LARGE = 100000, STAY = 3 };
@@ -321,7 +322,7 @@ static unsigned fill_disk(zxid_t *zxid)
     return count;
 }
 
-Test(store_reserve, deletes_make_room_on_a_low_disk)
+Test(store_reserve, deleting_znodes_frees_space_on_a_nearly_full_disk)
 {
     zxid_t zxid;
     unsigned count = fill_disk(&zxid);
@@ -336,7 +337,7 @@ Test(store_reserve, deletes_make_room_on_a_low_disk)
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 18, &zxid), STAY);
 }
 
-Test(store_reserve, deletes_free_space_on_any_disk)
+Test(store_reserve, deleting_znodes_frees_space_on_a_mostly_empty_disk)
 {
     char below[300];
     zxid_t zxid = E1;
@@ -355,8 +356,8 @@ Test(store_reserve, deletes_free_space_on_any_disk)
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 18, &zxid), 100);
 }
 
-/* The estimate of what is left is far too low. */
-Test(store_reserve, a_merge_that_does_not_fit_leaves_the_files)
+/* The estimated size of the remaining tree is far too low. */
+Test(store_reserve, merge_that_runs_out_of_space_keeps_the_existing_files)
 {
     struct store_op op = {.type = STORE_CHECKPOINT, .seq = 1, .tree_bytes = 1};
     zxid_t zxid;
@@ -394,7 +395,7 @@ static void delete_most(struct bench *b)
     }
 }
 
-Test(store_reserve, no_power_cut_while_deletes_make_room_loses_anything)
+Test(store_reserve, crash_while_freeing_space_after_deletes_loses_nothing)
 {
     int status = 77;
 
