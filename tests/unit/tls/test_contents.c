@@ -1,4 +1,5 @@
-/* Files of certificates, keys and lists as people and programs save them. */
+/* Tests of reading certificates, keys and revocation lists in the forms in
+ * which people and programs save them. */
 #include <criterion/criterion.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -72,8 +73,9 @@ static const struct tls_store *with(const char *secret)
     return &store;
 }
 
-/* wrong: the end of what is said; NULL: the file has so many certificates, the
- * first ones of ours, and perhaps our key. */
+/* If `wrong` is not NULL, expects that error after the file name. Otherwise,
+ * expects the first `count` test certificates, and the test key if `has_key` is
+ * set. */
 static void expect(const char *what, const struct tls_store *store, int count,
                    bool has_key, const char *wrong)
 {
@@ -105,7 +107,8 @@ static void expect(const char *what, const struct tls_store *store, int count,
 
 /* ---- PEM ---- */
 
-/* The certificates, each behind these texts, and with these ends of lines. */
+/* Returns both certificates in PEM, preceded by `first` and `second`, and with
+ * the given line endings. */
 static struct buf bundle(const char *first, const char *second,
                          const char *line_end, const char *end)
 {
@@ -131,7 +134,7 @@ static struct buf bundle(const char *first, const char *second,
     return all;
 }
 
-Test(contents, pem_is_found_as_it_was_pasted)
+Test(contents, pem_is_parsed_despite_copy_and_paste_artifacts)
 {
     static const char *const forms[][5] = {
         {"clean", "", "", "\n", "\n"},
@@ -160,7 +163,7 @@ Test(contents, pem_is_found_as_it_was_pasted)
     }
 }
 
-Test(contents, pem_in_utf16_is_found)
+Test(contents, pem_in_utf16_is_parsed)
 {
     struct buf all = bundle("", "", "\r\n", "\r\n"), wide = {0};
 
@@ -175,8 +178,7 @@ Test(contents, pem_in_utf16_is_found)
     buf_deinit(&all);
 }
 
-/* Nobody is trusted whom somebody has crossed out. */
-Test(contents, a_certificate_behind_remark_signs_is_none)
+Test(contents, commented_out_certificate_is_ignored)
 {
     static const char *const signs[] = {"#", "# ", "; ", "//"};
 
@@ -192,7 +194,7 @@ Test(contents, a_certificate_behind_remark_signs_is_none)
     }
 }
 
-Test(contents, a_block_that_is_not_whole_is_an_error)
+Test(contents, truncated_or_corrupt_pem_block_is_an_error)
 {
     struct buf all = bundle("", "", "\n", "\n");
     size_t half = all.len / 2;
@@ -250,7 +252,8 @@ Test(contents, keys_are_read_whatever_they_are_encrypted_with)
     expect("AES, traditional", with("wrong"), 0, true, "incorrect password");
     save_key(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, NULL, false);
     expect("3DES", with("secret"), 0, true, NULL);
-    /* To write it we need what only reading loads otherwise. */
+    /* Writing this key needs the legacy provider, which otherwise only the
+     * reader loads. */
     usual = OSSL_PROVIDER_load(NULL, "default");
     legacy = OSSL_PROVIDER_load(NULL, "legacy");
     cr_assert(usual != NULL && legacy != NULL);
@@ -263,7 +266,7 @@ Test(contents, keys_are_read_whatever_they_are_encrypted_with)
     (void)OSSL_PROVIDER_unload(usual);
 }
 
-Test(contents, a_password_may_be_the_whole_of_its_file)
+Test(contents, alternative_password_is_tried_if_the_first_is_wrong)
 {
     struct tls_store store = {
         .file = file, .password = "wrong", .other_password = "secret"};
@@ -275,7 +278,7 @@ Test(contents, a_password_may_be_the_whole_of_its_file)
 }
 
 /* One file may serve as both stores, with a password for one of them. */
-Test(contents, an_encrypted_key_does_not_matter_where_none_is_wanted)
+Test(contents, encrypted_key_in_a_trust_store_is_ignored)
 {
     struct contents contents;
     struct buf why = {0};
@@ -318,7 +321,7 @@ static void save_pkcs12(const struct form *form)
     (void)fclose(out);
 }
 
-Test(contents, pkcs12_has_many_forms)
+Test(contents, pkcs12_variants_are_parsed)
 {
     static const struct form forms[] = {
         {"usual", true, true, 0, 0, 0},
@@ -352,7 +355,7 @@ Test(contents, pkcs12_has_many_forms)
     }
 }
 
-Test(contents, certificates_and_keys_are_taken_as_der)
+Test(contents, der_and_pkcs7_files_are_parsed)
 {
     PKCS7 *bag = PKCS7_new();
     FILE *out = fopen(file, "w");

@@ -1,5 +1,5 @@
-/* Contexts from files of every kind, and what is said of those that do not
- * serve. */
+/* Tests of creating TLS contexts from every kind of file, and of the errors for
+ * unusable files. */
 #include <criterion/criterion.h>
 #include <dlfcn.h>
 #include <openssl/pem.h>
@@ -13,8 +13,9 @@
 #include "io/tls/tls.h"
 #include "tests/support/certificates.h"
 
-/* Stands before OpenSSL's, as on a machine that does not have these groups;
- * NULL: all are there. */
+/* The override of SSL_CTX_ctrl() below simulates a machine that lacks the
+ * groups whose names contain these characters. NULL means that no group is
+ * missing. */
 static const char *without;
 
 long SSL_CTX_ctrl(SSL_CTX *ssl, int command, long number, void *arg)
@@ -23,7 +24,8 @@ long SSL_CTX_ctrl(SSL_CTX *ssl, int command, long number, void *arg)
         (long (*)(SSL_CTX *, int, long, void *))dlsym(RTLD_NEXT,
                                                       "SSL_CTX_ctrl");
 
-    /* OpenSSL 3.5 gives a new context groups with a ?: those that there are. */
+    /* OpenSSL 3.5 marks the default groups of a new context as optional with
+     * "?". */
     return command == SSL_CTRL_SET_GROUPS_LIST && without != NULL &&
                    strchr(arg, '?') == NULL && strpbrk(arg, without) != NULL
                ? 0
@@ -52,7 +54,7 @@ static void teardown(void)
 
 TestSuite(context, .init = setup, .fini = teardown);
 
-/* reason NULL: the settings make a context; else it ends in this. */
+/* Expects an error that ends in `reason`, or success if `reason` is NULL. */
 static void expect(const struct tls_settings *settings, const char *reason)
 {
     struct tls_context *context;
@@ -141,7 +143,7 @@ Test(context, reads_an_encrypted_key_before_its_certificate)
     EVP_PKEY_free(key);
 }
 
-/* One trusted certificate, as keytool writes it. */
+/* Writes a JKS store with one trusted certificate, as keytool does. */
 static void write_jks(struct buf *store)
 {
     static const char begin[] = "\xfe\xed\xfe\xed\0\0\0\2\0\0\0\1"
@@ -158,14 +160,14 @@ static void write_jks(struct buf *store)
     bytes_store32(len, (uint32_t)size);
     buf_append(store, slice_make(len, sizeof(len)));
     buf_append(store, slice_make(der, (size_t)size));
-    /* The hash, which needs a password. */
+    /* Append the hash, which can be verified only with a password. */
     buf_append(store, slice_make("01234567890123456789", 20));
     OPENSSL_free(der);
     X509_free(certificate);
     EVP_PKEY_free(key);
 }
 
-Test(context, trusts_what_javas_key_store_has)
+Test(context, reads_a_jks_trust_store)
 {
     struct tls_settings settings = {.server = true,
                                     .own.file = own.file,
@@ -182,10 +184,10 @@ Test(context, trusts_what_javas_key_store_has)
     expect(&settings, NULL);
     settings.trust.password = "wrong";
     expect(&settings, ": incorrect password");
-    /* Not a reason to look for another password. */
+    /* A truncated file must not be reported as a wrong password. */
     write_file(store.data, store.len - 1);
     expect(&settings, ": file is corrupt or truncated");
-    /* Java reads no further either. */
+    /* Java also ignores trailing bytes. */
     settings.trust.password = NULL;
     buf_append_text(&store, "\n");
     write_file(store.data, store.len);
@@ -193,7 +195,7 @@ Test(context, trusts_what_javas_key_store_has)
     buf_deinit(&store);
 }
 
-Test(context, says_what_is_wrong_with_a_file)
+Test(context, unusable_file_is_reported_with_the_cause)
 {
     static const uint8_t jceks[] = {0xce, 0xce, 0xce, 0xce, 0, 0, 0, 2};
     struct tls_settings settings = {.server = true,
@@ -234,7 +236,7 @@ Test(context, says_what_is_wrong_with_a_file)
     expect(&settings, NULL);
 }
 
-Test(context, takes_cipher_suites_by_every_name)
+Test(context, accepts_iana_and_openssl_cipher_suite_names)
 {
     struct tls_settings settings = {
         .server = true,
@@ -247,7 +249,7 @@ Test(context, takes_cipher_suites_by_every_name)
     settings.ciphers = "ECDHE-RSA-AES256-GCM-SHA384,ALL";
     expect(&settings, "unknown cipher suite ALL");
     settings.ciphers =
-        "TLS_RSA_WITH_SEED_CBC_SHA"; /* in a provider of its own */
+        "TLS_RSA_WITH_SEED_CBC_SHA"; /* needs the legacy provider */
     expect(&settings, "cipher suite TLS_RSA_WITH_SEED_CBC_SHA is not allowed "
                       "by the system's OpenSSL configuration");
     settings.ciphers = "TLS_RSA_WITH_SEED_CBC_SHA,TLS_AES_128_GCM_SHA256,"
@@ -261,7 +263,7 @@ Test(context, takes_cipher_suites_by_every_name)
 }
 
 /* In FIPS mode X25519 is missing. */
-Test(context, makes_do_with_the_groups_that_are_there)
+Test(context, tolerates_missing_key_exchange_groups)
 {
     struct tls_settings settings = {.server = true, .own.file = own.file};
 

@@ -1,4 +1,4 @@
-/* Ids from certificates. */
+/* Tests of deriving IDs from certificates. */
 #include <criterion/criterion.h>
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -8,9 +8,9 @@
 #include "io/tls/tls_internal.h"
 #include "tests/support/certificates.h"
 
-/* A name's DER in hexadecimal, and what X500Principal.getName() of Java 25
- * gives for it; before: of Java 17, where that is something else and can be no
- * other name. */
+/* Each entry has a name's DER encoding in hexadecimal, and the result of
+ * X500Principal.getName() in Java 25. `before` is the result in Java 17, if
+ * that differs and cannot be confused with another name. */
 static const struct {
     const char *der, *text, *before;
 } names[] = {
@@ -67,7 +67,7 @@ static X509_NAME *decode(const char *hex)
     return name;
 }
 
-Test(names, are_printed_as_java_does)
+Test(names, distinguished_names_are_formatted_as_in_java)
 {
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         X509_NAME *name = decode(names[i].der);
@@ -87,7 +87,8 @@ Test(names, are_printed_as_java_does)
     }
 }
 
-/* The id that a rule finds in a certificate with these alternative names. */
+/* Checks the ID that a rule extracts from a certificate with these subject
+ * alternative names. */
 static void expect_id(const char *san, enum tls_id_type type, const char *match,
                       const char *extract, size_t group, const char *expected)
 {
@@ -113,7 +114,7 @@ static void expect_id(const char *san, enum tls_id_type type, const char *match,
     X509_free(certificate);
 }
 
-Test(names, id_is_the_one_alternative_name_that_fits)
+Test(names, id_is_the_only_matching_san_or_else_the_subject)
 {
     static const char san[] =
         "DNS:a.example,DNS:b.example,URI:spiffe://corp/web,email:a@b.c";
@@ -124,14 +125,14 @@ Test(names, id_is_the_one_alternative_name_that_fits)
     expect_id(san, TLS_URI, NULL, "//([^/]*)/(.*)", 2, "web");
     expect_id(san, TLS_EMAIL, NULL, NULL, 0, "a@b.c");
     expect_id(san, TLS_DNS, "^b", NULL, 0, "b.example");
-    /* None or several: the subject. */
+    /* If no name or several names match, the ID is the subject. */
     expect_id(san, TLS_DNS, NULL, NULL, 0, "CN=alice");
     expect_id(san, TLS_DNS, "^c", NULL, 0, "CN=alice");
     expect_id(san, TLS_URI, NULL, "x*", 0, "CN=alice");
     expect_id(NULL, TLS_URI, NULL, NULL, 0, "CN=alice");
 }
 
-Test(names, expressions_that_mean_something_else_in_java_are_refused)
+Test(names, invalid_or_java_specific_regular_expressions_are_rejected)
 {
     static const char *const wrong[] = {"(?i)a", "\\d+", "a.*?b",  "a++",
                                         "(a|b",  "a\\",  "\\Qa\\E"};

@@ -1,5 +1,6 @@
-/* How long a client may go on without showing its certificate again. The clock
- * is the test's: OpenSSL calls the functions below. */
+/* Tests of how long a client can resume a TLS session without presenting its
+ * certificate again. This file overrides the clock functions that OpenSSL
+ * calls. */
 #include <criterion/criterion.h>
 #include <openssl/ssl.h>
 #include <sys/socket.h>
@@ -36,7 +37,7 @@ int gettimeofday(struct timeval *restrict now, void *restrict zone)
 static struct certificate authority, server, alice;
 static struct tls_context *accepts;
 static SSL_CTX *connects;
-static SSL_SESSION *kept; /* the client's last one */
+static SSL_SESSION *kept; /* the client's most recent session */
 
 static int keep(SSL *ssl, SSL_SESSION *session)
 {
@@ -46,7 +47,7 @@ static int keep(SSL *ssl, SSL_SESSION *session)
     return 1;
 }
 
-/* revoked: a file with a list; NULL: none. */
+/* Creates the server's context. `revoked` is a CRL file, or NULL. */
 static void accept_clients(const char *revoked)
 {
     struct tls_settings settings = {.server = true,
@@ -60,7 +61,8 @@ static void accept_clients(const char *revoked)
     cr_assert_eq(tls_context_create(&settings, &accepts, &why), 0);
 }
 
-/* version: the client's; tickets: it takes them. */
+/* Creates both contexts. `version` is the client's highest TLS version, and
+ * `tickets` says whether the client accepts session tickets. */
 static void open_all(int version, bool tickets, long lasts_s)
 {
     later_s = 0;
@@ -94,7 +96,7 @@ static void close_all(void)
 
 enum came { REFUSED, IN, RESUMED };
 
-/* A new connection, with the last session if there is one. */
+/* Opens a connection, and resumes the most recent session if there is one. */
 static enum came come(void)
 {
     SSL *client = SSL_new(connects);
@@ -117,9 +119,9 @@ static enum came come(void)
     if (result == 0) {
         (void)SSL_connect(client);
         cr_assert_eq(tls_send(stream, &byte, 1), 1);
-        cr_assert_eq(SSL_read(client, &byte, 1), 1); /* a ticket, too */
+        cr_assert_eq(SSL_read(client, &byte, 1), 1); /* also reads a ticket */
     }
-    (void)SSL_shutdown(client); /* else it forgets the session */
+    (void)SSL_shutdown(client); /* otherwise OpenSSL discards the session */
     tls_stream_destroy(stream);
     SSL_free(client);
     (void)close(fds[0]);
@@ -150,7 +152,7 @@ static const struct {
     {TLS1_2_VERSION, false}, /* Java 8 */
 };
 
-Test(resume, ends_with_the_certificate)
+Test(resume, tls_session_cannot_be_resumed_after_the_certificate_expires)
 {
     for (size_t i = 0; i < 3; i++) {
         open_all(clients[i].version, clients[i].tickets, 3600);
@@ -163,8 +165,8 @@ Test(resume, ends_with_the_certificate)
     }
 }
 
-/* Each ticket is good for the next one. */
-Test(resume, ends_after_some_hours_in_all)
+/* Each resumption issues a new ticket, which must not extend the lifetime. */
+Test(resume, resuming_a_tls_session_does_not_extend_its_lifetime)
 {
     for (size_t i = 0; i < 3; i++) {
         open_all(clients[i].version, clients[i].tickets, 0);
@@ -177,8 +179,8 @@ Test(resume, ends_after_some_hours_in_all)
     }
 }
 
-/* When its files change a server makes a new context. */
-Test(resume, ends_with_new_lists_of_revoked_certificates)
+/* A server creates a new context when its TLS files change. */
+Test(resume, tls_session_cannot_be_resumed_after_the_certificate_is_revoked)
 {
     struct certificate list;
 
