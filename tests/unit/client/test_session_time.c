@@ -255,16 +255,23 @@ Test(time, client_without_a_session_never_reports_lost)
 Test(time, a_slow_server_gets_more_time_to_create_a_session)
 {
     struct fake fake;
+    char hosts[128];
 
     fake_init(&fake);
-    fake_open(&fake, (struct corral_options){.timeout_ms = 20000});
+    /* With three addresses, an attempt normally lasts 5 seconds. */
+    (void)snprintf(hosts, sizeof(hosts),
+                   "255.255.255.255:1,255.255.255.255:2,%s", fake.hosts);
+    fake_open(&fake,
+              (struct corral_options){.hosts = hosts, .timeout_ms = 20000});
     (void)fake_accept(&fake);
-    skipped_ms += 11000;
+    skipped_ms += 6000;
     (void)fake_accept(&fake);
-    skipped_ms += 11000;
+    skipped_ms += 6000;
     fake_turn(&fake, 0);
     fake_welcome(&fake, 20000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
+    fake_turn(&fake, 0);
+    cr_assert_eq(fake_told(&fake, CORRAL_STATE_LOST), 0);
     cr_assert_eq(fake.accepted, 2);
     fake_finish(&fake);
 }
