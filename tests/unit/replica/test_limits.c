@@ -443,6 +443,7 @@ Test(replica_limits, ephemerals_of_a_session_are_limited)
     rig_ask(&rig, client, request_create("/a", "", ZK_EPHEMERAL));
     rig_ask(&rig, client, request_create("/b", "", ZK_EPHEMERAL));
     rig_ask(&rig, client, request_create("/c", "", ZK_EPHEMERAL));
+    cr_assert_eq(rig_view(&rig).ephemerals, 2);
     rig_ask(&rig, client, request_delete("/a", -1));
     rig_ask(&rig, client, request_create("/c", "", ZK_EPHEMERAL));
     buf_clear(&client->text);

@@ -391,8 +391,8 @@ Test(znode_prep, oversized_txn_is_rejected_without_pending_changes)
     cr_assert_eq(ask(leader, &parts[0]), ZK_MARSHALLING_ERROR);
     cr_assert_eq(leader->failed_index, SIZE_MAX);
     cr_assert_eq(prep_pending_count(leader->prep), 0);
-    parts[0].create.data.len = parts[1].create.data.len = 1000;
     parts[1] = make_set("/big", data, -1);
+    parts[0].create.data.len = parts[1].set_data.data.len = 1000;
     cr_assert_eq(ask_one(make_multi(parts, 2)), ZK_MARSHALLING_ERROR);
     cr_assert_eq(leader->failed_index, SIZE_MAX);
     cr_assert_eq(prep_pending_count(leader->prep), 0);
