@@ -256,7 +256,7 @@ static int64_t closed_after_ms(int32_t timeout_ms)
     return rig->now_ms - since_ms;
 }
 
-Test(replica_confirm, silent_leader_disconnects_at_a_third_of_the_timeout)
+Test(replica_confirm, leader_silence_drops_clients_within_a_third_of_timeout)
 {
     int64_t ms = closed_after_ms(4000);
 

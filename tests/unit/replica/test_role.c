@@ -58,8 +58,8 @@ Test(replica_role, an_observer_serves)
     rig_expect_log(rig, "observing leader=2 epoch=2");
 }
 
-/* ZooKeeper closes all connections instead. See
- * docs/internals/decisions.md#change-of-leader. */
+/* Connections stay open during the change of leader, whereas ZooKeeper closes
+ * them all. See docs/internals/decisions.md#change-of-leader. */
 Test(replica_role, open_sessions_are_reported_first_to_a_new_leader)
 {
     struct test_client *one, *two;
