@@ -1,8 +1,8 @@
 """Shared code for the tests of the guard, of commands that run under locks,
 and of libcorral's state_file option.
 
-The sessions have a timeout of 40 s, and their znodes must be deleted within 20
-s. The tests print how long the deletion took."""
+The sessions have a timeout of 40 s, and their znodes must be deleted within
+20 s. The tests print how long the deletion took."""
 
 import contextlib
 import os

@@ -187,6 +187,7 @@ class Misaddressed(NamedPorts):
 
 
 def test_disconnected_followers_degrade_the_status() -> None:
+    """The followers can reach the leader, but not each other."""
     with Misaddressed() as ensemble:
         ensemble.start().wait_serving()
         one, two = ensemble.followers()

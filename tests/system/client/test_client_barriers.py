@@ -157,8 +157,8 @@ def test_waiter_repeats_a_lost_sync(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_retried_lift_keeps_a_later_barrier(address: Address, zk: KazooClient,
-                                            path: str) -> None:
+def test_interrupted_lift_keeps_a_later_barrier(
+        address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
         proxy.lose(DELETES, deliver=True)
@@ -171,7 +171,7 @@ def test_retried_lift_keeps_a_later_barrier(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_retried_raise_keeps_a_barrier_lifted(
+def test_interrupted_raise_keeps_a_barrier_lifted(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):

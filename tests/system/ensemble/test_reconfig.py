@@ -123,8 +123,8 @@ def test_the_c_client_removes_and_adds_servers() -> None:
             client.ok('auth', 'super:test')
             client.ok(*out)
             code, config = client.ask('config')
-            # After a delay, the removed server has already closed the
-            # connection.
+            # If the machine stalled, the removed server may already have
+            # closed the connection.
             if code != OK:
                 config = client.ok('config')
             check(config, [m for m in e.servers if m != first])
