@@ -378,7 +378,8 @@ Test(scenario_18, leader_restored_from_a_snapshot_replicates_all_its_data)
 }
 
 /* 19, ZOOKEEPER-1319 and -1367: all servers restart, one of them with an empty
- * disk. They must end up with identical trees and sessions. */
+ * disk. They must end up with identical trees and sessions, so that no server
+ * keeps the ephemeral znodes of an expired session. */
 Test(scenario_19, servers_agree_after_a_full_restart_with_one_wiped_disk)
 {
     struct sim *sim = scenario_start(3, 0, 2);

@@ -7,9 +7,9 @@
 
 #define CONFIG_BASE "dataDir=/d\nclientPort=2181\n" /* two lines */
 
-/* Parses text as the file "z". Fills `said` with a NUL-terminated list of "E
- * text\n" for each error and "W text\n" for each warning. The caller must free
- * `said`. */
+/* Parses text as the file "z". Fills `said` with a NUL-terminated string that
+ * has "E text\n" for each error and "W text\n" for each warning. The caller
+ * must free `said`. */
 int config_rig_parse(struct config *config, const char *text, struct buf *said);
 /* Checks that parsing produces exactly these errors and warnings. */
 void config_rig_expect(const char *text, const char *reports);

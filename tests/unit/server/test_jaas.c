@@ -10,8 +10,8 @@
 #define DIGEST "org.apache.zookeeper.server.auth.DigestLoginModule required\n"
 #define KERBEROS "com.sun.security.auth.module.Krb5LoginModule required\n"
 
-/* Expects "SECTION CLASS name=value ...\n" for each module, or "LINE:
- * error". */
+/* Parses text and expects "SECTION CLASS name=value ...\n" for each module, or
+ * "LINE: error". */
 static void expect(const char *text, const char *lines)
 {
     struct jaas jaas;

@@ -257,8 +257,8 @@ Test(zab_leader, a_synchronization_without_progress_is_dropped)
     fixture_finish(&f);
 }
 
-/* Otherwise, they would synchronize forever, because no quorum can confirm the
- * leader. */
+/* Otherwise, the recovering followers would synchronize forever, because no
+ * quorum can confirm the leader. */
 Test(zab_leader, steps_down_if_only_recovering_followers_remain)
 {
     static const struct learner_history recovering = {0};

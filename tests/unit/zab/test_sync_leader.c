@@ -553,9 +553,9 @@ Test(zab_sync_leader, recovering_voter_counts_only_after_ack_new_leader)
 
 /* A recovering voter never counts toward the quorum that establishes an epoch,
  * whatever it claims. It receives NEW_LEADER only after a quorum has confirmed
- * the leader since the voter connected. Otherwise, a later leader might have
- * committed a transaction that the voter acknowledged before losing its data,
- * and that leader's quorum depends on the voter. */
+ * the leader since the voter connected. The reason is that a later leader might
+ * have committed a transaction that the voter acknowledged before losing its
+ * data, with a quorum that depended on the voter. */
 Test(zab_sync_leader, recovering_voter_cannot_help_establish_a_leader)
 {
     struct fixture f;
