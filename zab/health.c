@@ -220,7 +220,7 @@ bool health_disk_has_failed(const struct zab *zab)
      * can append to its log in the same batch. */
     unsigned syncs = oldest != NULL && oldest->type == STORE_EPOCHS ? 2 : 1;
 
-    if (zab->phase == ZAB_PHASE_PROMISING || zab->phase == ZAB_PHASE_SYNCING) {
+    if (zab_is_learner(zab) && !zab->link.new_leader_acked) {
         syncs = 3;
     }
     /* After a freeze of all disks, one disk may recover slightly later. */

@@ -445,3 +445,17 @@ Test(zab_health, a_slow_follower_rejoins_while_writes_continue)
     }
     finish();
 }
+
+Test(zab_health, a_slow_follower_keeps_serving_during_an_epoch_change)
+{
+    unsigned leader = start(3, 1), follower = leader % 3 + 1;
+
+    set_sync_time(follower, 12 * SECOND);
+    cr_assert_neq(net_propose(&net, leader), 0);
+    net_raise(&net, leader, 100);
+    for (unsigned ticks = 0; ticks < 13 * SECOND; ticks++) {
+        run(1, 0);
+        cr_assert(net_serving(&net, follower));
+    }
+    finish();
+}
