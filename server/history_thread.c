@@ -238,7 +238,7 @@ static void *history_thread_main(void *arg)
             has_subscribers = history_notify_subscribers(
                 thread->history, queue_notification, thread);
             /* Leave time for queries, however many subscribers there are. */
-            notified_ms = clock_monotonic_ms();
+            now_ms = notified_ms = clock_monotonic_ms();
             publish_status(thread);
         }
         if (message != NULL) {
