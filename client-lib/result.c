@@ -248,7 +248,7 @@ static void convert_reply_body(const struct client_reply *reply,
         convert_ephemeral_paths(&reply->names, chroot_len, arena, result);
         return;
     }
-    switch (client_op_find(reply->op)->reply) {
+    switch (client_op_get(reply->op)->reply) {
         case ZK_RECORD_data_response:
             set_result_data(reply->data.data, result);
             result->stat = copy_stat(&reply->data.stat, arena);

@@ -322,7 +322,7 @@ bool client_request_creates_ephemeral(const struct client_request *request)
 
     for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
         /* createContainer ignores the flags. */
-        if (client_op_creates(client_op_find(op->op)) &&
+        if (client_op_creates(client_op_get(op->op)) &&
             op->op != ZK_OP_CREATE_CONTAINER &&
             (op->create.flags == ZK_EPHEMERAL ||
              op->create.flags == ZK_EPHEMERAL_SEQUENTIAL)) {

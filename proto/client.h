@@ -133,7 +133,7 @@ static inline struct slice client_op_path(const struct client_op *op,
 static inline struct slice
 client_request_path(const struct client_request *request)
 {
-    return client_op_path(client_op_find(request->op), request);
+    return client_op_path(client_op_get(request->op), request);
 }
 
 /* Returns true if the request, or an operation of a multi, asks to create an

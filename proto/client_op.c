@@ -1,6 +1,8 @@
 /* Defines the tables of the client protocol's operations and error codes. */
 #include "proto/client_op.h"
 
+#include "base/check.h"
+
 #include "base/array_size.h"
 #include "proto/peer.h"
 
@@ -60,6 +62,14 @@ const struct client_op *client_op_find(int32_t op)
         return NULL;
     }
     return &client_ops[rows[at] - 1];
+}
+
+const struct client_op *client_op_get(int32_t op)
+{
+    const struct client_op *row = client_op_find(op);
+
+    CHECK(row != NULL);
+    return row;
 }
 
 bool zk_op_is_translated(enum zk_op op)

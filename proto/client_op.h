@@ -96,6 +96,8 @@ extern const struct client_op client_ops[CLIENT_OPS_COUNT];
 
 /* Returns the table entry for an opcode, or NULL if the opcode is unknown. */
 const struct client_op *client_op_find(int32_t op);
+/* Works like client_op_find(), but the opcode must be known. */
+const struct client_op *client_op_get(int32_t op);
 
 /* Returns true for the extensions that the leader translates into ordinary
  * changes, so that a transaction does not record their opcodes. */

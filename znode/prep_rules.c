@@ -52,7 +52,7 @@ static unsigned changed_rule_kinds(const struct client_request *request)
 
     /* Keeper's writes need no check, because they reject /zookeeper. */
     for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
-        const struct client_op *row = client_op_find(op->op);
+        const struct client_op *row = client_op_get(op->op);
 
         if (row->txn == ZK_OP_CREATE || row->txn == ZK_OP_DELETE ||
             row->txn == ZK_OP_SET_DATA) {

@@ -141,7 +141,7 @@ static void audit_operation(struct replica *r, struct slice who,
                             const struct client_request *request,
                             const struct client_reply *reply)
 {
-    const struct client_op *op = client_op_find(request->op);
+    const struct client_op *op = client_op_get(request->op);
     struct buf *line = &r->scratch;
 
     if (op->audit[0] == '\0') {

@@ -101,7 +101,7 @@ static uint32_t version_required_for(const struct client_request *request)
     return request->op == ZK_OP_MULTI &&
                    request->multi.count > ZK_MULTI_PARTS_MAX
                ? PEER_VERSION_KEEPER
-               : client_op_find(request->op)->version;
+               : client_op_get(request->op)->version;
 }
 
 bool leader_supports_request(const struct replica *r,

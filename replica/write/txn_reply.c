@@ -5,7 +5,7 @@
 static void fill_body(const struct apply_result *result,
                       struct client_reply *reply)
 {
-    enum zk_record body = client_op_find(result->op)->reply;
+    enum zk_record body = client_op_get(result->op)->reply;
 
     if (body == ZK_RECORD_path) {
         reply->path.path = result->path;
