@@ -541,8 +541,11 @@ bool members_peer_record_differs(const struct zab *zab, size_t peer)
 
 bool members_accept_vote(const struct zab *zab, size_t peer)
 {
-    return zab->peers[peer].known &&
-           (zab->peers[peer].voter || members_peer_record_differs(zab, peer));
+    const struct zab_peer *from = &zab->peers[peer];
+
+    /* A candidate may not know that the record that removes it is committed. */
+    return from->known && (from->voter || from->vote.candidate == from->id ||
+                           members_peer_record_differs(zab, peer));
 }
 
 /* Excludes the members of a list whose VOTE reports a different data ID. */

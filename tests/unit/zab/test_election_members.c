@@ -139,8 +139,8 @@ Test(zab_election_members, demoted_candidate_can_still_receive_a_vote)
         link_to(id, true);
         step(&(struct zab_input){
             .type = ZAB_IN_MESSAGE, .peer_id = id, .message = &msg});
+        cr_assert_eq(vote.vote.candidate, 1);
     }
-    cr_assert_eq(vote.vote.candidate, 1);
     zab_destroy(zab);
 }
 
