@@ -539,13 +539,28 @@ bool members_peer_record_differs(const struct zab *zab, size_t peer)
             members_is_joining(zab));
 }
 
+static bool any_voter_record_differs(const struct zab *zab)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (zab->peers[i].voter && members_peer_record_differs(zab, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool members_accept_vote(const struct zab *zab, size_t peer)
 {
     const struct zab_peer *from = &zab->peers[peer];
 
-    /* A candidate may not know that the record that removes it is committed. */
-    return from->known && (from->voter || from->vote.candidate == from->id ||
-                           members_peer_record_differs(zab, peer));
+    /* A candidate may not know that the record that removes it is committed. A
+     * voter with another record can support that candidate, and then needs our
+     * vote too. */
+    return from->known &&
+           (from->voter || members_peer_record_differs(zab, peer) ||
+            (from->vote.state == PEER_LOOKING &&
+             from->vote.candidate == from->id &&
+             any_voter_record_differs(zab)));
 }
 
 /* Excludes the members of a list whose VOTE reports a different data ID. */

@@ -139,8 +139,35 @@ Test(zab_election_members, demoted_candidate_can_still_receive_a_vote)
         link_to(id, true);
         step(&(struct zab_input){
             .type = ZAB_IN_MESSAGE, .peer_id = id, .message = &msg});
-        cr_assert_eq(vote.vote.candidate, 1);
+        cr_assert_eq(vote.vote.candidate, id == 1 ? SELF : 1);
     }
+    zab_destroy(zab);
+}
+
+/* Server 2 would otherwise alternate between this server and server 1. */
+Test(zab_election_members, demoted_candidate_counts_if_a_voter_is_outdated)
+{
+    struct member members[] = {{.id = 1, .weight = 0},
+                               {.id = 2, .weight = 1, .data = 2},
+                               {.id = SELF, .weight = 1, .data = SELF}};
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .epoch = 1,
+                           .vote = {.candidate = 2,
+                                    .round = 1,
+                                    .state = PEER_LOOKING,
+                                    .members = zxid_make(1, 1)}};
+
+    begin_with(&(struct members){.now = {members, 3}}, true);
+    link_to(1, true);
+    link_to(2, true);
+    step(&(struct zab_input){
+        .type = ZAB_IN_MESSAGE, .peer_id = 2, .message = &msg});
+    msg.epoch = 3;
+    msg.vote.candidate = 1;
+    msg.vote.members = zxid_make(2, 8);
+    step(&(struct zab_input){
+        .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg});
+    cr_assert_eq(vote.vote.candidate, 1);
     zab_destroy(zab);
 }
 
