@@ -159,6 +159,11 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED;
     }
     if (conn_is_local(conn)) {
+        /* Only an open session can ask the leader to confirm its reads. */
+        if (request.op == ZK_OP_CLOSE_SESSION && r->config.linearizable_reads &&
+            !conn_reply_queue_is_empty(conn)) {
+            return conn_wait(r, conn, WAIT_CONNECTION);
+        }
         if (request.op == ZK_OP_CLOSE_SESSION) {
             local_session_close(r, conn, frame);
             return FRAME_HANDLED;

@@ -116,6 +116,27 @@ Test(replica_linear, a_standalone_server_reads_without_a_quorum)
     rig_finish(&alone);
 }
 
+/* A local session closes without the leader, so its closeSession does not prove
+ * that this server is up to date. */
+Test(replica_linear, closing_a_local_session_does_not_confirm_earlier_reads)
+{
+    struct test_client *client;
+
+    peers.version = PEER_VERSION_MAX;
+    rig->config.local_sessions = true;
+    peers_follow(&peers, 2);
+    client = rig_connect(rig);
+    rig_send(rig, client, exists("/a"));
+    rig_send(rig, client, exists("/b"));
+    rig_send(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_settle(rig);
+    answer_round(peers_last(&peers));
+    cr_assert_eq(client->asked_count, 2); /* The second read needs a round. */
+    answer_round(peers_last(&peers));
+    cr_assert_eq(client->asked_count, 0);
+    cr_assert(client->closed);
+}
+
 Test(replica_linear, a_learners_read_waits_for_the_leaders_sync_reply)
 {
     struct test_client *client;
