@@ -280,6 +280,18 @@ static bool vote_is_better(const struct zab *zab, const struct zab_vote *a,
                : a->candidate > b->candidate;
 }
 
+/* Returns true if we may adopt the peer's vote. A candidate may not know that
+ * the record that removes it is committed. A voter with another record can
+ * support that candidate, which then needs our vote too. */
+static bool may_adopt_vote(const struct zab *zab, size_t peer)
+{
+    const struct zab_peer *from = &zab->peers[peer];
+
+    return members_accept_vote(zab, peer) ||
+           (from->known && from->vote.candidate == from->id &&
+            members_any_voter_record_differs(zab));
+}
+
 /* Updates our vote to the best candidate of this round, which may be this
  * server. We keep voting for a candidate as long as it is valid, even if the
  * peers that proposed it disconnect. */
@@ -299,8 +311,7 @@ static void update_vote(struct zab *zab)
         for (size_t i = 0; i < zab->peers_count; i++) {
             const struct zab_peer *peer = &zab->peers[i];
 
-            if (members_accept_vote(zab, i) &&
-                peer->vote.state == PEER_LOOKING &&
+            if (may_adopt_vote(zab, i) && peer->vote.state == PEER_LOOKING &&
                 peer->vote.round == zab->election.round &&
                 vote_is_better(zab, &peer->vote, &best) &&
                 is_valid_candidate(zab, peer->vote.candidate)) {

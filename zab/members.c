@@ -539,7 +539,13 @@ bool members_peer_record_differs(const struct zab *zab, size_t peer)
             members_is_joining(zab));
 }
 
-static bool any_voter_record_differs(const struct zab *zab)
+bool members_accept_vote(const struct zab *zab, size_t peer)
+{
+    return zab->peers[peer].known &&
+           (zab->peers[peer].voter || members_peer_record_differs(zab, peer));
+}
+
+bool members_any_voter_record_differs(const struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].voter && members_peer_record_differs(zab, i)) {
@@ -547,20 +553,6 @@ static bool any_voter_record_differs(const struct zab *zab)
         }
     }
     return false;
-}
-
-bool members_accept_vote(const struct zab *zab, size_t peer)
-{
-    const struct zab_peer *from = &zab->peers[peer];
-
-    /* A candidate may not know that the record that removes it is committed. A
-     * voter with another record can support that candidate, and then needs our
-     * vote too. */
-    return from->known &&
-           (from->voter || members_peer_record_differs(zab, peer) ||
-            (from->vote.state == PEER_LOOKING &&
-             from->vote.candidate == from->id &&
-             any_voter_record_differs(zab)));
 }
 
 /* Excludes the members of a list whose VOTE reports a different data ID. */

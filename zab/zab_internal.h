@@ -96,6 +96,7 @@ void members_apply_oracle(struct zab *zab);
 /* Returns true if the peer's VOTE refers to a different membership record than
  * our last one, or if we are still joining. */
 bool members_peer_record_differs(const struct zab *zab, size_t peer);
+bool members_any_voter_record_differs(const struct zab *zab);
 /* Returns true if we have a VOTE from the peer and should consider it in
  * elections. */
 bool members_accept_vote(const struct zab *zab, size_t peer);
