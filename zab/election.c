@@ -591,6 +591,21 @@ void election_on_link(struct zab *zab, size_t peer, bool up,
     }
 }
 
+/* Restores the votes for a server that arrived before that server connected.
+ * The senders do not repeat such votes, and would count as absent. */
+static void restore_votes_for(struct zab *zab, size_t candidate)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->unknown_candidate == zab->peers[candidate].id &&
+            members_peer_record_differs(zab, i)) {
+            peer->vote.candidate = peer->unknown_candidate;
+            peer->unknown_candidate = 0;
+        }
+    }
+}
+
 void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                       struct zab_effects *effects)
 {
@@ -622,6 +637,8 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                   members_peer_record_differs(zab, peer))) {
         from->vote.candidate = msg->vote.candidate;
     }
+    from->unknown_candidate = candidate == SIZE_MAX ? msg->vote.candidate : 0;
+    restore_votes_for(zab, peer);
     if (health_on_vote(zab, peer, msg)) {
         zab_probe_disk(zab, effects);
     }

@@ -170,6 +170,8 @@ struct zab_peer {
      * in its VOTE, or 0 if unknown. The data ID distinguishes two machines that
      * temporarily use the same server ID. */
     uint64_t data, vote_data;
+    /* The candidate in the last VOTE if we did not know that server, or 0. */
+    uint64_t unknown_candidate;
     /* True if the last membership record makes the server a voter. */
     bool voter;
     bool named; /* True if any active membership record lists the server. */

@@ -223,6 +223,34 @@ Test(zab_election_members, the_wait_continues_between_the_attempts_of_a_leader)
     zab_destroy(zab);
 }
 
+/* A record that this server lacks has added server 9, which is now leading. */
+Test(zab_election_members, a_follower_of_an_unknown_leader_is_not_absent)
+{
+    struct member members[] = {{.id = 2, .weight = 1, .data = 2},
+                               {.id = SELF, .weight = 1, .data = SELF}};
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .epoch = 3,
+                           .vote = {.candidate = 9,
+                                    .round = 1,
+                                    .state = PEER_FOLLOWING,
+                                    .members = zxid_make(3, 2),
+                                    .data = 2}};
+    struct zab_input input = {
+        .type = ZAB_IN_MESSAGE, .peer_id = 2, .message = &msg};
+
+    restart_wait = ZAB_WAIT_UNLIMITED;
+    begin_with(&(struct members){.now = {members, 2}}, true);
+    link_to(2, true);
+    step(&input);
+    link_to(9, true);
+    input.peer_id = msg.vote.data = 9;
+    msg.vote.state = PEER_ESTABLISHED;
+    step(&input);
+    cr_assert_eq(vote.vote.state, PEER_FOLLOWING);
+    cr_assert_eq(vote.vote.candidate, 9);
+    zab_destroy(zab);
+}
+
 /* The leader has received a new disk. This server has missed the record, and in
  * the second case, so has the leader's other follower. */
 Test(zab_election_members, nobody_waits_for_the_former_disk_of_the_leader)
