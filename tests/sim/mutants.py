@@ -38,6 +38,7 @@ BY_TESTS = {
     54: ('unit-server-peer', 'net_peer_hello/*'),
     63: ('unit-replica', 'replica_lazy/*'),
     99: ('unit-replica', 'replica_budget/*'),
+    105: ('unit-replica', 'replica_keeper_versions/*'),
     107: ('unit-replica', 'replica_confirm/*'),
     81: ('unit-replica', 'replica_who/*'),
     86: ('unit-history', 'history_rights/*'),
