@@ -8,7 +8,7 @@ client_pure_sources = \
 	proto/client.c proto/client_op.c proto/digest_md5.c \
 	proto/epoch_table.c proto/frame.c \
 	proto/jute.c proto/owner.c proto/path.c proto/quota_limits.c \
-	proto/session_file.c
+	proto/resume.c proto/session_file.c
 client_sources = \
 	client-lib/complete.c \
 	client-lib/api.c client-lib/api.h \
@@ -56,6 +56,7 @@ client_sources = \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
 	client-lib/released.c \
+	client-lib/resume_tracker.c client-lib/resume_tracker.h \
 	client-lib/auth/sasl.h \
 	client-lib/auth/secure.c client-lib/auth/secure.h \
 	client-lib/request_queue.c client-lib/request_queue.h \

@@ -195,6 +195,9 @@ enum {
     /* A ping that asks the leader to confirm the session. This is a Corral
      * extension; see docs/internals/wire-protocol.md. */
     ZK_XID_CONFIRM = -16,
+    /* The packets that resume a session without a gap (proto/resume.h). */
+    ZK_XID_RESUME = -19,
+    ZK_XID_REPLAY = -20,
     ZK_STATE_CONNECTED = 3,
 };
 

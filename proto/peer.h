@@ -76,6 +76,7 @@ enum peer_link {
 /* A snapshot may contain ACL records (see proto/record.h). */
 #define PEER_VERSION_ACL_RECORDS 7U
 #define PEER_VERSION_LOGGED_RESTORE 7U
+#define PEER_VERSION_RESUME 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

@@ -14,6 +14,8 @@ replica_libreplica_a_SOURCES = \
 	replica/clients/dispatch.c \
 	replica/clients/confirm.c replica/clients/confirm.h \
 	replica/clients/conn.c \
+	replica/clients/resume.c replica/clients/resume.h \
+	replica/write/replay_buffer.c replica/write/replay_buffer.h \
 	replica/write/containers.c \
 	replica/snapshot/builder.c replica/snapshot/builder.h \
 	replica/stats/counts.c replica/stats/counts.h \

@@ -99,6 +99,8 @@ static struct replica *create_replica(const struct replica_config *config,
     containers_init(r);
     learner_queue_init(r);
     confirm_init(r);
+    replay_buffer_init(r);
+    resume_init(r);
     conns_init(r, seed_from_entropy(config, 2));
     identities_init(r, seed_from_entropy(config, 2));
     waiter_init(&r->linear.waiter, WAITER_ROUND);
@@ -145,6 +147,7 @@ replica_create_migrated(const struct replica_config *config,
     r->zxid_delivered = before->zxid_delivered;
     r->zxid_permissions = before->zxid_delivered;
     r->route.zxid = before->zxid_delivered;
+    replay_buffer_reset(r);
     r->checkpoint = before->checkpoint;
     if (before->checkpoint.seq != 0) {
         r->checkpoint.zxid = before->checkpoint.pending_zxid;
@@ -174,6 +177,8 @@ void replica_destroy(struct replica *r)
     containers_deinit(r);
     learner_queue_deinit(r);
     confirm_deinit(r);
+    replay_buffer_deinit(r);
+    resume_deinit(r);
     conns_deinit(r);
     forwarded_deinit(r);
     identities_deinit(r);
@@ -231,6 +236,7 @@ static void report_missed_events(struct replica *r)
 
     while ((conn = missed_events_catch_up(r)) != NULL) {
         budget_charge(&r->budget, COST_EVENT);
+        resume_notify(r, conn, RESUME_GAP);
         conn_close(r, conn,
                    "the client's watches missed events while a subtree ACL "
                    "denied access");
@@ -279,6 +285,8 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     find_tick(r);
     fences_tick(r);
     report_missed_events(r);
+    replay_buffer_tick(r);
+    resume_tick(r);
     restore_tick(r);
     observer_master_tick(r);
     long_lists_tick(r);

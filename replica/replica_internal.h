@@ -28,6 +28,7 @@
 #include "replica/clients/confirm.h"
 #include "replica/clients/conns.h"
 #include "replica/clients/missed_events.h"
+#include "replica/clients/resume.h"
 #include "replica/costs.h"
 #include "replica/ensemble/leader.h"
 #include "replica/ensemble/learner.h"
@@ -37,6 +38,7 @@
 #include "replica/stats/counts.h"
 #include "replica/tenants/fair_queue.h"
 #include "replica/tenants/fences.h"
+#include "replica/write/replay_buffer.h"
 #include "replica/write/resend.h"
 #include "replica/write/space.h"
 #include "znode/acl.h"
@@ -127,6 +129,8 @@ struct replica {
     struct admin_queries admin_queries;
     struct replica_fences fences;
     struct missed_events missed;
+    struct replay_buffer replay;
+    struct resume resume;
 
     /* The scheduler, and the queues of work that is waiting to run. */
     struct scheduler scheduler;

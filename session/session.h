@@ -71,6 +71,16 @@ void session_set_negotiated_timeout(struct session *session,
  * timeout. */
 int32_t session_guaranteed_timeout_ms(const struct session *session);
 zxid_t session_created_at_zxid(const struct session *session);
+
+/* Locates the result of a write in a server's replay buffer. */
+struct session_write {
+    zxid_t zxid;
+    uint64_t at;
+};
+/* Returns the session's last write since this server loaded the session. The
+ * zxid is 0 if there is none. The caller maintains the value. */
+struct session_write *session_last_write(struct session *session);
+
 /* Returns true if the password is correct. Compares in constant time. */
 bool session_password_equal(const struct session *session,
                             struct slice password);

@@ -25,6 +25,7 @@ struct session {
      * and the lower bits hold the number of identities plus 1. The value is 0
      * if no author has been recorded. */
     uint64_t author_recorded;
+    struct session_write last_write;
     int32_t timeout_ms; /* The replicated timeout from createSession. */
     /* The timeout that the attached client negotiated, which is used for
      * expiry. */

@@ -168,6 +168,11 @@ zxid_t session_created_at_zxid(const struct session *session)
     return session->zxid;
 }
 
+struct session_write *session_last_write(struct session *session)
+{
+    return &session->last_write;
+}
+
 bool session_password_equal(const struct session *session,
                             struct slice password)
 {

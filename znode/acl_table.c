@@ -28,6 +28,9 @@ struct acl_entry {
     struct acl_index *index; /* NULL if the list has at most one entry */
     size_t stored_bytes;     /* the result of acl_stored_bytes() for the list */
     size_t memory;           /* this entry's share of acl_table.memory */
+    size_t pins;             /* see acl_entry_pin() */
+    bool in_table;
+    bool is_public; /* True if everyone has READ permission. */
     uint32_t id;
     size_t count;
     struct zk_acl list[];
@@ -39,12 +42,38 @@ void acl_table_init(struct acl_table *table, uint64_t hash_seed)
     map_init(&table->by_list, hash_seed);
 }
 
-static void entry_destroy(struct acl_entry *entry)
+static void free_if_unused(struct acl_entry *entry)
 {
-    if (entry != NULL) {
+    if (!entry->in_table && entry->pins == 0) {
         mem_free(entry->index);
         mem_free(entry);
     }
+}
+
+static void entry_destroy(struct acl_entry *entry)
+{
+    if (entry != NULL) {
+        entry->in_table = false;
+        free_if_unused(entry);
+    }
+}
+
+size_t acl_entry_pin(struct acl_entry *entry)
+{
+    return entry->pins++ == 0 ? entry->memory : 0;
+}
+
+size_t acl_entry_unpin(struct acl_entry *entry)
+{
+    size_t memory = --entry->pins == 0 ? entry->memory : 0;
+
+    free_if_unused(entry);
+    return memory;
+}
+
+bool acl_entry_is_public(const struct acl_entry *entry)
+{
+    return entry->is_public;
 }
 
 void acl_table_deinit(struct acl_table *table)
@@ -135,6 +164,8 @@ static struct acl_entry *entry_create(struct acl_table *table,
         own->id.id = slice_make(at, acl[i].id.id.len);
         at += own->id.id.len;
     }
+    entry->in_table = true;
+    entry->is_public = acl_allows(acl, count, ZK_PERM_READ, NULL, 0);
     entry->stored_bytes = acl_stored_bytes(acl, count);
     entry->memory = fixed + key.len + count * INDEX_BYTES_PER_ID;
     if (count > 1) {
@@ -256,21 +287,25 @@ size_t acl_table_stored_bytes(const struct acl_table *table, uint32_t id)
     return table->entries[id]->stored_bytes;
 }
 
-bool acl_table_allows(const struct acl_table *table, uint32_t id,
-                      enum zk_perm perm, const struct zk_auth *auth,
-                      size_t auth_count, struct budget *budget)
+bool acl_entry_allows(const struct acl_entry *entry, enum zk_perm perm,
+                      const struct zk_auth *auth, size_t auth_count,
+                      struct budget *budget)
 {
-    const struct acl_entry *entry;
-
-    CHECK(id < table->entries_count);
-    entry = table->entries[id];
-    CHECK(entry != NULL);
     if (entry->index != NULL) {
         return acl_index_allows(entry->index, perm, auth, auth_count, budget);
     }
     budget_charge(
         budget, acl_check_cost(entry->count, entry->stored_bytes, auth_count));
     return acl_allows(entry->list, entry->count, perm, auth, auth_count);
+}
+
+bool acl_table_allows(const struct acl_table *table, uint32_t id,
+                      enum zk_perm perm, const struct zk_auth *auth,
+                      size_t auth_count, struct budget *budget)
+{
+    CHECK(id < table->entries_count);
+    CHECK(table->entries[id] != NULL);
+    return acl_entry_allows(table->entries[id], perm, auth, auth_count, budget);
 }
 
 bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,

@@ -95,4 +95,15 @@ bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
                          const struct zk_auth *auth, size_t auth_count,
                          struct budget *budget);
 
+/* Keeps an entry in memory even after it has left its table. Returns the size
+ * of the entry if this is the first pin, and otherwise 0. */
+size_t acl_entry_pin(struct acl_entry *entry);
+/* Releases a pin. Returns the size of the entry if this was the last pin. */
+size_t acl_entry_unpin(struct acl_entry *entry);
+/* Returns true if the ACL grants READ permission to everyone. */
+bool acl_entry_is_public(const struct acl_entry *entry);
+bool acl_entry_allows(const struct acl_entry *entry, enum zk_perm perm,
+                      const struct zk_auth *auth, size_t auth_count,
+                      struct budget *budget);
+
 #endif

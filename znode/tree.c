@@ -306,6 +306,11 @@ bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
                             tree->budget);
 }
 
+struct acl_entry *tree_acl_entry(const struct tree *tree, uint32_t acl_id)
+{
+    return tree->acls.entries[acl_id];
+}
+
 size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id)
 {
     return acl_table_stored_bytes(&tree->acls, acl_id);

@@ -15,6 +15,7 @@
 #include "proto/record.h"
 #include "proto/txn.h"
 
+struct acl_entry;
 struct quota_account;
 struct tree;
 struct znode;
@@ -125,6 +126,8 @@ const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
 bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
                      enum zk_perm perm, const struct zk_auth *auth,
                      size_t auth_count);
+/* Returns the ACL in a form that can outlive its znodes (see acl_table.h). */
+struct acl_entry *tree_acl_entry(const struct tree *tree, uint32_t acl_id);
 /* Returns acl_stored_bytes() of the ACL. */
 size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 

@@ -119,7 +119,7 @@ bool watch_remove_conn(struct watch_table *table, uint64_t conn_id, size_t max)
 
 static void add_recipient(struct watch_table *table, struct watch_conn *conn)
 {
-    if (conn->fired == table->fired) {
+    if (conn->fired == table->fired || conn->suspended) {
         return;
     }
     conn->fired = table->fired;
@@ -138,12 +138,15 @@ static bool fire_one_shot_watches(struct watch_table *table,
         watch_path_find(table, watch_table_for_kind(kind), path);
     uint32_t number = entry == NULL ? 0 : entry->first[watch_list_index(kind)];
 
-    for (; number != 0 && *max > 0; --*max) {
+    while (number != 0 && *max > 0) {
         uint32_t next = watch_at(table, number)->next;
 
-        add_recipient(table, watch_at(table, number)->conn);
-        /* This frees entry when it removes the last watch on the path. */
-        watch_unlink(table, number);
+        if (!watch_at(table, number)->conn->suspended) {
+            add_recipient(table, watch_at(table, number)->conn);
+            /* This frees entry when it removes the last watch on the path. */
+            watch_unlink(table, number);
+            --*max;
+        }
         number = next;
     }
     return number == 0;
@@ -246,6 +249,63 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                table->notified_count * sizeof(uint64_t));
     }
     return table->notified_count;
+}
+
+void watch_suspend_conn(struct watch_table *table, uint64_t conn_id,
+                        bool suspended)
+{
+    struct watch_conn *conn = watch_conn_find(table, conn_id);
+
+    if (conn != NULL) {
+        conn->suspended = suspended;
+    }
+}
+
+/* Returns true if the connection has a recursive watch on path or on one of its
+ * ancestors. */
+static bool has_recursive_watch(const struct watch_table *table,
+                                struct slice path, uint64_t conn_id,
+                                struct arena *arena)
+{
+    const enum watch_kind kind = WATCH_PERSISTENT_RECURSIVE;
+    const struct watch_conn *conn = watch_conn_find(table, conn_id);
+    uint64_t *hashes;
+    size_t count;
+
+    if (table->recursive == 0) {
+        return false;
+    }
+    if (find_watch(table, kind, path, conn_id) != 0 ||
+        find_watch(table, kind, SLICE_LITERAL("/"), conn_id) != 0) {
+        return true;
+    }
+    hashes = hash_ancestors(table, path, arena, &count);
+    while (count > 1) {
+        path = path_parent(path);
+        if (watch_find(table,
+                       watch_path_find_hashed(table, watch_table_for_kind(kind),
+                                              path, hashes[--count]),
+                       kind, conn) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool watch_fire_for_conn(struct watch_table *table, enum zk_event_type type,
+                         struct slice path, uint64_t conn_id,
+                         struct arena *arena, bool *one_shot)
+{
+    bool children = type == ZK_EVENT_CHILDREN_CHANGED;
+
+    *one_shot =
+        !children && watch_remove(table, path, ZK_WATCHER_DATA, conn_id);
+    if (children || type == ZK_EVENT_DELETED) {
+        *one_shot |= watch_remove(table, path, ZK_WATCHER_CHILDREN, conn_id);
+    }
+    return *one_shot ||
+           find_watch(table, WATCH_PERSISTENT, path, conn_id) != 0 ||
+           (!children && has_recursive_watch(table, path, conn_id, arena));
 }
 
 size_t watch_fired_one_shot_count(const struct watch_table *table)

@@ -45,6 +45,17 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
                   struct slice path, bool *more, struct arena *arena,
                   uint64_t **conn_ids);
 
+/* Makes watch_fire() ignore the connection's watches, or ends that state. Has
+ * no effect on a connection without watches. */
+void watch_suspend_conn(struct watch_table *table, uint64_t conn_id,
+                        bool suspended);
+/* Triggers only the watches of one connection, even if they are suspended.
+ * Returns true if the event triggers a watch, and sets *one_shot to whether a
+ * one-shot watch was removed. */
+bool watch_fire_for_conn(struct watch_table *table, enum zk_event_type type,
+                         struct slice path, uint64_t conn_id,
+                         struct arena *arena, bool *one_shot);
+
 /* Returns the number of connections in the last result of watch_fire() that had
  * a one-shot watch. These connections come first in the result. */
 size_t watch_fired_one_shot_count(const struct watch_table *table);

@@ -39,6 +39,7 @@ struct watch_conn {
     size_t bytes;
     /* True if the connection is closed and its watches are being removed. */
     bool closed;
+    bool suspended; /* See watch_suspend_conn(). */
 };
 
 struct watch {

@@ -288,6 +288,7 @@ static void free_conn(struct replica *r, struct conn *conn)
     identity_unref(r, conn->identity);
     reply_queue_destroy(conn->replies);
     auth_list_deinit(&conn->auth);
+    resume_free_replay(conn);
     if (conn->redaction != NULL) {
         blob_unref(conn->redaction->reply);
         mem_free(conn->redaction);

@@ -21,6 +21,7 @@
 #include "znode/fence.h"
 
 struct barrier;
+struct replay;
 
 enum conn_state {
     CONN_NEW,       /* No frame has been processed yet. */
@@ -135,6 +136,7 @@ struct conn {
     struct auth_list auth;
     struct fence_pass fence_pass;
     struct conn_redaction *redaction; /* The redaction in progress, or NULL. */
+    struct replay *replay; /* The replay in progress (resume.h), or NULL. */
     struct conn_counts counts;
     int64_t touched_ms;
     uint64_t output; /* Bytes sent since the last REPLICA_CLIENT_DRAINED. */
@@ -184,6 +186,13 @@ struct conn {
     bool accepts_confirmations;
     /* True while a requested or an unrequested confirmation is pending. */
     bool confirming_ping, confirming_stall;
+    /* True once a resume request has been accepted (resume.h), and once the
+     * connection is in resume.watchers. */
+    bool resumable, receives_positions;
+    uint8_t resume_requests; /* The number of resume requests received. */
+    /* The number of leaders to which earlier connections may have sent the
+     * first writes of this connection. */
+    uint8_t earlier_attempts;
 };
 
 static inline uint64_t conn_id(const struct conn *conn)

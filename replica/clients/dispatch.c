@@ -22,7 +22,8 @@ void client_handle_ping(struct replica *r, struct conn *conn,
 {
     if (frame->header.xid == ZK_XID_CONFIRM) {
         confirm_handle_ping(r, conn);
-    } else {
+    } else if (frame->header.xid != ZK_XID_RESUME ||
+               !resume_handle_request(r, conn, frame)) {
         reply_to_ping(r, conn);
     }
     count_reply(r, conn, ZK_OP_PING, ZK_XID_PING, r->now_ms);
@@ -126,6 +127,9 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
             }
             if (frame->op->op == ZK_OP_HISTORY) {
                 return history_query_start(r, conn, frame);
+            }
+            if (frame->op->op == ZK_OP_REPLAY) {
+                return resume_replay(r, conn, frame);
             }
             replies_run_or_queue_read(r, conn, frame);
             break;

@@ -228,6 +228,7 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
                                  enum watch_list which, struct slice path,
                                  zxid_t zxid_seen, struct buf *verdicts)
 {
+    enum watch_kind kind = which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA;
     const struct znode *node;
     int event;
 
@@ -242,11 +243,13 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
                          path);
         return;
     }
+    if (resume_restore_watch(r, conn, kind, path)) {
+        return;
+    }
     (void)read_lookup_znode(r, path, &node);
     event = missed_event_type(which, node, (int64_t)zxid_seen);
     if (event == 0) {
-        watch_add(r->watches, which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA,
-                  path, conn_id(conn));
+        watch_add(r->watches, kind, path, conn_id(conn));
     } else if (node == NULL ||
                may_read(r, conn, znode_acl_id(node), verdicts)) {
         event_send(r, conn, (enum zk_event_type)event, UINT64_MAX, path);

@@ -362,9 +362,9 @@ void owner_on_session_moved(struct replica *r, const struct peer_msg *msg)
  * arrive before this server serves under the next leader. The other server's
  * connection must be the newer one, because a connection opens here only after
  * all earlier transactions have been applied. */
-void owner_on_txn_applied(struct replica *r, const struct txn *txn)
+void owner_on_txn_applied(struct replica *r, const struct txn *txn,
+                          const struct session *session)
 {
-    struct session *session;
     struct conn *conn;
 
     /* Ignore transactions that no client requested and those from this process.
@@ -375,7 +375,6 @@ void owner_on_txn_applied(struct replica *r, const struct txn *txn)
          forwarded_id_is_ours(r, txn->origin_request))) {
         return;
     }
-    session = session_find(r->sessions, txn->session_id);
     conn = session == NULL ? NULL : conn_find(r, session_conn(session));
     if (conn != NULL && conn->state == CONN_OPEN) {
         conn_close(r, conn, "session moved to another server");

@@ -213,6 +213,7 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
     if (conn == NULL) {
         return;
     }
+    conn->earlier_attempts = 0;
     if (conn->redaction != NULL) {
         save_redaction_result(r, conn, reply);
         return;

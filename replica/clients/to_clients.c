@@ -69,11 +69,12 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
 /* Returns the zxid to put in a reply header, which is never lower than one sent
  * before. An event can overtake a reply with a lower zxid, and clients
  * overwrite their last seen zxid with every positive one. Returns 0 between the
- * events of a transaction, when only pings are answered. */
+ * events of a transaction, when only pings are answered, and until a replay has
+ * sent the earlier events. */
 static zxid_t monotonic_reply_zxid(const struct replica *r, struct conn *conn,
                                    zxid_t zxid)
 {
-    if (conn_awaits_events(r, conn)) {
+    if (conn_awaits_events(r, conn) || conn->replay != NULL) {
         return 0;
     }
     if (zxid > conn->zxid_sent) {

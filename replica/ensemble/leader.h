@@ -394,8 +394,9 @@ void owner_reset_for_new_leader(struct replica *r);
  * has lost its session. */
 void owner_on_session_moved(struct replica *r, const struct peer_msg *msg);
 /* Closes the session's local connection if the applied transaction shows that
- * the session is now in use on another server. */
-void owner_on_txn_applied(struct replica *r, const struct txn *txn);
+ * the session is now in use on another server. session may be NULL. */
+void owner_on_txn_applied(struct replica *r, const struct txn *txn,
+                          const struct session *session);
 int32_t owner_clamp_session_timeout(const struct replica *r, int32_t asked_ms);
 /* Sends an OPEN_SESSION or REVALIDATE message to the leader, or handles it
  * directly if this server is the leader. */

@@ -407,6 +407,9 @@ bool job_may_begin(const struct replica *r);
 void job_cancel(struct replica *r);
 
 /* ---- txn_reply.c */
+/* Builds the result of r->delivery without knowing the request. See
+ * resume_translate_result() for the difference from the reply. */
+void txn_result_build(const struct replica *r, struct client_reply *result);
 /* Builds the reply to the pending request that r->delivery answers. The reply
  * may refer to wait->frame, and is valid only during the current step. */
 void txn_reply_build(struct replica *r, const struct forwarded_request *wait,

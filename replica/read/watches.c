@@ -33,6 +33,18 @@ get_watch_paths(const struct zk_set_watches2_request *request,
     UNREACHABLE();
 }
 
+static void restore_persistent_watch(struct replica *r, struct conn *conn,
+                                     enum watch_kind kind, struct slice path)
+{
+    resume_on_persistent_watch(r, conn);
+    if (!resume_restore_watch(r, conn, kind, path)) {
+        watch_add(r->watches, kind, path, conn_id(conn));
+    } else if (!fence_permits(r, conn, path, ZK_PERM_READ)) {
+        /* The previous server may have withheld events. */
+        missed_events_withhold(r, conn, ZK_EVENT_DATA_CHANGED, path, false);
+    }
+}
+
 static void restore_watch(struct replica *r, struct conn *conn,
                           enum watch_list which, struct slice path,
                           zxid_t zxid_seen, struct buf *verdicts)
@@ -40,9 +52,9 @@ static void restore_watch(struct replica *r, struct conn *conn,
     budget_charge(&r->budget, COST_WATCH);
     budget_charge_path(&r->budget, path.len);
     if (which == LIST_PERSISTENT) {
-        watch_add(r->watches, WATCH_PERSISTENT, path, conn_id(conn));
+        restore_persistent_watch(r, conn, WATCH_PERSISTENT, path);
     } else if (which == LIST_RECURSIVE) {
-        watch_add(r->watches, WATCH_PERSISTENT_RECURSIVE, path, conn_id(conn));
+        restore_persistent_watch(r, conn, WATCH_PERSISTENT_RECURSIVE, path);
     } else {
         missed_events_restore_watch(r, conn, which, path, zxid_seen, verdicts);
     }
@@ -146,6 +158,7 @@ enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
     } else {
         return ZK_MARSHALLING_ERROR;
     }
+    resume_on_persistent_watch(r, conn);
     return ZK_OK;
 }
 

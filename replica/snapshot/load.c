@@ -180,6 +180,9 @@ void load_end(struct replica *r, zxid_t zxid)
     r->load.active = false;
     r->zxid_delivered = zxid;
     r->zxid_permissions = zxid;
+    r->resume.zxid_fences = 0;
+    r->fence_changes = r->fences.table->changes;
+    replay_buffer_reset(r);
     r->checkpoint.zxid = zxid;
     /* The log may still contain the restore, but a learner that lacks the
      * restore must get a snapshot. */

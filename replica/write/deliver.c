@@ -100,7 +100,7 @@ static void create_session(struct replica *r, const struct txn *txn)
     }
 }
 
-/* Sends one watch event to its recipients, which all share one packet. Clients
+/* Sends one watch event to its recipients, which share their packets. Clients
  * that are denied READ permission by the znode's ACL or a subtree ACL get no
  * event (CVE-2024-23944). Returns false if the budget is exhausted first. */
 static bool send_event_to_watchers(struct replica *r,
@@ -108,7 +108,7 @@ static bool send_event_to_watchers(struct replica *r,
 {
     struct delivery *d = &r->delivery;
     size_t size;
-    uint8_t *packet;
+    uint8_t *packet, *indexed = NULL;
     bool open;
 
     if (d->conn_at == d->conns_count) {
@@ -140,7 +140,17 @@ static bool send_event_to_watchers(struct replica *r,
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;
             }
-            packet_send(r, conn, slice_make(packet, size));
+            if (!conn_tracks_position(conn)) {
+                packet_send(r, conn, slice_make(packet, size));
+                continue;
+            }
+            if (indexed == NULL) {
+                indexed = packet_alloc(r, size + RESUME_EVENT_INDEX_SIZE);
+                resume_event_write(event->type, d->zxid, event->path,
+                                   (int32_t)d->event_at, indexed);
+            }
+            packet_send(r, conn,
+                        slice_make(indexed, size + RESUME_EVENT_INDEX_SIZE));
         }
     }
     return true;
@@ -325,12 +335,16 @@ static bool sets_acl(const struct txn *txn)
 static void complete_delivery(struct replica *r)
 {
     struct delivery *d = &r->delivery;
+    struct session *session = session_find(r->sessions, d->txn.session_id);
 
     r->zxid_delivered = d->zxid;
+    replay_buffer_append(r, session);
     epoch_table_append(&r->epochs, d->zxid, d->txn.epoch_tag);
-    if (sets_acl(&d->txn) || r->fence_changes != r->fences.table->changes) {
-        r->zxid_permissions = d->zxid;
+    if (r->fence_changes != r->fences.table->changes) {
         r->fence_changes = r->fences.table->changes;
+        r->zxid_permissions = r->resume.zxid_fences = d->zxid;
+    } else if (sets_acl(&d->txn)) {
+        r->zxid_permissions = d->zxid;
     }
     observer_master_forward_txn(r, d->zxid, d->payload);
     if (members_payload_has_record(blob_bytes(d->payload))) {
@@ -353,7 +367,7 @@ static void complete_delivery(struct replica *r)
     }
     /* The transaction is fully applied, so requests may be processed again. */
     d->active = false;
-    owner_on_txn_applied(r, &d->txn);
+    owner_on_txn_applied(r, &d->txn, session);
     if (d->txn.op == ZK_OP_CLOSE_SESSION) {
         close_session(r, &d->txn);
     } else {

@@ -3,10 +3,6 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* The number of leaders that may receive one request. Without a limit, a
- * request that triggers a crash would terminate every new leader. */
-#define LEADERS_MAX 3
-
 /* Returns the open connection that is waiting for the request, or NULL. */
 static struct conn *find_open_conn(const struct replica *r,
                                    const struct forwarded_request *wait)
@@ -82,9 +78,21 @@ void resend_discard_orphans(struct replica *r)
     }
 }
 
+static bool is_oldest_request(const struct conn *conn, uint64_t id)
+{
+    size_t index = 0;
+    uint64_t oldest;
+
+    return conn->replies != NULL &&
+           reply_queue_next_placeholder(conn->replies, &index, &oldest) &&
+           oldest == id;
+}
+
 void resend_retain_requests(struct replica *r)
 {
     uint64_t end = forwarded_next_id(r);
+    bool leader_had_requests =
+        r->resend.phase == RESEND_IDLE || r->resend.phase == RESEND_SENDING;
 
     if (r->resend.phase > RESEND_BARRIER_DUE) {
         r->resend.marks[RESEND_MARK_INTERRUPTED]++;
@@ -98,6 +106,9 @@ void resend_retain_requests(struct replica *r)
             conn_close(r, conn, why);
         } else if (conn != NULL) {
             r->resend.marks[RESEND_MARK_RETAINED]++;
+            if (leader_had_requests && is_oldest_request(conn, id)) {
+                resume_notify(r, conn, RESUME_LEADER_LOST);
+            }
         }
     }
     r->resend.phase = RESEND_BARRIER_DUE;
@@ -220,7 +231,7 @@ static void resend_request(struct replica *r, uint64_t id)
     if (wait == NULL || !can_resend_request(wait)) {
         return;
     }
-    if (conn != NULL && wait->resends == LEADERS_MAX - 1) {
+    if (conn != NULL && wait->resends == RESUME_ATTEMPTS_MAX - 1) {
         conn_close(r, conn, "lost the leader three times during one request");
         conn = NULL;
     }

@@ -17,60 +17,54 @@ static void fill_body(const struct apply_result *result,
     }
 }
 
-/* Fills in one result for each operation of a multi. The request is needed
- * because a transaction does not record translated opcodes. */
-static void fill_multi_results(struct replica *r,
-                               const struct forwarded_request *wait,
-                               struct client_reply *reply)
+/* Fills in one part for each change of a multi. */
+static void fill_multi_parts(const struct delivery *d,
+                             struct client_reply *result)
 {
-    const struct delivery *d = &r->delivery;
-    struct client_request request = {.op = ZK_OP_MULTI};
     struct client_reply *parts =
         ARENA_NEW(d->arena, struct client_reply, d->txn.multi.count + 1);
-    size_t count = 0;
 
-    if (wait->has_translated_ops) {
-        /* The frame was decoded successfully on arrival. */
-        CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
-    }
     for (size_t i = 0; i < d->txn.multi.count; i++) {
-        const struct client_request *op = client_request_op(&request, count);
-        const struct txn *change = &d->txn.multi.ops[i];
-        struct client_reply *part = &parts[count];
+        enum zk_op op = d->txn.multi.ops[i].request_op;
 
-        part->code = ZK_OK;
-        if (op != NULL && zk_op_is_translated(op->op)) {
-            part->op = op->op;
-            part->path.path = txn_path(change);
-        } else {
-            part->op = change->request_op;
-            fill_body(&d->result.multi[i], part);
-        }
-        count += txn_change_completes_op(change, part->op) ? 1 : 0;
+        parts[i].code = ZK_OK;
+        /* restoreZnode can set an ACL, which a multi cannot report. */
+        parts[i].op = op == ZK_OP_SET_ACL ? ZK_OP_DELETE : op;
+        fill_body(&d->result.multi[i], &parts[i]);
     }
-    reply->multi.parts = parts;
-    reply->multi.count = count;
+    result->multi.parts = parts;
+    result->multi.count = d->txn.multi.count;
+}
+
+void txn_result_build(const struct replica *r, struct client_reply *result)
+{
+    const struct delivery *d = &r->delivery;
+
+    result->xid = d->txn.cxid;
+    result->op = d->txn.request_op;
+    result->zxid = r->zxid_delivered;
+    result->code = ZK_OK;
+    if (d->txn.request_op == ZK_OP_RECONFIG) {
+        result->data.data = d->txn.set_data.data;
+        result->data.stat = d->result.stat;
+    } else if (d->txn.request_op == ZK_OP_MULTI) {
+        fill_multi_parts(d, result);
+    } else {
+        fill_body(&d->result, result);
+    }
 }
 
 void txn_reply_build(struct replica *r, const struct forwarded_request *wait,
                      struct client_reply *reply)
 {
-    const struct delivery *d = &r->delivery;
     struct client_request request;
 
+    txn_result_build(r, reply);
+    if (wait->has_translated_ops) {
+        /* The frame was decoded successfully on arrival. */
+        CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
+        CHECK(resume_translate_result(&request, r->delivery.arena, reply) == 0);
+    }
     reply->xid = wait->xid;
     reply->op = wait->op;
-    reply->zxid = r->zxid_delivered;
-    reply->code = ZK_OK;
-    if (d->txn.request_op == ZK_OP_RECONFIG) {
-        reply->data.data = d->txn.set_data.data;
-        reply->data.stat = d->result.stat;
-    } else if (wait->op == ZK_OP_MULTI) {
-        fill_multi_results(r, wait, reply);
-    } else if (wait->op == ZK_OP_CREATE_IF_NOT_EXISTS) {
-        CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
-        reply->path.path = request.create.path;
-    } else {
-        fill_body(&d->result, reply);
-    }
 }

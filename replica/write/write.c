@@ -77,7 +77,8 @@ static struct blob *register_pending_request(
                                      .bytes = (uint32_t)frame->bytes.len,
                                      .auth_count = (uint32_t)conn->auth.count,
                                      .op = frame->op->op,
-                                     .kind = kind};
+                                     .kind = kind,
+                                     .resends = conn->earlier_attempts};
 
     /* A forwarded write carries a copy of the connection's credentials. The
      * leader counts them too, because it forwards the write after a leader

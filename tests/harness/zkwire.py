@@ -17,7 +17,7 @@ OPS = {
     'getEphemerals': 103, 'getAllChildrenNumber': 104, 'setWatches2': 105,
     'addWatch': 106, 'whoAmI': 107, 'sessions': 1005, 'endSession': 1006,
     'load': 1007, 'find': 1008, 'history': 1009, 'checkStat': 1010,
-    'restoreZnode': 1012, 'getZnode': 1013,
+    'restoreZnode': 1012, 'getZnode': 1013, 'replay': 1014,
     'closeSession': -11, 'createSession': -10,
     'filteredList': 500, 'checkNotExists': 501, 'createIfNotExists': 502,
     'removeRecursive': 503, 'checkFullStat': 504, 'tryRemove': 505,
