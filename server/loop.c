@@ -32,13 +32,13 @@
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
 #include "server/process/crash_record.h"
-#include "server/process/notify.h"
 #include "server/process/oracle.h"
 #include "server/process/service_status.h"
 #include "server/process/signals.h"
 #include "server/process/waiting.h"
 #include "server/process/watchdog.h"
 #include "server/sasl/sasl.h"
+#include "server/shutdown.h"
 #include "server/web.h"
 
 /* The heap is trimmed when the tree has shrunk by 1/TRIM_SHARE of its limit. */
@@ -54,11 +54,6 @@
  * suspension. If the process was suspended for more than half the leader
  * timeout, another server may have become the leader. */
 #define RESUME_GRACE_MS 200
-/* Shutdown time limits for closing the HTTP API's sessions and then for handing
- * over leadership. If the handover takes longer, the other servers elect a
- * leader after their timeout. */
-#define CLOSE_SESSIONS_MS_MAX 500
-#define HAND_OVER_MS_MAX 1000
 
 bool loop_should_restart(const struct loop *loop)
 {
@@ -350,47 +345,12 @@ static bool has_work(const struct loop *loop)
            web_has_work(loop->web) || loop->effects.count > 0;
 }
 
-/* Makes the replica resign during a shutdown, once the HTTP API's sessions are
- * closed or their time limit has passed. */
-static void start_handover(struct loop *loop)
-{
-    struct replica_input input = {.type = REPLICA_RESIGN};
-    int64_t now_ms = clock_monotonic_ms();
-
-    if (web_has_sessions(loop->web) &&
-        now_ms - loop->shutdown.started_ms <= CLOSE_SESSIONS_MS_MAX) {
-        return;
-    }
-    if (loop->peers == NULL) {
-        loop->shutdown.stopping = true; /* there is no server to hand over to */
-        return;
-    }
-    loop_input(loop, &input);
-    loop->shutdown.handing_over_since_ms = now_ms;
-}
-
-/* Stops the loop once the handover is complete or has timed out. A leader
- * resigns when its learners have its entire log, and the RESIGN message must
- * reach them before the process exits. Other servers can stop immediately. */
-static void stop_if_handed_over(struct loop *loop)
-{
-    struct inspect_server server;
-    int64_t took_ms =
-        clock_monotonic_ms() - loop->shutdown.handing_over_since_ms;
-
-    inspect_server(loop->replica, &server);
-    if (took_ms > HAND_OVER_MS_MAX ||
-        (server.role != ZAB_LEADING && !net_peer_is_closing(loop->peers))) {
-        loop->shutdown.stopping = true;
-    }
-}
-
 /* Returns true if the effects may wait for the next wake-up. During a shutdown,
  * there may be no next wake-up. */
 static bool can_defer_effects(const struct loop *loop)
 {
     return replica_can_defer_effects(loop->replica) &&
-           loop->shutdown.started_ms == 0;
+           !shutdown_has_begun(&loop->shutdown);
 }
 
 /* Reads from the clients with a new time limit, because polling thousands of
@@ -450,11 +410,7 @@ static void run_one_wakeup(struct loop *loop)
     }
     deferred_timer_set(&loop->deferred_timer,
                        replica_next_deadline_ms(loop->replica), loop->now_ms);
-    if (loop->shutdown.handing_over_since_ms != 0) {
-        stop_if_handed_over(loop);
-    } else if (loop->shutdown.started_ms != 0) {
-        start_handover(loop);
-    }
+    shutdown_advance(loop);
     watchdog_note_loop_progress(loop->watchdog);
 }
 
@@ -580,25 +536,6 @@ void loop_reload(struct loop *loop)
     sasl_reload(loop->sasl);
     web_reload(loop->web);
     service_status_reloaded(&loop->service_status);
-}
-
-void loop_request_stop(struct loop *loop)
-{
-    notify("STOPPING=1\nSTATUS=stopping");
-    if (loop->shutdown.started_ms != 0) {
-        loop->shutdown.stopping = true; /* a second request stops immediately */
-        return;
-    }
-    loop->shutdown.started_ms = clock_monotonic_ms();
-    web_close_sessions(loop->web);
-    start_handover(loop);
-}
-
-void loop_adopt_client(struct loop *loop, int fd,
-                       const struct sockaddr_storage *from,
-                       const char *certificate)
-{
-    net_client_adopt(loop->clients, fd, from, certificate);
 }
 
 /* ---- effects ---- */

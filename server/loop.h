@@ -10,7 +10,6 @@
 struct restart_state;
 struct config;
 struct loop;
-struct sockaddr_storage;
 
 /* Opens the store, creates the replica and sets config->follows_sources.
  * Returns 0 on success. On failure, logs the reason, sets *loop to NULL and
@@ -32,11 +31,6 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
 /* Returns true if the caller must create a new loop after loop_run(), because
  * the server has migrated from ZooKeeper and now joins its own ensemble. */
 bool loop_should_restart(const struct loop *loop);
-/* Serves a connected socket as a client whose address is `from`, and takes
- * ownership of fd. certificate is the client's X.509 identity, or NULL. */
-void loop_adopt_client(struct loop *loop, int fd,
-                       const struct sockaddr_storage *from,
-                       const char *certificate);
 /* Reloads the secrets and certificates. SIGHUP calls this function. */
 void loop_reload(struct loop *loop);
 /* Starts a graceful shutdown, in which a leader first hands over leadership. A

@@ -1,5 +1,5 @@
-/* The state of the event loop. Only loop.c and loop_status.c include this
- * header. */
+/* The state of the event loop. Only loop.c, loop_status.c and shutdown.c
+ * include this header. */
 #ifndef CORRAL_SERVER_LOOP_INTERNAL_H
 #define CORRAL_SERVER_LOOP_INTERNAL_H
 
@@ -13,6 +13,7 @@
 #include "server/process/oracle.h"
 #include "server/process/service_status.h"
 #include "server/process/waiting.h"
+#include "server/shutdown.h"
 
 /* Tracks the work done in the current wake-up, which ends at any of the limits
  * in loop.c. */
@@ -30,13 +31,6 @@ struct suspend_state {
     int64_t reported_ms;  /* the part of that time that the replica knows of */
     /* clients are not read until this time; see RESUME_GRACE_MS */
     int64_t grace_until_ms;
-};
-
-/* The progress of a shutdown. Each time is monotonic, and is 0 until its phase
- * begins. */
-struct shutdown_state {
-    int64_t started_ms, handing_over_since_ms;
-    bool stopping;
 };
 
 struct loop {

@@ -325,7 +325,7 @@ static void start_listeners(struct web *web, const struct net_client *clients)
 }
 
 struct web *web_start(struct event_base *base, const struct config *config,
-                      struct loop *loop, const struct net_client *clients)
+                      struct loop *loop, struct net_client *clients)
 {
     struct web *web = MEM_NEW(struct web);
 
@@ -343,7 +343,7 @@ struct web *web_start(struct event_base *base, const struct config *config,
         return NULL;
     }
     web->admin = admin_web_create(base, loop);
-    web->connect = web_connect_create(base, loop);
+    web->connect = web_connect_create(base, clients);
     start_listeners(web, clients);
     return web;
 }

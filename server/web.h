@@ -16,7 +16,7 @@ struct web;
  * that is in use is logged but does not stop the server. Returns NULL if no
  * listener is open; all other functions here accept NULL. */
 struct web *web_start(struct event_base *base, const struct config *config,
-                      struct loop *loop, const struct net_client *clients);
+                      struct loop *loop, struct net_client *clients);
 /* Closes the HTTP API's sessions and refuses new ones. The event loop must keep
  * running for the sessions to close. */
 void web_close_sessions(struct web *web);

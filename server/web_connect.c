@@ -8,10 +8,10 @@
 #include "base/mem.h"
 #include "http/gateway/gateway.h"
 #include "io/mailbox.h"
-#include "server/loop.h"
+#include "server/clients/clients.h"
 
 struct web_connect {
-    struct loop *loop;
+    struct net_client *clients;
     struct event *wake;
     struct mailbox waiting; /* holds struct pending_client */
 };
@@ -46,18 +46,18 @@ static void on_pending_clients(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     while ((client = pop_pending_client(connect)) != NULL) {
-        loop_adopt_client(connect->loop, client->fd, &client->from,
-                          client->certificate);
+        net_client_adopt(connect->clients, client->fd, &client->from,
+                         client->certificate);
         pending_client_free(client);
     }
 }
 
 struct web_connect *web_connect_create(struct event_base *base,
-                                       struct loop *loop)
+                                       struct net_client *clients)
 {
     struct web_connect *connect = MEM_NEW(struct web_connect);
 
-    connect->loop = loop;
+    connect->clients = clients;
     mailbox_init(&connect->waiting);
     connect->wake = event_new(base, connect->waiting.fd, EV_READ | EV_PERSIST,
                               on_pending_clients, connect);

@@ -6,13 +6,13 @@
 
 struct event_base;
 struct gateway_caller;
-struct loop;
+struct net_client;
 struct web_connect;
 
 /* Creates the connector. Call this function on the event loop thread, with the
  * loop's event base. */
 struct web_connect *web_connect_create(struct event_base *base,
-                                       struct loop *loop);
+                                       struct net_client *clients);
 void web_connect_destroy(struct web_connect *connect);
 /* Returns a socket whose other end the event loop will serve, or -1 if no
  * descriptors are available. The caller must close the socket. arg is the
