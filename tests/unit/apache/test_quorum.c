@@ -24,7 +24,7 @@ static void is_same(const struct quorum_packet *got,
     cr_assert_eq(slice_is_absent(got->data), slice_is_absent(wanted->data));
 }
 
-Test(quorum, consecutive_packets_round_trip)
+Test(apache_quorum_protocol, consecutive_packets_round_trip)
 {
     struct buf bytes = {0};
     struct slice left;
@@ -42,7 +42,7 @@ Test(quorum, consecutive_packets_round_trip)
     buf_deinit(&bytes);
 }
 
-Test(quorum, incomplete_packet_is_not_consumed)
+Test(apache_quorum_protocol, incomplete_packet_is_not_consumed)
 {
     struct buf bytes = {0};
     struct quorum_packet packet;
@@ -59,7 +59,7 @@ Test(quorum, incomplete_packet_is_not_consumed)
 }
 
 /* Only client requests carry auth IDs, and an observer never receives those. */
-Test(quorum, auth_ids_in_a_packet_are_skipped)
+Test(apache_quorum_protocol, auth_ids_in_a_packet_are_skipped)
 {
     static const uint8_t ids[] = {0, 0, 0, 1, 0,   0,   0,   2,   'i', 'p',
                                   0, 0, 0, 3, ':', ':', '1', 'x', 'x'};
@@ -91,7 +91,7 @@ static int with_number(size_t at, uint32_t number)
     return err;
 }
 
-Test(quorum, impossible_lengths_are_refused)
+Test(apache_quorum_protocol, impossible_lengths_are_refused)
 {
     enum { LENGTH_AT = 12, COUNT_AT = 16 };
 
@@ -101,7 +101,7 @@ Test(quorum, impossible_lengths_are_refused)
     cr_assert_eq(with_number(COUNT_AT, 1U << 20), ERR_MALFORMED);
 }
 
-Test(quorum, learner_info_has_config_version_zero)
+Test(apache_quorum_protocol, learner_info_has_config_version_zero)
 {
     struct buf info = {0};
 
@@ -113,7 +113,7 @@ Test(quorum, learner_info_has_config_version_zero)
     buf_deinit(&info);
 }
 
-Test(quorum, sasl_token_is_decoded_only_if_complete_and_valid)
+Test(apache_quorum_protocol, sasl_token_is_decoded_only_if_complete_and_valid)
 {
     struct buf bytes = {0};
     struct slice part, token;

@@ -32,7 +32,7 @@ static void teardown(void)
     mem_free(items);
 }
 
-TestSuite(znode_hash_table, .init = setup, .fini = teardown);
+TestSuite(base_hash_table, .init = setup, .fini = teardown);
 
 /* Adds or removes an item, and checks that only a few buckets are added or
  * removed with it, so that no call takes long. */
@@ -75,7 +75,7 @@ static void check_all(void)
     cr_assert_eq(table.count, added);
 }
 
-Test(znode_hash_table, table_grows_and_shrinks_incrementally)
+Test(base_hash_table, table_grows_and_shrinks_incrementally)
 {
     struct prng prng;
     struct hash_link *links[100];

@@ -17,7 +17,7 @@ static void expect_int(const char *text, unsigned flags, int64_t expected)
     cr_expect_eq(value, expected, "\"%s\"", text);
 }
 
-Test(parse, fields_end_at_the_separator_or_the_end)
+Test(base_parse, fields_end_at_the_separator_or_the_end)
 {
     struct slice rest = SLICE_LITERAL("a,,bc");
 
@@ -31,7 +31,7 @@ Test(parse, fields_end_at_the_separator_or_the_end)
     cr_expect(slice_is_absent(parse_field(&rest, ',')));
 }
 
-Test(parse, only_hexadecimal_digits_have_a_value)
+Test(base_parse, only_hexadecimal_digits_have_a_value)
 {
     for (int c = -128; c <= 255; c++) {
         char text[2] = {(char)c, '\0'}, *end;
@@ -41,7 +41,7 @@ Test(parse, only_hexadecimal_digits_have_a_value)
     }
 }
 
-Test(parse, unsigned_numbers_respect_the_base_and_the_limit)
+Test(base_parse, unsigned_numbers_respect_the_base_and_the_limit)
 {
     static const char *const invalid[] = {"",   "+1", "-0",  " 1",
                                           "1 ", "1a", "0x1", "256"};
@@ -59,7 +59,7 @@ Test(parse, unsigned_numbers_respect_the_base_and_the_limit)
     cr_expect(parse_uint(slice_make("123", 2), 10, 255, &value) && value == 12);
 }
 
-Test(parse, overflows_are_rejected)
+Test(base_parse, overflows_are_rejected)
 {
     uint64_t value;
 
@@ -76,7 +76,7 @@ Test(parse, overflows_are_rejected)
     expect_int("-9223372036854775809", 0, UNCHANGED);
 }
 
-Test(parse, ports_are_from_1_to_65535)
+Test(base_parse, ports_are_from_1_to_65535)
 {
     uint16_t port;
 
@@ -87,7 +87,7 @@ Test(parse, ports_are_from_1_to_65535)
     cr_expect_not(parse_port(SLICE_LITERAL("002181"), &port));
 }
 
-Test(parse, each_additional_form_needs_its_flag)
+Test(base_parse, each_additional_form_needs_its_flag)
 {
     expect_int("+5", PARSE_PLUS, 5);
     expect_int("+5", PARSE_HEX | PARSE_SPACE, UNCHANGED);
@@ -100,7 +100,7 @@ Test(parse, each_additional_form_needs_its_flag)
     expect_int(" 5", PARSE_PLUS | PARSE_HEX, UNCHANGED);
 }
 
-Test(parse, signed_numbers_respect_the_range)
+Test(base_parse, signed_numbers_respect_the_range)
 {
     int64_t value;
 
@@ -110,7 +110,7 @@ Test(parse, signed_numbers_respect_the_range)
 }
 
 /* Tries every text of up to four characters from a small alphabet. */
-Test(parse, space_and_plus_accept_the_same_as_strtoll)
+Test(base_parse, space_and_plus_accept_the_same_as_strtoll)
 {
     static const char alphabet[] = "09ax+- \t\r\v\b\016";
     const size_t size = sizeof(alphabet);
@@ -128,7 +128,7 @@ Test(parse, space_and_plus_accept_the_same_as_strtoll)
     }
 }
 
-Test(parse, varints_are_consumed)
+Test(base_parse, varints_are_consumed)
 {
     struct slice rest = SLICE_LITERAL(
         "\x05\xac\x02\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x81");

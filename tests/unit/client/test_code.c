@@ -6,7 +6,7 @@
 
 #include "proto/client_op.h"
 
-Test(code, error_codes_have_names_and_descriptions)
+Test(client_error_codes, error_codes_have_names_and_descriptions)
 {
     cr_assert_str_eq(corral_code_name(CORRAL_NO_NODE), "CORRAL_NO_NODE");
     cr_assert_str_eq(corral_code_text(CORRAL_NO_NODE), "no node");
@@ -14,7 +14,7 @@ Test(code, error_codes_have_names_and_descriptions)
     cr_assert_str_eq(corral_code_text(CORRAL_LOST), "lost ownership");
 }
 
-Test(code, undefined_codes_are_described_as_unknown)
+Test(client_error_codes, undefined_codes_are_described_as_unknown)
 {
     cr_assert_str_eq(corral_code_text(1), "unknown error code");
     cr_assert_str_eq(corral_code_text(INT32_MIN), "unknown error code");
@@ -22,7 +22,7 @@ Test(code, undefined_codes_are_described_as_unknown)
 }
 
 /* The client passes a server's code on unchanged, so the lists must agree. */
-Test(code, client_codes_match_the_protocols_error_codes)
+Test(client_error_codes, client_codes_match_the_protocols_error_codes)
 {
     static const struct {
         int ours, theirs;
@@ -46,7 +46,7 @@ Test(code, client_codes_match_the_protocols_error_codes)
 }
 
 /* configure.ac also contains the version number. */
-Test(code, header_and_library_versions_match)
+Test(client_error_codes, header_and_library_versions_match)
 {
     char text[32];
 
@@ -58,7 +58,7 @@ Test(code, header_and_library_versions_match)
 #endif
 }
 
-Test(code, states_and_events_have_texts)
+Test(client_error_codes, states_and_events_have_texts)
 {
     cr_assert_str_eq(corral_state_text(CORRAL_STATE_LOST), "lost");
     cr_assert_str_eq(corral_state_text((enum corral_state)77), "unknown");
@@ -66,7 +66,7 @@ Test(code, states_and_events_have_texts)
     cr_assert_str_eq(corral_event_text((enum corral_event_type)77), "unknown");
 }
 
-Test(code, predefined_acls_have_the_expected_entries)
+Test(client_error_codes, predefined_acls_have_the_expected_entries)
 {
     cr_assert_eq(corral_acl_open.count, 1);
     cr_assert_eq(corral_acl_open.items[0].perms, CORRAL_PERM_ALL);

@@ -102,7 +102,7 @@ static void set_hosts(struct fake *fake, const char *name)
     cr_assert_eq(corral_set_hosts(fake->client, hosts), CORRAL_OK);
 }
 
-Test(names, hanging_lookup_does_not_delay_other_hosts)
+Test(client_dns, hanging_lookup_does_not_delay_other_hosts)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -113,7 +113,7 @@ Test(names, hanging_lookup_does_not_delay_other_hosts)
     fake_finish(&fake);
 }
 
-Test(names, more_names_than_resolver_threads_are_all_looked_up)
+Test(client_dns, more_names_than_resolver_threads_are_all_looked_up)
 {
     char format[1024] = "";
     struct fake fake;
@@ -132,7 +132,7 @@ Test(names, more_names_than_resolver_threads_are_all_looked_up)
     fake_finish(&fake);
 }
 
-Test(names, cached_address_is_used_during_a_temporary_dns_failure)
+Test(client_dns, cached_address_is_used_during_a_temporary_dns_failure)
 {
     struct fake fake;
     char format[64];
@@ -146,7 +146,7 @@ Test(names, cached_address_is_used_during_a_temporary_dns_failure)
     fake_finish(&fake);
 }
 
-Test(names, cached_address_is_dropped_when_the_name_no_longer_exists)
+Test(client_dns, cached_address_is_dropped_when_the_name_no_longer_exists)
 {
     struct fake fake;
     char format[64];
@@ -165,7 +165,7 @@ Test(names, cached_address_is_dropped_when_the_name_no_longer_exists)
     fake_finish(&fake);
 }
 
-Test(names, new_address_is_tried_while_the_old_one_is_unresponsive)
+Test(client_dns, new_address_is_tried_while_the_old_one_is_unresponsive)
 {
     struct fake fake;
     struct sockaddr_in there = {.sin_family = AF_INET,
@@ -195,7 +195,7 @@ Test(names, new_address_is_tried_while_the_old_one_is_unresponsive)
     fake_finish(&fake);
 }
 
-Test(names, hanging_ipv6_lookup_does_not_block_an_ipv4_connection)
+Test(client_dns, hanging_ipv6_lookup_does_not_block_an_ipv4_connection)
 {
     struct fake fake;
 
@@ -204,7 +204,7 @@ Test(names, hanging_ipv6_lookup_does_not_block_an_ipv4_connection)
     fake_finish(&fake);
 }
 
-Test(names, failed_lookup_counts_as_a_failed_connection_attempt)
+Test(client_dns, failed_lookup_counts_as_a_failed_connection_attempt)
 {
     struct fake fake;
     struct call get = {.count = 0}, auth = {.count = 0};
@@ -227,7 +227,7 @@ Test(names, failed_lookup_counts_as_a_failed_connection_attempt)
     fake_finish(&fake);
 }
 
-Test(names, set_hosts_disconnects_only_if_the_server_is_definitely_removed)
+Test(client_dns, set_hosts_disconnects_only_if_the_server_is_definitely_removed)
 {
     struct fake fake;
     char name[64];
@@ -243,7 +243,7 @@ Test(names, set_hosts_disconnects_only_if_the_server_is_definitely_removed)
 }
 
 /* "localhost" behaves like this if the server listens on only one family. */
-Test(names, unreachable_address_family_does_not_fail_requests)
+Test(client_dns, unreachable_address_family_does_not_fail_requests)
 {
     for (int i = 0; i < 8; i++) { /* The address order is random. */
         struct fake fake;

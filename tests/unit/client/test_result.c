@@ -49,7 +49,7 @@ static struct corral_result *seen(const struct client_reply *reply,
     return copy;
 }
 
-Test(result, get_data_result_has_the_data_and_stat)
+Test(client_result, get_data_result_has_the_data_and_stat)
 {
     uint8_t bytes[] = {'d', 0, 'x'};
     struct client_reply reply = {
@@ -71,7 +71,7 @@ Test(result, get_data_result_has_the_data_and_stat)
     corral_result_free(result);
 }
 
-Test(result, null_data_and_empty_data_are_distinct)
+Test(client_result, null_data_and_empty_data_are_distinct)
 {
     uint8_t byte = 0;
     struct client_reply none = {.op = ZK_OP_GET_DATA};
@@ -87,7 +87,7 @@ Test(result, null_data_and_empty_data_are_distinct)
     corral_result_free(result);
 }
 
-Test(result, error_result_has_only_a_code)
+Test(client_result, error_result_has_only_a_code)
 {
     struct client_reply reply = {.op = ZK_OP_CREATE2, .code = ZK_NO_NODE};
     struct corral_result *result;
@@ -116,14 +116,14 @@ static void created(const char *path, size_t chroot_len, const char *expected)
     corral_result_free(result);
 }
 
-Test(result, chroot_is_stripped_from_paths)
+Test(client_result, chroot_is_stripped_from_paths)
 {
     created("/a/b", 0, "/a/b");
     created("/a/b", 2, "/b");
     created("/a", 2, "/");
 }
 
-Test(result, paths_outside_the_chroot_are_unchanged)
+Test(client_result, paths_outside_the_chroot_are_unchanged)
 {
     created("/", 2, "/");
     created("", 2, "");
@@ -131,7 +131,7 @@ Test(result, paths_outside_the_chroot_are_unchanged)
     created("/a", 0, "/a");
 }
 
-Test(result, set_data_returns_a_stat_and_sync_returns_a_path)
+Test(client_result, set_data_returns_a_stat_and_sync_returns_a_path)
 {
     struct client_reply set = {.op = ZK_OP_SET_DATA, .stat = stat};
     struct client_reply sync = {.op = ZK_OP_SYNC,
@@ -146,7 +146,7 @@ Test(result, set_data_returns_a_stat_and_sync_returns_a_path)
     corral_result_free(result);
 }
 
-Test(result, get_children_result_has_the_names_and_stat)
+Test(client_result, get_children_result_has_the_names_and_stat)
 {
     struct slice names[] = {slice_from_text("x"), slice_from_text(""),
                             slice_from_text("yz")};
@@ -167,7 +167,7 @@ Test(result, get_children_result_has_the_names_and_stat)
     corral_result_free(result);
 }
 
-Test(result, children_page_reports_the_number_of_remaining_children)
+Test(client_result, children_page_reports_the_number_of_remaining_children)
 {
     struct slice names[] = {slice_from_text("x"), slice_from_text("yz")};
     struct client_reply reply = {
@@ -182,7 +182,7 @@ Test(result, children_page_reports_the_number_of_remaining_children)
     corral_result_free(result);
 }
 
-Test(result, find_result_has_the_znodes_and_their_subtree_totals)
+Test(client_result, find_result_has_the_znodes_and_their_subtree_totals)
 {
     struct zk_found nodes[] = {{.path = slice_from_text("/a/x"),
                                 .kind = ZK_FIND_TTL,
@@ -208,7 +208,7 @@ Test(result, find_result_has_the_znodes_and_their_subtree_totals)
     corral_result_free(result);
 }
 
-Test(result, ephemerals_outside_the_chroot_are_left_out)
+Test(client_result, ephemerals_outside_the_chroot_are_left_out)
 {
     struct slice paths[] = {slice_from_text("/a/x"), slice_from_text("/ab/x"),
                             slice_from_text("/a"), slice_from_text("/"),
@@ -227,7 +227,7 @@ Test(result, ephemerals_outside_the_chroot_are_left_out)
     corral_result_free(result);
 }
 
-Test(result, get_acl_and_whoami_results_have_acl_entries)
+Test(client_result, get_acl_and_whoami_results_have_acl_entries)
 {
     struct zk_acl acl[] = {
         {.perms = 31,
@@ -256,7 +256,7 @@ Test(result, get_acl_and_whoami_results_have_acl_entries)
     corral_result_free(result);
 }
 
-Test(result, get_all_children_number_result_has_the_count)
+Test(client_result, get_all_children_number_result_has_the_count)
 {
     struct client_reply reply = {.op = ZK_OP_GET_ALL_CHILDREN_NUMBER,
                                  .value.value = 42};
@@ -266,7 +266,7 @@ Test(result, get_all_children_number_result_has_the_count)
     corral_result_free(result);
 }
 
-Test(result, successful_multi_has_a_result_for_each_operation)
+Test(client_result, successful_multi_has_a_result_for_each_operation)
 {
     struct client_reply parts[] = {
         {.op = ZK_OP_CREATE2,
@@ -287,7 +287,7 @@ Test(result, successful_multi_has_a_result_for_each_operation)
     corral_result_free(result);
 }
 
-Test(result, a_multi_that_failed_has_the_code_of_the_failing_part)
+Test(client_result, a_multi_that_failed_has_the_code_of_the_failing_part)
 {
     struct client_reply parts[] = {
         {.op = ZK_OP_ERROR, .code = ZK_OK},
@@ -304,7 +304,7 @@ Test(result, a_multi_that_failed_has_the_code_of_the_failing_part)
     corral_result_free(result);
 }
 
-Test(result, multi_read_has_a_separate_code_for_each_operation)
+Test(client_result, multi_read_has_a_separate_code_for_each_operation)
 {
     struct slice name = slice_from_text("x");
     struct client_reply parts[] = {

@@ -32,7 +32,7 @@ static void opened(struct fake *fake)
     fake_open(fake, (struct corral_options){.timeout_ms = FAKE_TIMEOUT_MS});
 }
 
-Test(greet, first_connect_request_asks_for_a_new_session)
+Test(client_handshake, first_connect_request_asks_for_a_new_session)
 {
     struct fake fake;
     struct client_connect connect;
@@ -51,7 +51,7 @@ Test(greet, first_connect_request_asks_for_a_new_session)
     fake_finish(&fake);
 }
 
-Test(greet, session_timeout_defaults_to_ten_seconds)
+Test(client_handshake, session_timeout_defaults_to_ten_seconds)
 {
     struct fake fake;
 
@@ -83,17 +83,17 @@ static void connected_by(bool with_read_only)
     fake_finish(&fake);
 }
 
-Test(greet, connect_response_with_the_read_only_flag_is_accepted)
+Test(client_handshake, connect_response_with_the_read_only_flag_is_accepted)
 {
     connected_by(true);
 }
 
-Test(greet, connect_response_without_the_read_only_flag_is_accepted)
+Test(client_handshake, connect_response_without_the_read_only_flag_is_accepted)
 {
     connected_by(false);
 }
 
-Test(greet, connect_response_may_arrive_byte_by_byte)
+Test(client_handshake, connect_response_may_arrive_byte_by_byte)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -112,7 +112,7 @@ Test(greet, connect_response_may_arrive_byte_by_byte)
     fake_finish(&fake);
 }
 
-Test(greet, connect_response_and_a_watch_event_may_arrive_together)
+Test(client_handshake, connect_response_and_a_watch_event_may_arrive_together)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -133,7 +133,7 @@ Test(greet, connect_response_and_a_watch_event_may_arrive_together)
 }
 
 /* Cuts the response at each byte, while a request is queued. */
-Test(greet, client_reconnects_after_a_truncated_connect_response)
+Test(client_handshake, client_reconnects_after_a_truncated_connect_response)
 {
     for (size_t cut = 0; cut < 41; cut++) {
         struct fake fake;
@@ -178,7 +178,7 @@ static void nonsense(const char *what, const void *bytes, size_t len)
     fake_finish(&fake);
 }
 
-Test(greet, client_reconnects_after_a_malformed_connect_response)
+Test(client_handshake, client_reconnects_after_a_malformed_connect_response)
 {
     nonsense("an empty frame", "\0\0\0\0", 4);
     nonsense("a short frame", "\0\0\0\x04zzzz", 8);
@@ -203,14 +203,14 @@ static void bad_session(uint8_t timeout, uint8_t session, uint8_t password_len)
     nonsense("a session that is none", bytes, 4U + bytes[3]);
 }
 
-Test(greet, zero_session_id_or_short_password_is_rejected)
+Test(client_handshake, zero_session_id_or_short_password_is_rejected)
 {
     bad_session(0x75, 0, 16);
     bad_session(0x75, 1, 15);
     bad_session(0x75, 1, 0);
 }
 
-Test(greet, negative_timeout_means_that_the_session_expired)
+Test(client_handshake, negative_timeout_means_that_the_session_expired)
 {
     struct fake fake;
     struct zk_connect_response no = response();
@@ -223,7 +223,7 @@ Test(greet, negative_timeout_means_that_the_session_expired)
     fake_finish(&fake);
 }
 
-Test(greet, timeout_of_int32_max_is_accepted)
+Test(client_handshake, timeout_of_int32_max_is_accepted)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -240,7 +240,8 @@ Test(greet, timeout_of_int32_max_is_accepted)
 }
 
 /* A server reports an expired session by responding with a timeout of zero. */
-Test(greet, expired_session_fails_all_requests_and_stops_reconnecting)
+Test(client_handshake,
+     expired_session_fails_all_requests_and_stops_reconnecting)
 {
     struct fake fake;
     struct zk_connect_response no = {
@@ -269,7 +270,7 @@ Test(greet, expired_session_fails_all_requests_and_stops_reconnecting)
     cr_assert_eq(later.count, 1);
 }
 
-Test(greet, reconnect_resumes_the_session_with_the_last_seen_zxid)
+Test(client_handshake, reconnect_resumes_the_session_with_the_last_seen_zxid)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -294,7 +295,7 @@ Test(greet, reconnect_resumes_the_session_with_the_last_seen_zxid)
     fake_finish(&fake);
 }
 
-Test(greet, saved_session_is_resumed_on_open)
+Test(client_handshake, saved_session_is_resumed_on_open)
 {
     struct fake fake;
     struct corral_session before = {.id = 42};
@@ -315,7 +316,7 @@ Test(greet, saved_session_is_resumed_on_open)
     fake_finish(&fake);
 }
 
-Test(greet, resuming_an_expired_session_reports_the_expiry)
+Test(client_handshake, resuming_an_expired_session_reports_the_expiry)
 {
     struct fake fake;
     struct corral_session before = {.id = 42};
@@ -331,7 +332,7 @@ Test(greet, resuming_an_expired_session_reports_the_expiry)
 
 /* A server that accepts but never responds must not block the client
  * forever. */
-Test(greet, client_reconnects_after_a_handshake_timeout)
+Test(client_handshake, client_reconnects_after_a_handshake_timeout)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -349,7 +350,7 @@ Test(greet, client_reconnects_after_a_handshake_timeout)
 
 /* ---- read-only ----------------------------------------------------------- */
 
-Test(greet, read_only_server_is_accepted_if_read_only_is_enabled)
+Test(client_handshake, read_only_server_is_accepted_if_read_only_is_enabled)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -371,7 +372,7 @@ Test(greet, read_only_server_is_accepted_if_read_only_is_enabled)
     fake_finish(&fake);
 }
 
-Test(greet, read_only_server_is_rejected_by_default)
+Test(client_handshake, read_only_server_is_rejected_by_default)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -386,7 +387,7 @@ Test(greet, read_only_server_is_rejected_by_default)
 
 /* ---- addresses ----------------------------------------------------------- */
 
-Test(greet, next_server_is_tried_after_a_refused_connection)
+Test(client_handshake, next_server_is_tried_after_a_refused_connection)
 {
     struct fake fake, absent;
     char hosts[128];
@@ -403,7 +404,7 @@ Test(greet, next_server_is_tried_after_a_refused_connection)
     fake_finish(&fake);
 }
 
-Test(greet, client_backs_off_if_the_server_keeps_disconnecting)
+Test(client_handshake, client_backs_off_if_the_server_keeps_disconnecting)
 {
     struct fake fake;
     int64_t until;
@@ -431,7 +432,7 @@ static void until_warned(struct fake *fake, const char *warning)
     }
 }
 
-Test(greet, warning_distinguishes_no_quorum_from_unreachable_servers)
+Test(client_handshake, warning_distinguishes_no_quorum_from_unreachable_servers)
 {
     struct fake fake, absent;
     char hosts[128];

@@ -14,7 +14,7 @@ static void ask(struct fake *fake, struct call *call)
                  CORRAL_OK);
 }
 
-Test(reply, callbacks_run_once_and_in_request_order)
+Test(client_reply, callbacks_run_once_and_in_request_order)
 {
     struct fake fake;
     struct call calls[CALLS] = {{.count = 0}};
@@ -43,7 +43,7 @@ static void search(struct fake *fake, struct call *call)
                  CORRAL_OK);
 }
 
-Test(reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
+Test(client_reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
 {
     const struct corral_stat stat = {0};
     const struct corral_op check = {.type = CORRAL_OP_CHECK_STAT,
@@ -79,7 +79,7 @@ Test(reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
     fake_finish(&fake);
 }
 
-Test(reply, an_unanswered_probe_does_not_keep_the_session_open)
+Test(client_reply, an_unanswered_probe_does_not_keep_the_session_open)
 {
     struct call withheld = {0};
     struct fake fake;
@@ -98,7 +98,8 @@ Test(reply, an_unanswered_probe_does_not_keep_the_session_open)
     fake_finish(&fake);
 }
 
-Test(reply, an_old_zookeeper_may_reject_a_request_ahead_of_earlier_replies)
+Test(client_reply,
+     an_old_zookeeper_may_reject_a_request_ahead_of_earlier_replies)
 {
     struct call before = {0}, rejected = {0}, after = {0};
     struct fake fake;
@@ -116,7 +117,7 @@ Test(reply, an_old_zookeeper_may_reject_a_request_ahead_of_earlier_replies)
     fake_finish(&fake);
 }
 
-Test(reply, extension_support_is_probed_again_after_a_reconnect)
+Test(client_reply, extension_support_is_probed_again_after_a_reconnect)
 {
     struct call withheld = {0}, sent = {0};
     struct fake fake;
@@ -138,7 +139,7 @@ Test(reply, extension_support_is_probed_again_after_a_reconnect)
     fake_finish(&fake);
 }
 
-Test(reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
+Test(client_reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
 {
     struct call refused = {0}, sent = {0};
     struct fake fake;
@@ -158,7 +159,7 @@ Test(reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
     fake_finish(&fake);
 }
 
-Test(reply, reply_may_arrive_byte_by_byte)
+Test(client_reply, reply_may_arrive_byte_by_byte)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -181,7 +182,7 @@ Test(reply, reply_may_arrive_byte_by_byte)
     fake_finish(&fake);
 }
 
-Test(reply, reply_truncated_at_any_byte_causes_connection_loss)
+Test(client_reply, reply_truncated_at_any_byte_causes_connection_loss)
 {
     struct client_reply reply = {.op = ZK_OP_GET_DATA,
                                  .data.data = slice_from_text("data")};
@@ -245,7 +246,7 @@ static void breaks_by_xid(int32_t xid)
     buf_deinit(&out);
 }
 
-Test(reply, invalid_frame_lengths_close_the_connection)
+Test(client_reply, invalid_frame_lengths_close_the_connection)
 {
     breaks("no frame at all", "\0\0\0\0", 4);
     breaks("shorter than a header",
@@ -256,7 +257,7 @@ Test(reply, invalid_frame_lengths_close_the_connection)
     breaks("over the limit", "\x04\0\0\x01", 4);
 }
 
-Test(reply, wrong_xids_break_the_connection)
+Test(client_reply, wrong_xids_break_the_connection)
 {
     breaks_by_xid(12345);
     breaks_by_xid(0);
@@ -266,12 +267,12 @@ Test(reply, wrong_xids_break_the_connection)
     breaks_by_xid(INT32_MAX);
 }
 
-Test(reply, unsolicited_auth_reply_closes_the_connection)
+Test(client_reply, unsolicited_auth_reply_closes_the_connection)
 {
     breaks("auth", "\0\0\0\x10\xff\xff\xff\xfc\0\0\0\0\0\0\0\0\0\0\0\0", 20);
 }
 
-Test(reply, malformed_watch_event_closes_the_connection)
+Test(client_reply, malformed_watch_event_closes_the_connection)
 {
     breaks("an event without a body",
            "\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0", 20);
@@ -281,7 +282,7 @@ Test(reply, malformed_watch_event_closes_the_connection)
            32);
 }
 
-Test(reply, out_of_order_reply_closes_the_connection)
+Test(client_reply, out_of_order_reply_closes_the_connection)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -298,7 +299,7 @@ Test(reply, out_of_order_reply_closes_the_connection)
     fake_finish(&fake);
 }
 
-Test(reply, unsolicited_reply_closes_the_connection)
+Test(client_reply, unsolicited_reply_closes_the_connection)
 {
     struct fake fake;
 
@@ -311,7 +312,7 @@ Test(reply, unsolicited_reply_closes_the_connection)
 
 /* The framing is intact, so the client may or may not keep the connection. In
  * both cases, each request must complete exactly once, with an error. */
-Test(reply, a_body_that_does_not_parse_is_an_error)
+Test(client_reply, a_body_that_does_not_parse_is_an_error)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -337,7 +338,7 @@ Test(reply, a_body_that_does_not_parse_is_an_error)
     corral_result_free(second.result);
 }
 
-Test(reply, unknown_error_codes_are_passed_through)
+Test(client_reply, unknown_error_codes_are_passed_through)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -351,7 +352,7 @@ Test(reply, unknown_error_codes_are_passed_through)
     fake_finish(&fake);
 }
 
-Test(reply, unexpected_events_and_ping_replies_are_ignored)
+Test(client_reply, unexpected_events_and_ping_replies_are_ignored)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -372,7 +373,7 @@ Test(reply, unexpected_events_and_ping_replies_are_ignored)
 }
 
 /* One request has been sent, and the other is still in the inbox. */
-Test(reply, close_fails_pending_requests_with_closing)
+Test(client_reply, close_fails_pending_requests_with_closing)
 {
     struct fake fake;
     struct call on_wire = {.count = 0}, in_inbox = {.count = 0};
@@ -394,7 +395,7 @@ Test(reply, close_fails_pending_requests_with_closing)
     cr_assert_eq(in_inbox.count, 1);
 }
 
-Test(reply, close_completes_as_soon_as_close_session_is_answered)
+Test(client_reply, close_completes_as_soon_as_close_session_is_answered)
 {
     struct fake fake;
     int64_t began;
@@ -412,7 +413,7 @@ Test(reply, close_completes_as_soon_as_close_session_is_answered)
     fake_finish(&fake);
 }
 
-Test(reply, a_close_waits_no_longer_than_a_second)
+Test(client_reply, a_close_waits_no_longer_than_a_second)
 {
     struct fake fake;
     int64_t began;
@@ -429,7 +430,7 @@ Test(reply, a_close_waits_no_longer_than_a_second)
     fake_finish(&fake);
 }
 
-Test(reply, detaching_does_not_send_close_session)
+Test(client_reply, detaching_does_not_send_close_session)
 {
     struct fake fake;
 

@@ -62,7 +62,7 @@ static void between(int64_t ms, int64_t least)
     cr_assert_lt(ms, least + SLACK_MS, "only after %d ms", (int)ms);
 }
 
-Test(time, idle_client_keeps_its_session_alive_with_pings)
+Test(client_timing, idle_client_keeps_its_session_alive_with_pings)
 {
     struct fake fake;
 
@@ -74,7 +74,7 @@ Test(time, idle_client_keeps_its_session_alive_with_pings)
     fake_finish(&fake);
 }
 
-Test(time, ping_is_sent_after_a_third_of_the_timeout)
+Test(client_timing, ping_is_sent_after_a_third_of_the_timeout)
 {
     struct fake fake;
     int64_t began;
@@ -89,7 +89,8 @@ Test(time, ping_is_sent_after_a_third_of_the_timeout)
     fake_finish(&fake);
 }
 
-Test(time, session_is_lost_after_two_thirds_of_the_timeout_without_replies)
+Test(client_timing,
+     session_is_lost_after_two_thirds_of_the_timeout_without_replies)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -102,7 +103,7 @@ Test(time, session_is_lost_after_two_thirds_of_the_timeout_without_replies)
 
 /* The reply is late. The server may have received nothing since the request was
  * sent, so the deadline is measured from that time. */
-Test(time, loss_deadline_is_measured_from_when_the_request_was_sent)
+Test(client_timing, loss_deadline_is_measured_from_when_the_request_was_sent)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -121,7 +122,7 @@ Test(time, loss_deadline_is_measured_from_when_the_request_was_sent)
     fake_finish(&fake);
 }
 
-Test(time, loss_deadline_is_measured_from_when_the_ping_was_sent)
+Test(client_timing, loss_deadline_is_measured_from_when_the_ping_was_sent)
 {
     struct fake fake;
     struct zk_request_header header;
@@ -142,7 +143,8 @@ Test(time, loss_deadline_is_measured_from_when_the_ping_was_sent)
 
 /* Pings overtake requests. The request was sent before the ping, so its reply
  * proves nothing that the ping's reply has not already proved. */
-Test(time, reply_to_an_older_request_does_not_shorten_the_loss_deadline)
+Test(client_timing,
+     reply_to_an_older_request_does_not_shorten_the_loss_deadline)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -169,7 +171,7 @@ Test(time, reply_to_an_older_request_does_not_shorten_the_loss_deadline)
 
 /* A watch event proves nothing, because it may have been in transit for a long
  * time. */
-Test(time, watch_events_do_not_extend_the_loss_deadline)
+Test(client_timing, watch_events_do_not_extend_the_loss_deadline)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -185,7 +187,8 @@ Test(time, watch_events_do_not_extend_the_loss_deadline)
     fake_finish(&fake);
 }
 
-Test(time, disconnected_session_is_lost_after_two_thirds_of_the_timeout)
+Test(client_timing,
+     disconnected_session_is_lost_after_two_thirds_of_the_timeout)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -202,7 +205,7 @@ Test(time, disconnected_session_is_lost_after_two_thirds_of_the_timeout)
     fake_finish(&fake);
 }
 
-Test(time, lost_session_can_be_resumed)
+Test(client_timing, lost_session_can_be_resumed)
 {
     struct fake fake;
 
@@ -218,7 +221,7 @@ Test(time, lost_session_can_be_resumed)
 
 /* A process that was suspended learns of the expiry before it checks the
  * clock. */
-Test(time, expired_session_is_not_reported_as_lost_afterwards)
+Test(client_timing, expired_session_is_not_reported_as_lost_afterwards)
 {
     static const uint8_t password[16];
     const struct zk_connect_response no = {
@@ -239,7 +242,7 @@ Test(time, expired_session_is_not_reported_as_lost_afterwards)
     buf_deinit(&bytes);
 }
 
-Test(time, client_without_a_session_never_reports_lost)
+Test(client_timing, client_without_a_session_never_reports_lost)
 {
     struct fake fake;
 
@@ -252,7 +255,7 @@ Test(time, client_without_a_session_never_reports_lost)
     fake_finish(&fake);
 }
 
-Test(time, a_slow_server_gets_more_time_to_create_a_session)
+Test(client_timing, a_slow_server_gets_more_time_to_create_a_session)
 {
     struct fake fake;
     char hosts[128];
@@ -276,7 +279,8 @@ Test(time, a_slow_server_gets_more_time_to_create_a_session)
     fake_finish(&fake);
 }
 
-Test(time, client_fails_over_from_a_silent_server_before_losing_the_session)
+Test(client_timing,
+     client_fails_over_from_a_silent_server_before_losing_the_session)
 {
     struct fake silent, other;
     char hosts[128];
@@ -351,7 +355,7 @@ static void lost_while_read_only(int timeout_ms)
     fake_finish(&fake);
 }
 
-Test(time, slow_callback_is_not_mistaken_for_a_silent_server)
+Test(client_timing, slow_callback_is_not_mistaken_for_a_silent_server)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -388,7 +392,7 @@ static void busy(void *arg, const struct corral_result *result)
 }
 
 /* All replies arrive at once, but the client must still send pings. */
-Test(time, pings_go_out_between_callbacks)
+Test(client_timing, pings_go_out_between_callbacks)
 {
     struct fake fake;
     struct busy all = {.fake = &fake};
@@ -414,7 +418,7 @@ Test(time, pings_go_out_between_callbacks)
 
 /* The session is reported as LOST, but the callbacks still receive their
  * replies. Later replies then prove that the session is alive. */
-Test(time, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
+Test(client_timing, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
 {
     struct fake fake;
     struct busy all = {.fake = &fake};
@@ -440,18 +444,18 @@ Test(time, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
     fake_finish(&fake);
 }
 
-Test(time, read_only_server_does_not_keep_the_session_alive)
+Test(client_timing, read_only_server_does_not_keep_the_session_alive)
 {
     lost_while_read_only(1500);
 }
 
 /* The timeout that a read-only server grants does not bind the quorum. */
-Test(time, read_only_server_cannot_extend_the_session_timeout)
+Test(client_timing, read_only_server_cannot_extend_the_session_timeout)
 {
     lost_while_read_only(FAKE_TIMEOUT_MS);
 }
 
-Test(time, session_created_by_a_read_only_server_is_not_resumed)
+Test(client_timing, session_created_by_a_read_only_server_is_not_resumed)
 {
     struct fake fake;
 
@@ -470,7 +474,7 @@ Test(time, session_created_by_a_read_only_server_is_not_resumed)
 
 /* connect() fails immediately here, so a step without a backoff would never
  * end. */
-Test(time, tiny_timeout_does_not_cause_a_reconnect_loop, .timeout = 10)
+Test(client_timing, tiny_timeout_does_not_cause_a_reconnect_loop, .timeout = 10)
 {
     struct fake fake;
 
@@ -489,7 +493,7 @@ static void call_and_dawdle(void *arg, const struct corral_result *result)
 
 /* One step starts a round of lookups and runs a slow callback. The lookups
  * finish before the step does, and nothing would signal their result again. */
-Test(time, lookup_that_finishes_during_a_callback_wakes_the_client)
+Test(client_timing, lookup_that_finishes_during_a_callback_wakes_the_client)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -529,7 +533,7 @@ Test(time, lookup_that_finishes_during_a_callback_wakes_the_client)
 
 /* ---- requests without a connection --------------------------------------- */
 
-Test(time, request_waits_for_a_connection_for_one_session_timeout)
+Test(client_timing, request_waits_for_a_connection_for_one_session_timeout)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -546,7 +550,7 @@ Test(time, request_waits_for_a_connection_for_one_session_timeout)
     fake_finish(&fake);
 }
 
-Test(time, fail_fast_request_fails_with_the_connection_attempt)
+Test(client_timing, fail_fast_request_fails_with_the_connection_attempt)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -563,7 +567,7 @@ Test(time, fail_fast_request_fails_with_the_connection_attempt)
     fake_finish(&fake);
 }
 
-Test(time, queued_requests_are_sent_in_order_after_connecting)
+Test(client_timing, queued_requests_are_sent_in_order_after_connecting)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -587,7 +591,7 @@ Test(time, queued_requests_are_sent_in_order_after_connecting)
 
 /* ---- limits -------------------------------------------------------------- */
 
-Test(time, requests_beyond_outstanding_max_return_busy)
+Test(client_timing, requests_beyond_outstanding_max_return_busy)
 {
     struct fake fake;
     struct call calls[3] = {{.count = 0}};
@@ -614,7 +618,7 @@ Test(time, requests_beyond_outstanding_max_return_busy)
 }
 
 /* Each path alone is allowed, but their total size is not. */
-Test(time, a_multi_of_long_paths_is_refused)
+Test(client_timing, a_multi_of_long_paths_is_refused)
 {
     enum { LEN = 1000000, OPS = 2200 };
     struct fake fake;
@@ -642,7 +646,7 @@ static void leave_for_others(void *arg, const struct corral_result *result)
 }
 
 /* The server disconnects at the same time as a callback changes the hosts. */
-Test(time, two_simultaneous_causes_report_only_one_disconnect)
+Test(client_timing, two_simultaneous_causes_report_only_one_disconnect)
 {
     struct fake fake;
 
@@ -657,7 +661,7 @@ Test(time, two_simultaneous_causes_report_only_one_disconnect)
     fake_finish(&fake);
 }
 
-Test(time, oversized_requests_are_rejected_by_the_client)
+Test(client_timing, oversized_requests_are_rejected_by_the_client)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -688,7 +692,7 @@ static void keep_reason(void *arg, const struct corral_result *result)
 }
 
 /* Corral's servers report their limit, whereas Apache's disconnect. */
-Test(time, a_request_over_the_servers_limit_has_a_reason)
+Test(client_timing, a_request_over_the_servers_limit_has_a_reason)
 {
     struct fake fake;
     static const char data[1100000];
@@ -737,7 +741,7 @@ Test(time, a_request_over_the_servers_limit_has_a_reason)
     fake_finish(&fake);
 }
 
-Test(time, replies_over_the_clients_limit_break_the_connection)
+Test(client_timing, replies_over_the_clients_limit_break_the_connection)
 {
     struct fake fake;
     struct call call = {.count = 0};

@@ -14,7 +14,7 @@ static void cut(void *options, size_t known, size_t size)
     memset((char *)options + known, 0xa5, size - known);
 }
 
-Test(sized, open_accepts_an_older_and_smaller_options_struct)
+Test(client_struct_size, open_accepts_an_older_and_smaller_options_struct)
 {
     size_t known = SIZED_UNTIL(struct corral_options, request_size_max);
     struct corral_options options = {
@@ -30,7 +30,7 @@ Test(sized, open_accepts_an_older_and_smaller_options_struct)
     corral_close(client);
 }
 
-Test(sized, create_accepts_an_older_and_smaller_options_struct)
+Test(client_struct_size, create_accepts_an_older_and_smaller_options_struct)
 {
     size_t known = SIZED_UNTIL(struct corral_create_options, ttl_ms);
     struct corral_create_options options = {.kind = CORRAL_TTL, .ttl_ms = 9};
@@ -52,7 +52,7 @@ Test(sized, create_accepts_an_older_and_smaller_options_struct)
     fake_finish(&fake);
 }
 
-Test(sized, multi_uses_the_callers_struct_size_as_the_array_stride)
+Test(client_struct_size, multi_uses_the_callers_struct_size_as_the_array_stride)
 {
     /* This would be the struct's size if create ended with ttl_ms. */
     size_t known = SIZED_UNTIL(struct corral_op, create.ttl_ms);
@@ -140,7 +140,8 @@ static int try(struct corral *client, int which, const struct later *later,
     }
 }
 
-Test(sized, newer_options_struct_is_accepted_only_if_unknown_fields_are_zero)
+Test(client_struct_size,
+     newer_options_struct_is_accepted_only_if_unknown_fields_are_zero)
 {
     static const size_t sizes[] = {
         sizeof(struct corral_options), sizeof(struct corral_create_options),

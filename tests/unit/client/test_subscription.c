@@ -100,7 +100,8 @@ static void finish(struct fixture *fixture)
     buf_deinit(&fixture->heard);
 }
 
-Test(follower, notification_triggers_a_query_even_if_it_overtakes_a_reply)
+Test(change_feed_subscriber,
+     notification_triggers_a_query_even_if_it_overtakes_a_reply)
 {
     struct client_request request;
     struct fixture fixture;
@@ -119,7 +120,7 @@ Test(follower, notification_triggers_a_query_even_if_it_overtakes_a_reply)
     finish(&fixture);
 }
 
-Test(follower, subscriber_polls_if_the_server_sets_no_watch)
+Test(change_feed_subscriber, subscriber_polls_if_the_server_sets_no_watch)
 {
     struct fixture fixture;
 
@@ -129,7 +130,8 @@ Test(follower, subscriber_polls_if_the_server_sets_no_watch)
     finish(&fixture);
 }
 
-Test(follower, bookmarks_advance_an_idle_cursor_but_never_move_it_back)
+Test(change_feed_subscriber,
+     bookmarks_advance_an_idle_cursor_but_never_move_it_back)
 {
     struct fixture fixture;
 
@@ -143,7 +145,8 @@ Test(follower, bookmarks_advance_an_idle_cursor_but_never_move_it_back)
     finish(&fixture);
 }
 
-Test(follower, transaction_whose_last_change_is_hidden_gets_a_bookmark)
+Test(change_feed_subscriber,
+     transaction_whose_last_change_is_hidden_gets_a_bookmark)
 {
     const struct zk_history_entry entries[] = {
         {.kind = ZK_HISTORY_SET, .zxid = 6, .path = slice_from_text("/a")},
@@ -167,7 +170,7 @@ Test(follower, transaction_whose_last_change_is_hidden_gets_a_bookmark)
 
 /* The earlier server may have omitted events because of an ACL change that this
  * server has not applied yet, even though this server has reached the id. */
-Test(follower, a_server_catches_up_before_a_cursor_is_used)
+Test(change_feed_subscriber, a_server_catches_up_before_a_cursor_is_used)
 {
     struct fixture fixture;
 
@@ -177,7 +180,8 @@ Test(follower, a_server_catches_up_before_a_cursor_is_used)
     finish(&fixture);
 }
 
-Test(follower, the_next_server_catches_up_before_the_feed_continues)
+Test(change_feed_subscriber,
+     the_next_server_catches_up_before_the_feed_continues)
 {
     struct fixture fixture;
 
@@ -198,7 +202,8 @@ Test(follower, the_next_server_catches_up_before_the_feed_continues)
     finish(&fixture);
 }
 
-Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
+Test(change_feed_subscriber,
+     a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
 {
     struct fixture fixture;
 
@@ -207,7 +212,8 @@ Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
     finish(&fixture);
 }
 
-Test(follower, paused_subscriber_sends_no_queries_but_sees_the_session_end)
+Test(change_feed_subscriber,
+     paused_subscriber_sends_no_queries_but_sees_the_session_end)
 {
     struct fixture fixture;
 

@@ -7,9 +7,9 @@
 #include "server/history/index.h"
 #include "znode/tree.h"
 
-TestSuite(history_answers, .init = past_init, .fini = past_finish);
+TestSuite(history_query, .init = past_init, .fini = past_finish);
 
-Test(history_answers, a_deleted_node_has_its_last_value_in_the_log)
+Test(history_query, a_deleted_node_has_its_last_value_in_the_log)
 {
     change("create /a one");
     change("set /a two");
@@ -23,7 +23,7 @@ Test(history_answers, a_deleted_node_has_its_last_value_in_the_log)
     expect_text(state_of("/a", 0), "error -101");
 }
 
-Test(history_answers, a_delete_and_a_create_in_one_multi_are_two_changes)
+Test(history_query, a_delete_and_a_create_in_one_multi_are_two_changes)
 {
     change("create /a old");
     change("delete /a; create /a new; set /a newer");
@@ -32,7 +32,7 @@ Test(history_answers, a_delete_and_a_create_in_one_multi_are_two_changes)
     expect_text(state_of("/a", 2), "/a=newer");
 }
 
-Test(history_answers, session_close_lists_its_ephemerals_in_path_order)
+Test(history_query, session_close_lists_its_ephemerals_in_path_order)
 {
     change("ephemeral /z 1");
     change("ephemeral /gone 2");
@@ -45,7 +45,7 @@ Test(history_answers, session_close_lists_its_ephemerals_in_path_order)
     expect_text(state_of("/gone", 6), "/gone=stays");
 }
 
-Test(history_answers, historical_stats_match_those_of_the_live_tree)
+Test(history_query, historical_stats_match_those_of_the_live_tree)
 {
     struct zk_stat then[6];
 
@@ -78,7 +78,7 @@ Test(history_answers, historical_stats_match_those_of_the_live_tree)
     }
 }
 
-Test(history_answers, pages_of_any_size_give_the_same_answer)
+Test(history_query, pages_of_any_size_give_the_same_answer)
 {
     change("create /a; create /a/b 1; create /a-b; create /a/b/c 2");
     begin_chapter();
@@ -107,7 +107,7 @@ Test(history_answers, pages_of_any_size_give_the_same_answer)
     }
 }
 
-Test(history_answers, only_the_last_entry_of_a_transaction_has_the_end_flag)
+Test(history_query, only_the_last_entry_of_a_transaction_has_the_end_flag)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 0);
     const struct zk_history_response *response = &past.reply.history;
@@ -125,7 +125,7 @@ Test(history_answers, only_the_last_entry_of_a_transaction_has_the_end_flag)
 
 /* Long paths fill the in-memory cache of changes, which then evicts its older
  * half. */
-Test(history_answers, index_scan_spans_cached_and_evicted_changes)
+Test(history_query, index_scan_spans_cached_and_evicted_changes)
 {
     enum { NAME_LEN = 30000, COUNT = 700 };
     struct index *index;
@@ -158,7 +158,7 @@ Test(history_answers, index_scan_spans_cached_and_evicted_changes)
     buf_deinit(&path);
 }
 
-Test(history_answers, quota_usage_is_not_recorded)
+Test(history_query, quota_usage_is_not_recorded)
 {
     change("create /q; create /zookeeper/quota/q");
     change("create /zookeeper/quota/q/zookeeper_stats count=0");
@@ -173,7 +173,7 @@ Test(history_answers, quota_usage_is_not_recorded)
     expect_text(state_of("/q", 4), "/q, /q/zookeeper_stats=plain");
 }
 
-Test(history_answers, cursor_ahead_of_the_server_is_returned_unchanged)
+Test(history_query, cursor_ahead_of_the_server_is_returned_unchanged)
 {
     change("create /a");
     expect_text(changes_of("/", 9), "");
@@ -182,7 +182,7 @@ Test(history_answers, cursor_ahead_of_the_server_is_returned_unchanged)
     cr_expect_eq(past.reply.history.zxid, 1);
 }
 
-Test(history_answers, nonexistent_zxid_between_epochs_is_flagged)
+Test(history_query, nonexistent_zxid_between_epochs_is_flagged)
 {
     change("create /a 1");
     past.now.zxid = 9;
@@ -194,7 +194,7 @@ Test(history_answers, nonexistent_zxid_between_epochs_is_flagged)
     }
 }
 
-Test(history_answers, a_zxid_of_another_ensemble_is_unknown)
+Test(history_query, a_zxid_of_another_ensemble_is_unknown)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 0);
 
@@ -211,7 +211,7 @@ static const char *at_time(int64_t time_ms)
     return ask_all(request);
 }
 
-Test(history_answers, repeated_clock_time_resolves_to_its_first_occurrence)
+Test(history_query, repeated_clock_time_resolves_to_its_first_occurrence)
 {
     change("create /a 1010");
     change("set /a 1020");
@@ -240,7 +240,7 @@ static void change_under_wrong_clock(int64_t offset_ms)
     past.time_ms -= offset_ms;
 }
 
-Test(history_answers, a_corrected_clock_does_not_affect_other_times)
+Test(history_query, a_corrected_clock_does_not_affect_other_times)
 {
     change("create /a 1010");
     change_under_wrong_clock(900);
@@ -261,7 +261,7 @@ Test(history_answers, a_corrected_clock_does_not_affect_other_times)
     expect_text(at_time(1095), "/a=1090");
 }
 
-Test(history_answers, since_filter_ignores_a_corrected_clock_jump)
+Test(history_query, since_filter_ignores_a_corrected_clock_jump)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -275,7 +275,7 @@ Test(history_answers, since_filter_ignores_a_corrected_clock_jump)
 }
 
 /* In this fixture, every chapter begins far later than any transaction. */
-Test(history_answers, since_filter_ignores_a_clock_jump_across_chapters)
+Test(history_query, since_filter_ignores_a_clock_jump_across_chapters)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -290,7 +290,7 @@ Test(history_answers, since_filter_ignores_a_clock_jump_across_chapters)
     expect_text(ask(request), "set /a@5");
 }
 
-Test(history_answers, since_filter_uses_the_first_occurrence_of_the_time)
+Test(history_query, since_filter_uses_the_first_occurrence_of_the_time)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -305,7 +305,7 @@ Test(history_answers, since_filter_uses_the_first_occurrence_of_the_time)
     expect_text(ask(request), "set /a@3, set /a@2");
 }
 
-Test(history_answers, time_resolves_if_the_history_starts_in_a_clock_jump)
+Test(history_query, time_resolves_if_the_history_starts_in_a_clock_jump)
 {
     past.options.days_max = 4;
     past_reopen(NULL);
@@ -323,7 +323,7 @@ Test(history_answers, time_resolves_if_the_history_starts_in_a_clock_jump)
     expect_text(at_time(1025), "unknown");
 }
 
-Test(history_answers, a_time_in_a_gap_is_unknown)
+Test(history_query, a_time_in_a_gap_is_unknown)
 {
     change("create /a 1010");
     change("set /a 1020");
@@ -334,7 +334,7 @@ Test(history_answers, a_time_in_a_gap_is_unknown)
     expect_text(at_time(clock_wall_ms()), "/a=1030");
 }
 
-Test(history_answers, log_can_be_filtered_by_zxid_time_and_deletion)
+Test(history_query, log_can_be_filtered_by_zxid_time_and_deletion)
 {
     struct zk_history_request all = about(ZK_HISTORY_LOG, "/", ZK_HISTORY_NOW);
     struct zk_history_request request = all;
@@ -354,7 +354,7 @@ Test(history_answers, log_can_be_filtered_by_zxid_time_and_deletion)
     expect_text(ask(request), "deleted /a@2");
 }
 
-Test(history_answers, session_author_applies_only_within_its_zxid_window)
+Test(history_query, session_author_applies_only_within_its_zxid_window)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);

@@ -9,7 +9,7 @@
     "built on 2024-10-17 23:21 UTC\nLatency min/avg/max: 0/0.5/3\n"       \
     "Received: 9\nSent: 8\nConnections: 3\nOutstanding: 1\n"
 
-Test(server_state, apache_srvr_and_mntr_replies_are_parsed)
+Test(server_diagnosis, apache_srvr_and_mntr_replies_are_parsed)
 {
     struct server_state state;
 
@@ -28,7 +28,7 @@ Test(server_state, apache_srvr_and_mntr_replies_are_parsed)
     cr_expect_str_eq(state.problem, "1 of 2 followers are synced");
 }
 
-Test(server_state, leader_is_not_blamed_for_a_follower_known_to_be_down)
+Test(server_diagnosis, leader_is_not_blamed_for_a_follower_known_to_be_down)
 {
     struct server_state states[3];
     const char *leader = "zk_quorum_size\t3\nzk_synced_followers\t1\n";
@@ -46,7 +46,7 @@ Test(server_state, leader_is_not_blamed_for_a_follower_known_to_be_down)
 }
 
 /* UBSan detects an overflow in the number of missing followers. */
-Test(server_state, extreme_follower_counts_do_not_overflow)
+Test(server_diagnosis, extreme_follower_counts_do_not_overflow)
 {
     static const char *const replies[] = {
         "zk_synced_followers\t9223372036854775807\n",
@@ -64,7 +64,7 @@ Test(server_state, extreme_follower_counts_do_not_overflow)
     }
 }
 
-Test(server_state, each_unhealthy_server_gets_a_problem_description)
+Test(server_diagnosis, each_unhealthy_server_gets_a_problem_description)
 {
     struct server_state states[6];
 
@@ -110,7 +110,7 @@ static bool refuses_writes(const char *leader, const char *one,
     return diagnose_are_writes_refused(states, 3);
 }
 
-Test(server_state, writes_need_disk_space_on_the_leader_and_on_a_quorum)
+Test(server_diagnosis, writes_need_disk_space_on_the_leader_and_on_a_quorum)
 {
     const char *leader = "zk_quorum_size\t3\nzk_disk_low\t0\n";
     const char *room = "zk_disk_low\t0\n", *full = "zk_disk_low\t1\n";
@@ -121,7 +121,7 @@ Test(server_state, writes_need_disk_space_on_the_leader_and_on_a_quorum)
     cr_expect(refuses_writes(full, room, room));
 }
 
-Test(server_state, lagging_follower_is_reported_as_a_problem)
+Test(server_diagnosis, lagging_follower_is_reported_as_a_problem)
 {
     struct server_state states[2];
 
@@ -134,7 +134,7 @@ Test(server_state, lagging_follower_is_reported_as_a_problem)
                      "lagging behind the leader: reads return stale data");
 }
 
-Test(server_state, no_quorum_quarantine_and_certificate_expiry_are_reported)
+Test(server_diagnosis, no_quorum_quarantine_and_certificate_expiry_are_reported)
 {
     struct server_state states[3];
 
@@ -163,7 +163,7 @@ Test(server_state, no_quorum_quarantine_and_certificate_expiry_are_reported)
     cr_expect_not_null(states[2].advice);
 }
 
-Test(server_state, certificate_expiry_warning_states_the_remaining_days)
+Test(server_diagnosis, certificate_expiry_warning_states_the_remaining_days)
 {
     static const char *const cases[][2] = {
         {"certificate_days\t9\ncertificate_ended\t0\n",
@@ -187,7 +187,8 @@ Test(server_state, certificate_expiry_warning_states_the_remaining_days)
 }
 
 /* After a power outage, the other servers reject this server's connections. */
-Test(server_state, expired_certificate_is_reported_as_the_cause_of_no_quorum)
+Test(server_diagnosis,
+     expired_certificate_is_reported_as_the_cause_of_no_quorum)
 {
     struct server_state state;
 
@@ -202,7 +203,7 @@ Test(server_state, expired_certificate_is_reported_as_the_cause_of_no_quorum)
     cr_expect_not_null(strstr(state.advice, "renew the certificate"));
 }
 
-Test(server_state, a_disk_that_hangs_explains_why_a_server_does_not_serve)
+Test(server_diagnosis, a_disk_that_hangs_explains_why_a_server_does_not_serve)
 {
     struct server_state state;
 
@@ -214,7 +215,7 @@ Test(server_state, a_disk_that_hangs_explains_why_a_server_does_not_serve)
     cr_expect_str_eq(state.problem, "the disk is not responding");
 }
 
-Test(server_state, slow_disk_and_frequent_elections_cause_warnings)
+Test(server_diagnosis, slow_disk_and_frequent_elections_cause_warnings)
 {
     static const char *const cases[][2] = {
         {"sync_ms\t250\nlooks\t4\n", ""},
@@ -244,7 +245,7 @@ Test(server_state, slow_disk_and_frequent_elections_cause_warnings)
 
 /* Packaged servers are being joined into an ensemble, and one already has
  * data. */
-Test(server_state, only_the_server_with_data_is_advised_to_use_new_ensemble)
+Test(server_diagnosis, only_the_server_with_data_is_advised_to_use_new_ensemble)
 {
     static const char lost[] =
         "waits\ttoo many voters have lost their data: "
@@ -271,7 +272,7 @@ Test(server_state, only_the_server_with_data_is_advised_to_use_new_ensemble)
 
 /* Packaged servers are being joined into an ensemble, and one has not been
  * restarted yet. */
-Test(server_state, standalone_server_among_ensemble_members_is_a_problem)
+Test(server_diagnosis, standalone_server_among_ensemble_members_is_a_problem)
 {
     struct server_state states[2];
 
@@ -297,7 +298,7 @@ Test(server_state, standalone_server_among_ensemble_members_is_a_problem)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(server_state, advice_depends_on_the_wait_code_and_not_on_the_message)
+Test(server_diagnosis, advice_depends_on_the_wait_code_and_not_on_the_message)
 {
     struct server_state state;
 
@@ -309,7 +310,7 @@ Test(server_state, advice_depends_on_the_wait_code_and_not_on_the_message)
     cr_expect_not_null(strstr(state.advice, "start the missing servers"));
 }
 
-Test(server_state, an_unknown_wait_reason_is_shown_without_advice)
+Test(server_diagnosis, an_unknown_wait_reason_is_shown_without_advice)
 {
     static const char *const replies[] = {
         "waits\tany text\n", "wait_code\tfuture\nwait_message\tany text\n"};
@@ -324,7 +325,7 @@ Test(server_state, an_unknown_wait_reason_is_shown_without_advice)
     }
 }
 
-Test(server_state, recovery_is_not_recommended_while_a_quorum_exists)
+Test(server_diagnosis, recovery_is_not_recommended_while_a_quorum_exists)
 {
     static const char *const isolated[] = {
         "wait_code\tno_quorum\nwait_message\tno quorum\n",
@@ -352,7 +353,7 @@ Test(server_state, recovery_is_not_recommended_while_a_quorum_exists)
 }
 
 /* The command may be on the same side of a partition as the isolated server. */
-Test(server_state, recovery_is_not_recommended_for_unreachable_voters)
+Test(server_diagnosis, recovery_is_not_recommended_for_unreachable_voters)
 {
     struct server_state state;
 

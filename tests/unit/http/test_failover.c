@@ -47,7 +47,7 @@ static bool has_problem(size_t number, const char *text)
     return strstr(states[number - 1].problem, text) != NULL;
 }
 
-Test(failover, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
+Test(fault_tolerance, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3, ALL_OF_3).tolerated_failures, 1);
     for (size_t i = 0; i < 3; i++) {
@@ -55,7 +55,7 @@ Test(failover, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
     }
 }
 
-Test(failover, the_leader_counts_voters_that_did_not_reply)
+Test(fault_tolerance, the_leader_counts_voters_that_did_not_reply)
 {
     struct failover verdict = ASSESS(LEADER_OF_3, NULL, NULL);
 
@@ -67,13 +67,13 @@ Test(failover, the_leader_counts_voters_that_did_not_reply)
     cr_expect_eq(ASSESS("members_absent\t1\n", NULL, NULL).voters_up, 2);
 }
 
-Test(failover, the_tolerance_is_unknown_without_the_leader)
+Test(fault_tolerance, the_tolerance_is_unknown_without_the_leader)
 {
     cr_expect_eq(ASSESS(NULL, ALL_OF_3, ALL_OF_3).tolerated_failures,
                  STATE_UNKNOWN);
 }
 
-Test(failover, a_follower_whose_vote_does_not_count_is_a_problem)
+Test(fault_tolerance, a_follower_whose_vote_does_not_count_is_a_problem)
 {
     struct failover verdict =
         ASSESS(ALL_OF_3 "synced_voters\t1, 2\nvoters\t3\nvoters_up\t2\n"
@@ -86,7 +86,7 @@ Test(failover, a_follower_whose_vote_does_not_count_is_a_problem)
     cr_expect(has_problem(3, "does not count this server's vote"));
 }
 
-Test(failover, missing_peer_link_reduces_the_fault_tolerance_by_one)
+Test(fault_tolerance, missing_peer_link_reduces_the_fault_tolerance_by_one)
 {
     const char *leader = LEADER_OF_5, *cut = "connected_voters\t1, 2, 4, 5\n";
     struct failover verdict =
@@ -98,7 +98,7 @@ Test(failover, missing_peer_link_reduces_the_fault_tolerance_by_one)
     cr_expect(has_problem(4, "running voters: 3"));
 }
 
-Test(failover, missing_link_to_a_stopped_voter_is_not_a_problem)
+Test(fault_tolerance, missing_link_to_a_stopped_voter_is_not_a_problem)
 {
     const char *connected = "connected_voters\t1, 2\nmembers_absent\t1\n";
 
@@ -111,7 +111,7 @@ Test(failover, missing_link_to_a_stopped_voter_is_not_a_problem)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(failover, missing_links_of_older_servers_are_inferred_from_a_count)
+Test(fault_tolerance, missing_links_of_older_servers_are_inferred_from_a_count)
 {
     const char *replies[] = {"members_absent\t0\n", "members_absent\t1\n",
                              "members_absent\t1\n"};
@@ -123,14 +123,14 @@ Test(failover, missing_links_of_older_servers_are_inferred_from_a_count)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(failover, full_disk_reduces_the_fault_tolerance_by_one)
+Test(fault_tolerance, full_disk_reduces_the_fault_tolerance_by_one)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3 "disk_low\t1\n", ALL_OF_3)
                      .tolerated_failures,
                  0);
 }
 
-Test(failover, no_voter_can_be_stopped_while_all_disks_hang)
+Test(fault_tolerance, no_voter_can_be_stopped_while_all_disks_hang)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3 HANGS, ALL_OF_3 HANGS, ALL_OF_3 HANGS)
                      .tolerated_failures,
@@ -139,7 +139,7 @@ Test(failover, no_voter_can_be_stopped_while_all_disks_hang)
     cr_expect_str_eq(states[1].problem, "the disk is not responding");
 }
 
-Test(failover, a_disk_that_has_recovered_is_not_a_problem)
+Test(fault_tolerance, a_disk_that_has_recovered_is_not_a_problem)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3 "disk_sync_latency_ms\t0\n",
                         ALL_OF_3 "disk_sync_latency_ms\t9000\n", ALL_OF_3)
@@ -148,7 +148,7 @@ Test(failover, a_disk_that_has_recovered_is_not_a_problem)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(failover, a_voter_with_two_faults_is_subtracted_once)
+Test(fault_tolerance, a_voter_with_two_faults_is_subtracted_once)
 {
     cr_expect_eq(ASSESS(LEADER_OF_5, ALL_OF_5, ALL_OF_5,
                         "connected_voters\t1, 2, 3, 4\n",
@@ -157,7 +157,7 @@ Test(failover, a_voter_with_two_faults_is_subtracted_once)
                  1);
 }
 
-Test(failover, an_expired_certificate_is_a_problem)
+Test(fault_tolerance, an_expired_certificate_is_a_problem)
 {
     static const struct {
         const char *reply, *problem;

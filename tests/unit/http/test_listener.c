@@ -175,14 +175,14 @@ static void teardown(void)
     http_stop(http);
 }
 
-TestSuite(listener, .init = setup, .fini = teardown, .timeout = 60);
+TestSuite(http_listener, .init = setup, .fini = teardown, .timeout = 60);
 
 static bool says(const char *answer, const char *what)
 {
     return strstr(answer, what) != NULL;
 }
 
-Test(listener, keep_alive_and_pipelined_requests_are_answered_in_order)
+Test(http_listener, keep_alive_and_pipelined_requests_are_answered_in_order)
 {
     int fd = talk_connect(http);
     const char *answer;
@@ -207,7 +207,7 @@ Test(listener, keep_alive_and_pipelined_requests_are_answered_in_order)
     cr_expect_str_eq(strstr(answer, "\r\n\r\n"), "\r\n\r\n");
 }
 
-Test(listener, new_requests_do_not_wait_for_the_work_of_others)
+Test(http_listener, new_requests_do_not_wait_for_the_work_of_others)
 {
     int busy = talk_connect(http), fd;
 
@@ -220,7 +220,7 @@ Test(listener, new_requests_do_not_wait_for_the_work_of_others)
     close(busy);
 }
 
-Test(listener, chunked_request_bodies_are_accepted)
+Test(http_listener, chunked_request_bodies_are_accepted)
 {
     int fd = talk_connect(http);
 
@@ -232,7 +232,7 @@ Test(listener, chunked_request_bodies_are_accepted)
     cr_expect(says(talk_read_all(fd), " abc"));
 }
 
-Test(listener, invalid_and_cross_site_requests_get_the_right_error)
+Test(http_listener, invalid_and_cross_site_requests_get_the_right_error)
 {
     static const struct {
         const char *status, *request;
@@ -277,7 +277,7 @@ Test(listener, invalid_and_cross_site_requests_get_the_right_error)
 }
 
 /* The proxy sets the Host header to its own name for this listener. */
-Test(listener, same_origin_writes_are_accepted_behind_a_proxy)
+Test(http_listener, same_origin_writes_are_accepted_behind_a_proxy)
 {
     static const struct {
         const char *answer, *headers;
@@ -317,7 +317,7 @@ Test(listener, same_origin_writes_are_accepted_behind_a_proxy)
     }
 }
 
-Test(listener, response_can_be_posted_from_another_thread)
+Test(http_listener, response_can_be_posted_from_another_thread)
 {
     int fd = talk_connect(http);
 
@@ -345,7 +345,7 @@ static void end_kept(void *arg)
     sem_post(&happened);
 }
 
-Test(listener, handler_is_notified_when_a_streaming_client_disconnects)
+Test(http_listener, handler_is_notified_when_a_streaming_client_disconnects)
 {
     int fd = talk_connect(http);
 
@@ -359,7 +359,7 @@ Test(listener, handler_is_notified_when_a_streaming_client_disconnects)
     cr_assert_eq(sem_wait(&happened), 0);
 }
 
-Test(listener, large_stream_is_delivered_completely_with_backpressure)
+Test(http_listener, large_stream_is_delivered_completely_with_backpressure)
 {
     const char *body,
         *answer = talk(http, "GET /much HTTP/1.0\r\n" HOST "\r\n");
@@ -369,7 +369,7 @@ Test(listener, large_stream_is_delivered_completely_with_backpressure)
     cr_expect_eq(body[strlen(body) - 1], 'a' + 199 % 26);
 }
 
-Test(listener, stop_disconnects_unanswered_requests)
+Test(http_listener, stop_disconnects_unanswered_requests)
 {
     int fd = talk_connect(http);
 
@@ -381,7 +381,7 @@ Test(listener, stop_disconnects_unanswered_requests)
     cr_expect_str_eq(talk_read_all(fd), "");
 }
 
-Test(listener, open_reports_that_the_address_is_in_use)
+Test(http_listener, open_reports_that_the_address_is_in_use)
 {
     struct http_settings settings = {.address = "127.0.0.1",
                                      .port = http_port(http)};
@@ -393,7 +393,8 @@ Test(listener, open_reports_that_the_address_is_in_use)
     buf_deinit(&why);
 }
 
-Test(limits, oldest_idle_connection_is_evicted, .fini = teardown, .timeout = 60)
+Test(http_limits, oldest_idle_connection_is_evicted, .fini = teardown,
+     .timeout = 60)
 {
     int idle[2], fd;
 
@@ -411,7 +412,8 @@ Test(limits, oldest_idle_connection_is_evicted, .fini = teardown, .timeout = 60)
 }
 
 /* A new client arrives while the only connection is waiting for its handler. */
-Test(limits, answered_connection_is_evicted, .fini = teardown, .timeout = 60)
+Test(http_limits, answered_connection_is_evicted, .fini = teardown,
+     .timeout = 60)
 {
     int busy, fd;
 
@@ -441,7 +443,8 @@ static void expect_closed(int fd)
               errno);
 }
 
-Test(limits, incomplete_request_is_evicted, .fini = teardown, .timeout = 60)
+Test(http_limits, incomplete_request_is_evicted, .fini = teardown,
+     .timeout = 60)
 {
     static const char *const parts[] = {"GET / HTTP/1.1\r\nHo",
                                         "PUT / HTTP/1.1\r\n" HOST
@@ -457,7 +460,8 @@ Test(limits, incomplete_request_is_evicted, .fini = teardown, .timeout = 60)
     }
 }
 
-Test(limits, streams_get_half_of_the_slots, .fini = teardown, .timeout = 60)
+Test(http_limits, streams_get_half_of_the_slots, .fini = teardown,
+     .timeout = 60)
 {
     int fds[3];
 
@@ -475,7 +479,8 @@ Test(limits, streams_get_half_of_the_slots, .fini = teardown, .timeout = 60)
 
 /* Handlers may use three of the four connections. The last one is reserved for
  * health checks. */
-Test(limits, health_checks_have_a_spare_slot, .fini = teardown, .timeout = 60)
+Test(http_limits, health_checks_have_a_spare_slot, .fini = teardown,
+     .timeout = 60)
 {
     open_with((struct http_settings){.connections_max = 4});
     for (int i = 0; i < 3; i++) {
@@ -486,8 +491,8 @@ Test(limits, health_checks_have_a_spare_slot, .fini = teardown, .timeout = 60)
     cr_expect(says(talk(http, "GET /open HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
 }
 
-Test(limits, largest_memory_user_is_disconnected_at_the_limit, .fini = teardown,
-     .timeout = 60)
+Test(http_limits, largest_memory_user_is_disconnected_at_the_limit,
+     .fini = teardown, .timeout = 60)
 {
     struct http_request *hoarded;
     int greedy, modest;
@@ -511,8 +516,8 @@ Test(limits, largest_memory_user_is_disconnected_at_the_limit, .fini = teardown,
     cr_expect(says(talk(http, "GET / HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
 }
 
-Test(limits, body_limit_counts_only_bytes_that_have_arrived, .fini = teardown,
-     .timeout = 60)
+Test(http_limits, body_limit_counts_only_bytes_that_have_arrived,
+     .fini = teardown, .timeout = 60)
 {
     int fd;
 
@@ -577,7 +582,8 @@ static void ask_by_tls(const struct certificate *own,
     (void)close(fd);
 }
 
-Test(limits, one_port_serves_http_and_https, .fini = teardown, .timeout = 60)
+Test(http_limits, one_port_serves_http_and_https, .fini = teardown,
+     .timeout = 60)
 {
     struct certificate authority, server, client;
     struct tls_settings settings = {.server = true, .peer = TLS_PEER_MAY};
@@ -608,7 +614,7 @@ Test(limits, one_port_serves_http_and_https, .fini = teardown, .timeout = 60)
     (void)unlink(client.file);
 }
 
-Test(limits, idle_connection_is_closed, .fini = teardown, .timeout = 60)
+Test(http_limits, idle_connection_is_closed, .fini = teardown, .timeout = 60)
 {
     int fd;
 

@@ -21,7 +21,7 @@ static int parse(const char *request)
     return status;
 }
 
-Test(parse, method_path_query_and_headers_are_parsed)
+Test(http_parse, method_path_query_and_headers_are_parsed)
 {
     cr_assert_eq(parse("POST /v1/a%2fb%C3%A4+c?x=1+2&flag&y=%26%3D HTTP/1.1\r\n"
                        "hOST: a:8080\r\nContent-Length:  12 \r\n\r\n"),
@@ -38,7 +38,7 @@ Test(parse, method_path_query_and_headers_are_parsed)
     cr_expect(head.keep_alive);
 }
 
-Test(parse, http_1_0_and_connection_close_disable_keep_alive)
+Test(http_parse, http_1_0_and_connection_close_disable_keep_alive)
 {
     cr_assert_eq(parse("GET / HTTP/1.0\r\n\r\n"), 0);
     cr_expect_not(head.keep_alive);
@@ -51,7 +51,7 @@ Test(parse, http_1_0_and_connection_close_disable_keep_alive)
     cr_expect_str_eq(head.path, "/b");
 }
 
-Test(parse, malformed_or_ambiguous_requests_are_rejected)
+Test(http_parse, malformed_or_ambiguous_requests_are_rejected)
 {
     static const struct {
         int status;
@@ -102,7 +102,7 @@ static int take(const char *bytes, size_t first, struct buf *body)
     return used < 0 ? (int)used : chunks.done;
 }
 
-Test(parse, chunked_body_is_decoded_when_split_at_any_byte)
+Test(http_parse, chunked_body_is_decoded_when_split_at_any_byte)
 {
     static const char bytes[] =
         "5;x=y\r\nhello\r\nA \r\n, world, 1\r\n0\r\nTrailer: a\r\n\r\n";
@@ -116,7 +116,7 @@ Test(parse, chunked_body_is_decoded_when_split_at_any_byte)
     buf_deinit(&body);
 }
 
-Test(parse, malformed_chunks_are_rejected)
+Test(http_parse, malformed_chunks_are_rejected)
 {
     static const char *const cases[] = {
         "x\r\n", "\r\n", "1\r\nab\r\n", "1\r\na\n\n", "123456789\r\n", "-1\r\n",

@@ -37,7 +37,7 @@ static void teardown(void)
     mem_free(message);
 }
 
-TestSuite(blocking, .init = setup, .fini = teardown);
+TestSuite(blocking_io, .init = setup, .fini = teardown);
 
 static struct tls_stream *start_tls(const struct tls_settings *settings, int fd)
 {
@@ -104,18 +104,18 @@ static void expect_transfer(void)
     buf_deinit(&received);
 }
 
-Test(blocking, transfers_a_long_message_in_plaintext)
+Test(blocking_io, transfers_a_long_message_in_plaintext)
 {
     expect_transfer();
 }
 
-Test(blocking, transfers_a_long_message_with_tls)
+Test(blocking_io, transfers_a_long_message_with_tls)
 {
     use_tls();
     expect_transfer();
 }
 
-Test(blocking, times_out_if_the_peer_is_silent)
+Test(blocking_io, times_out_if_the_peer_is_silent)
 {
     struct wait_limit until = {.deadline_ms = clock_monotonic_ms() + 1,
                                .timeout_ms = -1,
@@ -129,7 +129,7 @@ Test(blocking, times_out_if_the_peer_is_silent)
         ERR_BUSY);
 }
 
-Test(blocking, can_be_cancelled)
+Test(blocking_io, can_be_cancelled)
 {
     struct wait_limit limit = {.timeout_ms = -1, .stop_fd = eventfd(1, 0)};
     uint8_t byte;
@@ -138,7 +138,7 @@ Test(blocking, can_be_cancelled)
     (void)close(limit.stop_fd);
 }
 
-Test(blocking, reports_a_closed_peer_without_sigpipe)
+Test(blocking_io, reports_a_closed_peer_without_sigpipe)
 {
     const char *text;
     int err;
@@ -151,7 +151,7 @@ Test(blocking, reports_a_closed_peer_without_sigpipe)
     cr_expect_str_eq(text, errno_text(EPIPE));
 }
 
-Test(blocking, distinguishes_a_slow_handshake_from_a_failed_one)
+Test(blocking_io, distinguishes_a_slow_handshake_from_a_failed_one)
 {
     static const char reply[] = "HTTP/1.1 400 Bad Request\r\n\r\n";
 

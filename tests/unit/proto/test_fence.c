@@ -16,7 +16,7 @@ static void end(void)
     arena_destroy(arena);
 }
 
-TestSuite(proto_fence, .init = begin, .fini = end);
+TestSuite(proto_subtree_acl, .init = begin, .fini = end);
 
 static bool reads_back(struct slice path, enum fence_kind kind)
 {
@@ -29,7 +29,7 @@ static bool reads_back(struct slice path, enum fence_kind kind)
            slice_equal(read, path) && read_kind == kind;
 }
 
-Test(proto_fence, znode_name_is_the_percent_encoded_path)
+Test(proto_subtree_acl, znode_name_is_the_percent_encoded_path)
 {
     static const char *const paths[] = {
         "/", "/a/b", "/%2F", "/%", "/try:x", "/k\xc3\xa4se", "/zookeepers"};
@@ -43,7 +43,7 @@ Test(proto_fence, znode_name_is_the_percent_encoded_path)
     }
 }
 
-Test(proto_fence, non_canonical_names_and_reserved_paths_are_rejected)
+Test(proto_subtree_acl, non_canonical_names_and_reserved_paths_are_rejected)
 {
     static const char *const names[] = {
         "",           "shop",         "%2fshop",
@@ -60,7 +60,7 @@ Test(proto_fence, non_canonical_names_and_reserved_paths_are_rejected)
     }
 }
 
-Test(proto_fence, path_over_the_length_limit_is_rejected)
+Test(proto_subtree_acl, path_over_the_length_limit_is_rejected)
 {
     uint8_t path[FENCE_PATH_MAX + 1];
 

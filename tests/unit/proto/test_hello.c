@@ -21,7 +21,7 @@ static void tear_down(void)
     buf_deinit(&bytes);
 }
 
-TestSuite(proto_hello, .init = set_up, .fini = tear_down);
+TestSuite(proto_peer_handshake, .init = set_up, .fini = tear_down);
 
 static struct hello sample(void)
 {
@@ -63,7 +63,7 @@ static int decode_body(struct slice body)
     return decode(&hello);
 }
 
-Test(proto_hello, message_round_trips)
+Test(proto_peer_handshake, message_round_trips)
 {
     struct hello in = sample(), out;
 
@@ -79,7 +79,7 @@ Test(proto_hello, message_round_trips)
     cr_assert(slice_is_absent(out.refused));
 }
 
-Test(proto_hello, refusal_reason_round_trips)
+Test(proto_peer_handshake, refusal_reason_round_trips)
 {
     struct hello in = sample(), out;
     char text[HELLO_REFUSED_MAX];
@@ -97,7 +97,7 @@ Test(proto_hello, refusal_reason_round_trips)
     cr_assert_not(slice_is_absent(out.refused));
 }
 
-Test(proto_hello, nonce_and_authentication_proofs_round_trip)
+Test(proto_peer_handshake, nonce_and_authentication_proofs_round_trip)
 {
     struct hello in = sample(), out;
     uint8_t random[HELLO_PROOFS_MAX * HELLO_PROOF_SIZE];
@@ -118,7 +118,7 @@ Test(proto_hello, nonce_and_authentication_proofs_round_trip)
     cr_assert(slice_equal(out.proofs, in.proofs));
 }
 
-Test(proto_hello, host_names_round_trip_if_they_fit)
+Test(proto_peer_handshake, host_names_round_trip_if_they_fit)
 {
     char host[HELLO_CALLED_MAX];
     uint8_t proofs[HELLO_PROOFS_MAX * HELLO_PROOF_SIZE] = {0};
@@ -146,7 +146,7 @@ Test(proto_hello, host_names_round_trip_if_they_fit)
     }
 }
 
-Test(proto_hello, wire_encoding_is_stable)
+Test(proto_peer_handshake, wire_encoding_is_stable)
 {
     /* Every protocol version reads these bytes, so they must never change. */
     static const uint8_t wanted[] = {'C', 'R',  'L', 'p',  0x08, 1,    0x10,
@@ -163,7 +163,7 @@ Test(proto_hello, wire_encoding_is_stable)
                  crc32c(0, slice_make(wanted, sizeof(wanted))));
 }
 
-Test(proto_hello, every_bit_flip_is_detected)
+Test(proto_peer_handshake, every_bit_flip_is_detected)
 {
     struct hello in = sample(), out;
 
@@ -176,7 +176,7 @@ Test(proto_hello, every_bit_flip_is_detected)
     cr_assert_eq(decode(&out), 0);
 }
 
-Test(proto_hello, truncated_message_is_rejected)
+Test(proto_peer_handshake, truncated_message_is_rejected)
 {
     struct hello in = sample(), out;
 
@@ -187,7 +187,7 @@ Test(proto_hello, truncated_message_is_rejected)
     }
 }
 
-Test(proto_hello, invalid_field_values_are_rejected)
+Test(proto_peer_handshake, invalid_field_values_are_rejected)
 {
     static const char cluster[] = "\x08\1\x10\2\x18\1\x20\3\x28\1\x32\2xy";
     static const char text[] = "\x08\1\x10\2\x18\1\x20\3\x28\1\x3a\x81\1";
@@ -234,7 +234,7 @@ Test(proto_hello, invalid_field_values_are_rejected)
 }
 
 /* Receivers use the sender's ID as an index into tables. */
-Test(proto_hello, sender_must_be_a_valid_server_id)
+Test(proto_peer_handshake, sender_must_be_a_valid_server_id)
 {
     cr_assert_eq(decode_body(SLICE_LITERAL("\x08\1\x10\2\x18\1\x20\0\x28\1")),
                  ERR_MALFORMED);
@@ -245,7 +245,7 @@ Test(proto_hello, sender_must_be_a_valid_server_id)
         ERR_MALFORMED);
 }
 
-Test(proto_hello, highest_common_version_is_negotiated)
+Test(proto_peer_handshake, highest_common_version_is_negotiated)
 {
     struct hello a = sample(), b = sample();
 

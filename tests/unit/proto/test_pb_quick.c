@@ -21,7 +21,7 @@ static void tear_down(void)
     buf_deinit(&bytes);
 }
 
-TestSuite(proto_pb_quick, .init = set_up, .fini = tear_down);
+TestSuite(proto_fast_protobuf, .init = set_up, .fini = tear_down);
 
 static void expect_packed(const ProtobufCMessage *message, struct slice wanted)
 {
@@ -32,7 +32,7 @@ static void expect_packed(const ProtobufCMessage *message, struct slice wanted)
     cr_assert(slice_equal(slice_make(packed, size), wanted));
 }
 
-Test(proto_pb_quick, transaction_encoding_matches_protobuf_c)
+Test(proto_fast_protobuf, transaction_encoding_matches_protobuf_c)
 {
     size_t count;
     const struct txn *samples = sample_txns(&count);
@@ -49,7 +49,7 @@ Test(proto_pb_quick, transaction_encoding_matches_protobuf_c)
     }
 }
 
-Test(proto_pb_quick, znode_encoding_matches_protobuf_c)
+Test(proto_fast_protobuf, znode_encoding_matches_protobuf_c)
 {
     size_t count;
     const struct znode_record *samples = sample_znodes(&count);
@@ -92,7 +92,7 @@ static bool expect_same_reading(struct slice from)
     return true;
 }
 
-Test(proto_pb_quick, fast_decoder_agrees_with_protobuf_c)
+Test(proto_fast_protobuf, fast_decoder_agrees_with_protobuf_c)
 {
     size_t count, read = 0;
     const struct txn *samples = sample_txns(&count);

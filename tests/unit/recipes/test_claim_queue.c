@@ -5,7 +5,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-Test(claim_line, kazoo_and_curator_znode_names_are_parsed)
+Test(lock_queue, kazoo_and_curator_znode_names_are_parsed)
 {
     static const struct {
         const char *name;
@@ -38,7 +38,7 @@ Test(claim_line, kazoo_and_curator_znode_names_are_parsed)
     }
 }
 
-Test(claim_line, unrecognized_names_are_not_contenders)
+Test(lock_queue, unrecognized_names_are_not_contenders)
 {
     static const char *const names[] = {
         "",
@@ -61,7 +61,7 @@ Test(claim_line, unrecognized_names_are_not_contenders)
     }
 }
 
-Test(claim_line, sequence_numbers_stay_ordered_past_int32_max)
+Test(lock_queue, sequence_numbers_stay_ordered_past_int32_max)
 {
     /* After INT32_MAX, ZooKeeper's numbers wrap around to negative values,
      * whereas Corral's numbers keep increasing. */
@@ -88,7 +88,7 @@ static const char *wait_for(const char *own, bool *found)
     return lock_queue_predecessor(names, COUNT(names), own, found);
 }
 
-Test(claim_line, a_writer_waits_for_its_immediate_predecessor)
+Test(lock_queue, a_writer_waits_for_its_immediate_predecessor)
 {
     bool found;
 
@@ -99,7 +99,7 @@ Test(claim_line, a_writer_waits_for_its_immediate_predecessor)
     cr_expect(found);
 }
 
-Test(claim_line, a_reader_waits_for_the_last_writer_before_it)
+Test(lock_queue, a_reader_waits_for_the_last_writer_before_it)
 {
     bool found;
 
@@ -112,7 +112,7 @@ Test(claim_line, a_reader_waits_for_the_last_writer_before_it)
     cr_expect(found);
 }
 
-Test(claim_line, missing_contender_is_reported_as_not_found)
+Test(lock_queue, missing_contender_is_reported_as_not_found)
 {
     bool found;
 
@@ -120,7 +120,7 @@ Test(claim_line, missing_contender_is_reported_as_not_found)
     cr_expect_not(found);
 }
 
-Test(claim_line, queue_order_survives_sequence_number_wraparound)
+Test(lock_queue, queue_order_survives_sequence_number_wraparound)
 {
     static const char *const names[] = {
         "d__lock__-2147483647", "b__lock__2147483647", "c__lock__-2147483648",
@@ -139,7 +139,7 @@ Test(claim_line, queue_order_survives_sequence_number_wraparound)
 
 #define PAIR_ID "f0000000000000000000000100000002"
 
-Test(claim_line, kazoo_and_curator_znode_pair_counts_as_one_contender)
+Test(lock_queue, kazoo_and_curator_znode_pair_counts_as_one_contender)
 {
     static const char *const names[] = {
         PAIR_ID "__lock__0000000006", PAIR_ID "-lock-0000000005",
@@ -156,7 +156,7 @@ Test(claim_line, kazoo_and_curator_znode_pair_counts_as_one_contender)
     cr_expect_null(lock_queue_first(names + 4, 1));
 }
 
-Test(claim_line, overflowed_numbers_are_ambiguous)
+Test(lock_queue, overflowed_numbers_are_ambiguous)
 {
     static const char *const names[] = {
         "a__lock__2147483646",      "b__lock__2147483648",

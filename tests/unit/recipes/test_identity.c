@@ -26,7 +26,7 @@ static bool is_own(const char *line, const char *program)
     return ends_with(line, end) && line[0] != '@';
 }
 
-Test(identity, names_the_process_and_its_program)
+Test(process_identity, names_the_process_and_its_program)
 {
     char *own = recipe_describe_process(NULL);
     char *other = recipe_describe_process("/opt/jobs/nightly.sh");
@@ -37,7 +37,7 @@ Test(identity, names_the_process_and_its_program)
     mem_free(other);
 }
 
-Test(identity, forked_child_is_described_with_its_own_pid)
+Test(process_identity, forked_child_is_described_with_its_own_pid)
 {
     pid_t child = fork();
     int status = 0;
@@ -51,7 +51,7 @@ Test(identity, forked_child_is_described_with_its_own_pid)
     cr_expect_eq(status, 0);
 }
 
-Test(identity, control_characters_and_invalid_utf8_are_replaced)
+Test(process_identity, control_characters_and_invalid_utf8_are_replaced)
 {
     static const char *const names[][2] = {
         {"a\nb\x1b[2J", " a?b?[2J"},
@@ -68,7 +68,7 @@ Test(identity, control_characters_and_invalid_utf8_are_replaced)
     }
 }
 
-Test(identity, user_without_a_name_is_shown_as_a_uid)
+Test(process_identity, user_without_a_name_is_shown_as_a_uid)
 {
     char *line;
 

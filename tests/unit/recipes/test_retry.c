@@ -56,7 +56,7 @@ static void throttle(struct fake *fake)
     fake_code(fake, fake_expect(fake, ZK_OP_EXISTS).xid, ZK_THROTTLED_OP);
 }
 
-Test(retry, request_is_retried_after_throttling_and_connection_loss)
+Test(recipe_retry, request_is_retried_after_throttling_and_connection_loss)
 {
     struct probe probe = {.sent = 0};
     struct fake fake;
@@ -76,7 +76,7 @@ Test(retry, request_is_retried_after_throttling_and_connection_loss)
     fake_finish(&fake);
 }
 
-Test(retry, stopped_request_is_not_retried_and_gets_no_callback)
+Test(recipe_retry, stopped_request_is_not_retried_and_gets_no_callback)
 {
     struct probe probe = {.sent = 0};
     struct call after = {.count = 0};
@@ -98,7 +98,7 @@ Test(retry, stopped_request_is_not_retried_and_gets_no_callback)
     fake_finish(&fake);
 }
 
-Test(retry, closing_the_client_aborts_the_backoff)
+Test(recipe_retry, closing_the_client_aborts_the_backoff)
 {
     struct probe probe = {.sent = 0};
     struct fake fake;
@@ -172,7 +172,7 @@ static void expect_too_long(struct fake *fake, const struct verdict *verdict)
         strstr(verdict->reason, "may exceed the server's jute.maxbuffer: 11"));
 }
 
-Test(retry, oversized_request_fails_after_limited_retries)
+Test(recipe_retry, oversized_request_fails_after_limited_retries)
 {
     struct verdict verdict;
     struct fake fake;
@@ -186,7 +186,7 @@ Test(retry, oversized_request_fails_after_limited_retries)
     fake_finish(&fake);
 }
 
-Test(retry, oversized_znode_creation_fails_after_limited_retries)
+Test(recipe_retry, oversized_znode_creation_fails_after_limited_retries)
 {
     const struct corral_result contents = {.data = large,
                                            .data_len = sizeof(large)};

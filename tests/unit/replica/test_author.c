@@ -33,7 +33,7 @@ static void end(void)
     arena_destroy(arena);
 }
 
-TestSuite(replica_who, .init = begin, .fini = end);
+TestSuite(replica_author, .init = begin, .fini = end);
 
 /* Returns the authors of the transactions since the last call, separated by
  * "|". */
@@ -81,7 +81,7 @@ static void set(void)
     rig_ask(rig, client, request_set("/", "", -1));
 }
 
-Test(replica_who, author_is_recorded_once_per_zxid_window)
+Test(replica_author, author_is_recorded_once_per_zxid_window)
 {
     lead();
     set();
@@ -97,7 +97,7 @@ Test(replica_who, author_is_recorded_once_per_zxid_window)
     expect(HERE "|-");
 }
 
-Test(replica_who, author_is_recorded_on_the_first_actual_change)
+Test(replica_author, author_is_recorded_on_the_first_actual_change)
 {
     struct client_request check = request_delete("/", -1);
 
@@ -111,7 +111,7 @@ Test(replica_who, author_is_recorded_on_the_first_actual_change)
     expect("-|" HERE);
 }
 
-Test(replica_who, author_is_recorded_again_after_authentication)
+Test(replica_author, author_is_recorded_again_after_authentication)
 {
     lead();
     set();
@@ -124,7 +124,7 @@ Test(replica_who, author_is_recorded_again_after_authentication)
 }
 
 /* The new connection has as many ids as the old one. */
-Test(replica_who, author_is_recorded_again_after_a_reconnect)
+Test(replica_author, author_is_recorded_again_after_a_reconnect)
 {
     lead();
     rig_ask(rig, client, request_auth("digest", "bob:secret"));
@@ -136,7 +136,7 @@ Test(replica_who, author_is_recorded_again_after_a_reconnect)
     expect(HERE " digest:bob|" HERE " digest:eve");
 }
 
-Test(replica_who, author_of_a_forwarded_write_is_the_original_client)
+Test(replica_author, author_of_a_forwarded_write_is_the_original_client)
 {
     uint64_t id;
 
@@ -150,7 +150,7 @@ Test(replica_who, author_of_a_forwarded_write_is_the_original_client)
     expect("10.0.0.1|-");
 }
 
-Test(replica_who, every_write_of_a_local_session_records_its_author)
+Test(replica_author, every_write_of_a_local_session_records_its_author)
 {
     rig->config.local_sessions = true;
     lead();
@@ -164,7 +164,7 @@ Test(replica_who, every_write_of_a_local_session_records_its_author)
     expect(HERE "|" HERE "|10.0.0.1|10.0.0.1");
 }
 
-Test(replica_who, session_close_records_its_author_but_expiry_does_not)
+Test(replica_author, session_close_records_its_author_but_expiry_does_not)
 {
     struct client_request end_other = {.op = ZK_OP_END_SESSION};
 
@@ -181,7 +181,7 @@ Test(replica_who, session_close_records_its_author_but_expiry_does_not)
     expect("-");
 }
 
-Test(replica_who, both_records_of_a_membership_change_have_an_author)
+Test(replica_author, both_records_of_a_membership_change_have_an_author)
 {
     rig->config.members_text = SLICE_LITERAL(
         "server.1=a:1:2:participant;3\nserver.2=b:1:2:participant;3\n"
@@ -204,7 +204,7 @@ static struct zk_auth id_of(const char *scheme, const char *id)
                             .id = slice_from_text(id)};
 }
 
-Test(replica_who, author_names_are_escaped_to_prevent_spoofing)
+Test(replica_author, author_names_are_escaped_to_prevent_spoofing)
 {
     struct zk_auth ids[] = {
         id_of("ip", "::1"),
@@ -216,7 +216,7 @@ Test(replica_who, author_names_are_escaped_to_prevent_spoofing)
         "::1 x509:CN=a b%2CO=c,digest:a%2Csasl%25%0A%C2%9B%FF\xc3\xa4"));
 }
 
-Test(replica_who, long_author_is_truncated_at_a_character_boundary)
+Test(replica_author, long_author_is_truncated_at_a_character_boundary)
 {
     static const char *const characters[] = {"\xe2\x82\xac", ","};
     struct buf name = {0};

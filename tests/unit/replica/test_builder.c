@@ -83,7 +83,7 @@ static struct snapshot_builder *pass_on(struct snapshot_builder *copy,
     return other;
 }
 
-Test(copy, chunked_snapshot_round_trips_with_the_same_digests)
+Test(replica_tree_builder, chunked_snapshot_round_trips_with_the_same_digests)
 {
     struct snapshot_builder *first = make(), *second, *third;
     struct marker_record marker = {0}, again = {0};
@@ -103,7 +103,7 @@ Test(copy, chunked_snapshot_round_trips_with_the_same_digests)
 }
 
 /* A fuzzy snapshot may already contain the effects of some transactions. */
-Test(copy, replaying_already_applied_transactions_is_harmless)
+Test(replica_tree_builder, replaying_already_applied_transactions_is_harmless)
 {
     struct snapshot_builder *copy = make(), *other;
     struct marker_record marker = {0};

@@ -19,7 +19,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_ahead, .init = begin, .fini = end);
+TestSuite(replica_client_ahead, .init = begin, .fini = end);
 
 /* Reconnects the client with a zxid that is `by` ahead of the server's zxid. */
 static void resume_ahead(struct test_client *client, uint32_t by)
@@ -54,7 +54,7 @@ static void deliver_close(uint64_t session_id)
 /* This happens after a backup was restored. If the session stayed open, its
  * ephemeral znodes would remain although the client believes that they are
  * gone. */
-Test(replica_ahead, resuming_with_a_lost_zxid_closes_the_session)
+Test(replica_client_ahead, resuming_with_a_lost_zxid_closes_the_session)
 {
     struct test_client *client, *other;
 
@@ -95,7 +95,7 @@ static void resume_with_zxid(struct test_client *client, zxid_t zxid)
     rig_settle(rig);
 }
 
-Test(replica_ahead, a_lost_zxid_is_detected_after_later_transactions)
+Test(replica_client_ahead, a_lost_zxid_is_detected_after_later_transactions)
 {
     struct test_client *client;
     zxid_t lost;
@@ -111,7 +111,7 @@ Test(replica_ahead, a_lost_zxid_is_detected_after_later_transactions)
     cr_assert_eq(rig_view(rig).sessions, 1);
 }
 
-Test(replica_ahead, a_lost_zxid_of_an_earlier_session_is_ignored)
+Test(replica_client_ahead, a_lost_zxid_of_an_earlier_session_is_ignored)
 {
     struct test_client *client;
     zxid_t lost;
@@ -124,7 +124,7 @@ Test(replica_ahead, a_lost_zxid_of_an_earlier_session_is_ignored)
     rig_expect(client, "session 10000\n");
 }
 
-Test(replica_ahead, an_unknown_session_is_expired_and_the_log_says_why)
+Test(replica_client_ahead, an_unknown_session_is_expired_and_the_log_says_why)
 {
     struct test_client *client;
 
@@ -138,7 +138,7 @@ Test(replica_ahead, an_unknown_session_is_expired_and_the_log_says_why)
     rig_expect_log(rig, "seen=0x700000007");
 }
 
-Test(replica_ahead, a_wrong_password_does_not_close_the_session)
+Test(replica_client_ahead, a_wrong_password_does_not_close_the_session)
 {
     struct test_client *client;
 
@@ -152,7 +152,7 @@ Test(replica_ahead, a_wrong_password_does_not_close_the_session)
 }
 
 /* kazoo keeps its zxid when its session has expired. */
-Test(replica_ahead, a_client_that_is_ahead_can_open_a_new_session)
+Test(replica_client_ahead, a_client_that_is_ahead_can_open_a_new_session)
 {
     struct test_client *client;
 
@@ -165,7 +165,7 @@ Test(replica_ahead, a_client_that_is_ahead_can_open_a_new_session)
 }
 
 /* The loss is not certain until a quorum has confirmed the leader. */
-Test(replica_ahead, a_leader_without_a_quorum_does_not_close_the_session)
+Test(replica_client_ahead, a_leader_without_a_quorum_does_not_close_the_session)
 {
     struct test_client *client;
 
@@ -181,7 +181,8 @@ Test(replica_ahead, a_leader_without_a_quorum_does_not_close_the_session)
     cr_assert_eq(rig_view(rig).sessions, 1);
 }
 
-Test(replica_ahead, a_learner_that_is_behind_serves_when_it_has_caught_up)
+Test(replica_client_ahead,
+     a_learner_that_is_behind_serves_when_it_has_caught_up)
 {
     struct test_client *client;
     struct txn txn;
@@ -200,7 +201,7 @@ Test(replica_ahead, a_learner_that_is_behind_serves_when_it_has_caught_up)
     rig_expect(client, "session 8000\n");
 }
 
-Test(replica_ahead, a_learner_asks_the_leader_to_close_the_session)
+Test(replica_client_ahead, a_learner_asks_the_leader_to_close_the_session)
 {
     struct test_client *client;
 
@@ -219,7 +220,7 @@ Test(replica_ahead, a_learner_asks_the_leader_to_close_the_session)
 }
 
 /* The session was closed by another request in the meantime. */
-Test(replica_ahead, a_refused_close_is_answered_as_expired)
+Test(replica_client_ahead, a_refused_close_is_answered_as_expired)
 {
     struct test_client *client;
     uint64_t asked;
@@ -237,7 +238,7 @@ Test(replica_ahead, a_refused_close_is_answered_as_expired)
     rig_expect(client, "refused\n");
 }
 
-Test(replica_ahead, losing_the_leader_disconnects_but_keeps_the_session)
+Test(replica_client_ahead, losing_the_leader_disconnects_but_keeps_the_session)
 {
     struct test_client *client;
 

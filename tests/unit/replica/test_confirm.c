@@ -22,7 +22,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_confirm, .init = begin, .fini = end);
+TestSuite(replica_session_confirmation, .init = begin, .fini = end);
 
 static void send_ping(struct test_client *client)
 {
@@ -88,7 +88,8 @@ static uint8_t ask_as_learner(uint64_t from, uint64_t session,
     return blob_bytes(peers.payloads[PEER_CONFIRM_REPLY]).ptr[0];
 }
 
-Test(replica_confirm, the_leader_confirms_a_session_only_with_a_quorum)
+Test(replica_session_confirmation,
+     the_leader_confirms_a_session_only_with_a_quorum)
 {
     struct test_client *client = lead_with_client();
 
@@ -102,7 +103,8 @@ Test(replica_confirm, the_leader_confirms_a_session_only_with_a_quorum)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, a_repeated_batch_does_not_wait_for_a_later_round)
+Test(replica_session_confirmation,
+     a_repeated_batch_does_not_wait_for_a_later_round)
 {
     struct test_client *client = lead_with_client();
 
@@ -116,7 +118,8 @@ Test(replica_confirm, a_repeated_batch_does_not_wait_for_a_later_round)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, confirmation_does_not_wait_for_pending_writes)
+Test(replica_session_confirmation,
+     confirmation_does_not_wait_for_pending_writes)
 {
     struct test_client *client = lead_with_client();
 
@@ -131,7 +134,8 @@ Test(replica_confirm, confirmation_does_not_wait_for_pending_writes)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, no_ping_round_if_the_requester_completes_a_quorum)
+Test(replica_session_confirmation,
+     no_ping_round_if_the_requester_completes_a_quorum)
 {
     uint64_t session, number;
 
@@ -142,7 +146,8 @@ Test(replica_confirm, no_ping_round_if_the_requester_completes_a_quorum)
     cr_assert_eq(peers.last[PEER_CONFIRM_REPLY].confirm.number, number);
 }
 
-Test(replica_confirm, only_the_owner_of_an_open_session_is_confirmed)
+Test(replica_session_confirmation,
+     only_the_owner_of_an_open_session_is_confirmed)
 {
     uint64_t session;
 
@@ -162,7 +167,8 @@ Test(replica_confirm, only_the_owner_of_an_open_session_is_confirmed)
     cr_assert_eq(ask_as_learner(1, session, ATTACHMENT), 0);
 }
 
-Test(replica_confirm, a_follower_relays_the_result_of_its_own_batch)
+Test(replica_session_confirmation,
+     a_follower_relays_the_result_of_its_own_batch)
 {
     struct test_client *client = follow_with_client();
     uint64_t number;
@@ -180,7 +186,7 @@ Test(replica_confirm, a_follower_relays_the_result_of_its_own_batch)
     rig_expect(client, "unconfirmed\n");
 }
 
-Test(replica_confirm, a_pending_ping_goes_to_the_next_leader)
+Test(replica_session_confirmation, a_pending_ping_goes_to_the_next_leader)
 {
     struct test_client *client = follow_with_client();
     uint64_t number;
@@ -195,7 +201,7 @@ Test(replica_confirm, a_pending_ping_goes_to_the_next_leader)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, an_unanswered_batch_is_repeated)
+Test(replica_session_confirmation, an_unanswered_batch_is_repeated)
 {
     struct test_client *client = follow_with_client();
     uint64_t number;
@@ -211,7 +217,8 @@ Test(replica_confirm, an_unanswered_batch_is_repeated)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_confirm, no_confirmation_is_requested_from_an_older_leader)
+Test(replica_session_confirmation,
+     no_confirmation_is_requested_from_an_older_leader)
 {
     struct test_client *client;
 
@@ -223,7 +230,7 @@ Test(replica_confirm, no_confirmation_is_requested_from_an_older_leader)
     cr_assert_null(peers.payloads[PEER_CONFIRM]);
 }
 
-Test(replica_confirm, a_connection_has_at_most_one_pending_ping)
+Test(replica_session_confirmation, a_connection_has_at_most_one_pending_ping)
 {
     struct test_client *client = lead_with_client();
 
@@ -256,21 +263,24 @@ static int64_t closed_after_ms(int32_t timeout_ms)
     return rig->now_ms - since_ms;
 }
 
-Test(replica_confirm, leader_silence_drops_clients_within_a_third_of_timeout)
+Test(replica_session_confirmation,
+     leader_silence_drops_clients_within_a_third_of_timeout)
 {
     int64_t ms = closed_after_ms(4000);
 
     cr_assert(ms > 1000 && ms <= 4000 / 3, "%d ms", (int)ms);
 }
 
-Test(replica_confirm, long_session_disconnects_after_four_leader_timeouts)
+Test(replica_session_confirmation,
+     long_session_disconnects_after_four_leader_timeouts)
 {
     int64_t ms = closed_after_ms(30000);
 
     cr_assert(ms > 2800 && ms <= 2900, "%d ms", (int)ms);
 }
 
-Test(replica_confirm, a_long_leader_timeout_does_not_delay_the_disconnect)
+Test(replica_session_confirmation,
+     a_long_leader_timeout_does_not_delay_the_disconnect)
 {
     rig->config.zab.ticks_leader_timeout = 500;
     cr_assert_leq(closed_after_ms(4000), 4000 / 3);

@@ -23,7 +23,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_lazy, .init = begin, .fini = end);
+TestSuite(replica_delayed_commit, .init = begin, .fini = end);
 
 static void say_lazy(uint64_t from, bool lazy)
 {
@@ -52,7 +52,7 @@ static void create(uint64_t origin_request, const char *path)
     peers_settle(&peers);
 }
 
-Test(replica_lazy, commit_is_sent_at_once_only_where_a_client_waits)
+Test(replica_delayed_commit, commit_is_sent_at_once_only_where_a_client_waits)
 {
     lead();
     create(101, "/a");
@@ -61,7 +61,7 @@ Test(replica_lazy, commit_is_sent_at_once_only_where_a_client_waits)
     peers_expect_order(&peers, "2 commit z2\n12 propose z3 x1\n1 commit z3\n");
 }
 
-Test(replica_lazy, a_commit_does_not_wait_when_writes_are_rare)
+Test(replica_delayed_commit, a_commit_does_not_wait_when_writes_are_rare)
 {
     lead();
     create(101, "/a");
@@ -75,7 +75,7 @@ Test(replica_lazy, a_commit_does_not_wait_when_writes_are_rare)
     peers_expect_order(&peers, "12 propose z4 x1\n1 commit z4\n");
 }
 
-Test(replica_lazy, a_delayed_commit_is_sent_at_its_deadline)
+Test(replica_delayed_commit, a_delayed_commit_is_sent_at_its_deadline)
 {
     struct replica_input input = {.type = REPLICA_CONTINUE};
 
@@ -93,7 +93,8 @@ Test(replica_lazy, a_delayed_commit_is_sent_at_its_deadline)
     cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
 }
 
-Test(replica_lazy, learner_that_stops_being_lazy_gets_the_commit_at_once)
+Test(replica_delayed_commit,
+     learner_that_stops_being_lazy_gets_the_commit_at_once)
 {
     lead();
     create(101, "/a");
@@ -105,7 +106,8 @@ Test(replica_lazy, learner_that_stops_being_lazy_gets_the_commit_at_once)
 }
 
 /* A client of the learner may have sent the request over an earlier link. */
-Test(replica_lazy, commit_proposed_before_a_learner_rejoined_is_not_delayed)
+Test(replica_delayed_commit,
+     commit_proposed_before_a_learner_rejoined_is_not_delayed)
 {
     lead();
     peers.peer[1].mute = true;
@@ -121,7 +123,7 @@ Test(replica_lazy, commit_proposed_before_a_learner_rejoined_is_not_delayed)
     peers_expect_order(&peers, "12 commit z2\n");
 }
 
-Test(replica_lazy, a_delayed_commit_is_sent_before_a_rejection)
+Test(replica_delayed_commit, a_delayed_commit_is_sent_before_a_rejection)
 {
     struct test_client *own;
 
@@ -137,7 +139,7 @@ Test(replica_lazy, a_delayed_commit_is_sent_before_a_rejection)
 
 /* A learner is never lazy if its release lacks the feature or if the feature is
  * disabled. */
-Test(replica_lazy, commits_are_not_delayed_unless_a_learner_opts_in)
+Test(replica_delayed_commit, commits_are_not_delayed_unless_a_learner_opts_in)
 {
     peers_lead(&peers);
     peers_by_hand(&peers);
@@ -147,7 +149,7 @@ Test(replica_lazy, commits_are_not_delayed_unless_a_learner_opts_in)
     peers_expect_order(&peers, "12 propose z2 x1\n12 commit z2\n");
 }
 
-Test(replica_lazy, a_learner_without_watches_eventually_reports_lazy)
+Test(replica_delayed_commit, a_learner_without_watches_eventually_reports_lazy)
 {
     struct test_client *client;
 

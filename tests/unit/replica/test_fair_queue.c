@@ -15,7 +15,7 @@ static void end_alone(void)
     rig_finish(rig);
 }
 
-TestSuite(replica_turns, .init = begin_alone, .fini = end_alone);
+TestSuite(replica_fair_queue, .init = begin_alone, .fini = end_alone);
 
 /* Starts the server and connects the clients. The `loud` clients are identified
  * only by their address, and have not sent any requests yet. */
@@ -56,7 +56,7 @@ static void all_get(int count)
     rig_flush(rig);
 }
 
-Test(replica_turns, queued_writes_complete_after_their_client_disconnects)
+Test(replica_fair_queue, queued_writes_complete_after_their_client_disconnects)
 {
     uint64_t sessions;
 
@@ -74,7 +74,7 @@ Test(replica_turns, queued_writes_complete_after_their_client_disconnects)
     cr_expect_not_null(memmem(quiet->text.data, quiet->text.len, " v300 ", 6));
 }
 
-Test(replica_turns, queued_requests_wait_while_replies_are_unread)
+Test(replica_fair_queue, queued_requests_wait_while_replies_are_unread)
 {
     size_t answers;
 
@@ -93,7 +93,7 @@ Test(replica_turns, queued_requests_wait_while_replies_are_unread)
     cr_expect_eq(loud[0]->answers, 200);
 }
 
-Test(replica_turns, a_single_identity_is_not_throttled)
+Test(replica_fair_queue, a_single_identity_is_not_throttled)
 {
     serve();
     all_get(50);
@@ -102,7 +102,8 @@ Test(replica_turns, a_single_identity_is_not_throttled)
     cr_assert_eq(rig_view(rig).outstanding, 4 * FLIGHT);
 }
 
-Test(replica_turns, connections_with_the_same_credentials_share_an_identity)
+Test(replica_fair_queue,
+     connections_with_the_same_credentials_share_an_identity)
 {
     serve();
     for (size_t i = 0; i < LOUD; i++) {
@@ -112,7 +113,7 @@ Test(replica_turns, connections_with_the_same_credentials_share_an_identity)
     cr_assert_eq(loud_answers(), LOUD * 51);
 }
 
-Test(replica_turns, same_user_with_another_password_is_another_identity)
+Test(replica_fair_queue, same_user_with_another_password_is_another_identity)
 {
     serve();
     for (size_t i = 0; i < LOUD; i++) {
@@ -125,7 +126,7 @@ Test(replica_turns, same_user_with_another_password_is_another_identity)
     cr_assert_lt(loud_answers(), 200);
 }
 
-Test(replica_turns, a_read_overtakes_the_reads_of_a_busy_identity)
+Test(replica_fair_queue, a_read_overtakes_the_reads_of_a_busy_identity)
 {
     serve();
     begin_turns();
@@ -137,7 +138,7 @@ Test(replica_turns, a_read_overtakes_the_reads_of_a_busy_identity)
     cr_assert_eq(loud_answers(), LOUD * 50);
 }
 
-Test(replica_turns, identities_get_equal_shares_regardless_of_connections)
+Test(replica_fair_queue, identities_get_equal_shares_regardless_of_connections)
 {
     serve();
     begin_turns();
@@ -153,7 +154,7 @@ Test(replica_turns, identities_get_equal_shares_regardless_of_connections)
     cr_assert_leq(loud_answers(), 600);
 }
 
-Test(replica_turns, connections_of_an_identity_take_turns)
+Test(replica_fair_queue, connections_of_an_identity_take_turns)
 {
     serve();
     begin_turns();
@@ -167,7 +168,7 @@ Test(replica_turns, connections_of_an_identity_take_turns)
     cr_assert_lt(loud[0]->answers, 400);
 }
 
-Test(replica_turns, a_write_overtakes_the_writes_of_a_busy_identity)
+Test(replica_fair_queue, a_write_overtakes_the_writes_of_a_busy_identity)
 {
     serve();
     begin_turns();
@@ -182,7 +183,7 @@ Test(replica_turns, a_write_overtakes_the_writes_of_a_busy_identity)
     cr_assert_eq(loud_answers(), LOUD * 200);
 }
 
-Test(replica_turns, reads_are_served_while_the_identitys_writes_are_queued)
+Test(replica_fair_queue, reads_are_served_while_the_identitys_writes_are_queued)
 {
     serve();
     begin_turns();
@@ -192,7 +193,7 @@ Test(replica_turns, reads_are_served_while_the_identitys_writes_are_queued)
     cr_assert_eq(loud[0]->answers, 0);
 }
 
-Test(replica_turns, requests_of_a_connection_stay_in_order)
+Test(replica_fair_queue, requests_of_a_connection_stay_in_order)
 {
     struct buf expected = {0};
 
@@ -213,7 +214,7 @@ Test(replica_turns, requests_of_a_connection_stay_in_order)
     buf_deinit(&expected);
 }
 
-Test(replica_turns, pings_are_answered_while_requests_are_queued)
+Test(replica_fair_queue, pings_are_answered_while_requests_are_queued)
 {
     serve();
     begin_turns();
@@ -224,7 +225,7 @@ Test(replica_turns, pings_are_answered_while_requests_are_queued)
     rig_expect(loud[1], "-2 ping z0\n");
 }
 
-Test(replica_turns, a_full_inbox_pauses_its_connection)
+Test(replica_fair_queue, a_full_inbox_pauses_its_connection)
 {
     size_t sent = 0;
 
@@ -240,7 +241,7 @@ Test(replica_turns, a_full_inbox_pauses_its_connection)
     cr_assert_eq(loud[0]->answers, sent);
 }
 
-Test(replica_turns, replies_to_a_write_batch_are_spread_over_several_steps)
+Test(replica_fair_queue, replies_to_a_write_batch_are_spread_over_several_steps)
 {
     serve();
     begin_turns();
@@ -257,7 +258,8 @@ Test(replica_turns, replies_to_a_write_batch_are_spread_over_several_steps)
     cr_assert_eq(loud_answers(), LOUD);
 }
 
-Test(replica_turns, a_large_write_fills_the_in_flight_limit_of_its_identity)
+Test(replica_fair_queue,
+     a_large_write_fills_the_in_flight_limit_of_its_identity)
 {
     static char data[128 * 1024];
 
@@ -272,7 +274,7 @@ Test(replica_turns, a_large_write_fills_the_in_flight_limit_of_its_identity)
     cr_assert_eq(rig_view(rig).outstanding, 1);
 }
 
-Test(replica_turns, a_slow_disk_allows_more_writes_in_flight)
+Test(replica_fair_queue, a_slow_disk_allows_more_writes_in_flight)
 {
     serve();
     begin_reading();
@@ -285,7 +287,7 @@ Test(replica_turns, a_slow_disk_allows_more_writes_in_flight)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT + 2 * 128);
 }
 
-Test(replica_turns, global_request_limit_does_not_pause_a_quiet_connection)
+Test(replica_fair_queue, global_request_limit_does_not_pause_a_quiet_connection)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -297,7 +299,7 @@ Test(replica_turns, global_request_limit_does_not_pause_a_quiet_connection)
     cr_assert(!quiet->paused);
 }
 
-Test(replica_turns, answered_connection_resumes_despite_the_global_limit)
+Test(replica_fair_queue, answered_connection_resumes_despite_the_global_limit)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -314,7 +316,7 @@ Test(replica_turns, answered_connection_resumes_despite_the_global_limit)
     cr_assert(!quiet->paused);
 }
 
-Test(replica_turns, a_closed_connection_is_not_resumed)
+Test(replica_fair_queue, a_closed_connection_is_not_resumed)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -326,7 +328,8 @@ Test(replica_turns, a_closed_connection_is_not_resumed)
     cr_assert(loud[0]->paused);
 }
 
-Test(replica_turns, an_inbox_of_expensive_reads_does_not_starve_queued_writes)
+Test(replica_fair_queue,
+     an_inbox_of_expensive_reads_does_not_starve_queued_writes)
 {
     rig->config.slice_units = 40;
     rig->config.output_mark = UINT32_MAX;
@@ -353,7 +356,7 @@ Test(replica_turns, an_inbox_of_expensive_reads_does_not_starve_queued_writes)
     }
 }
 
-Test(replica_turns, fair_queuing_stops_when_one_identity_is_left)
+Test(replica_fair_queue, fair_queuing_stops_when_one_identity_is_left)
 {
     serve();
     begin_turns();
@@ -366,7 +369,7 @@ Test(replica_turns, fair_queuing_stops_when_one_identity_is_left)
     cr_assert_eq(loud[0]->answers, 400);
 }
 
-Test(replica_turns, queued_writes_complete_across_an_identity_change)
+Test(replica_fair_queue, queued_writes_complete_across_an_identity_change)
 {
     serve();
     begin_turns();
@@ -378,7 +381,7 @@ Test(replica_turns, queued_writes_complete_across_an_identity_change)
     cr_assert_eq(rig_view(rig).outstanding, 0);
 }
 
-Test(replica_turns, disconnect_with_a_queued_auth_request_drains_the_queue)
+Test(replica_fair_queue, disconnect_with_a_queued_auth_request_drains_the_queue)
 {
     uint64_t connections;
 
@@ -395,7 +398,7 @@ Test(replica_turns, disconnect_with_a_queued_auth_request_drains_the_queue)
     cr_expect_eq(rig_view(rig).connections, connections - 1);
 }
 
-Test(replica_turns, writes_of_a_closed_connection_count_toward_the_limit)
+Test(replica_fair_queue, writes_of_a_closed_connection_count_toward_the_limit)
 {
     serve();
     begin_turns();
@@ -442,7 +445,8 @@ static void complete_disk_writes(void)
 /* Each batch costs system calls for the disk and for the sockets. With one
  * batch per round, proposing these writes would take about 100 batches, and
  * replying to them would take about 50. */
-Test(replica_turns, a_reader_does_not_split_pipelined_writes_into_small_batches)
+Test(replica_fair_queue,
+     a_reader_does_not_split_pipelined_writes_into_small_batches)
 {
     size_t batches;
 
@@ -458,7 +462,7 @@ Test(replica_turns, a_reader_does_not_split_pipelined_writes_into_small_batches)
     cr_assert_eq(loud_answers(), PIPELINES * DEPTH);
 }
 
-Test(replica_turns, another_identity_or_a_tick_ends_the_batch)
+Test(replica_fair_queue, another_identity_or_a_tick_ends_the_batch)
 {
     serve();
     begin_reading();
@@ -490,14 +494,14 @@ static void expect_small_batches(void)
     cr_assert_gt(loud[3]->answers, 0);
 }
 
-Test(replica_turns, a_second_writer_keeps_the_batches_small)
+Test(replica_fair_queue, a_second_writer_keeps_the_batches_small)
 {
     serve();
     begin_turns();
     expect_small_batches();
 }
 
-Test(replica_turns, a_frequent_reader_keeps_the_batches_small)
+Test(replica_fair_queue, a_frequent_reader_keeps_the_batches_small)
 {
     serve();
     begin_reading();
@@ -505,7 +509,7 @@ Test(replica_turns, a_frequent_reader_keeps_the_batches_small)
     expect_small_batches();
 }
 
-Test(replica_turns, ten_reads_in_every_second_allow_large_batches)
+Test(replica_fair_queue, ten_reads_in_every_second_allow_large_batches)
 {
     serve();
     for (int i = 0; i < 3; i++) {
@@ -518,7 +522,7 @@ Test(replica_turns, ten_reads_in_every_second_allow_large_batches)
     cr_assert(!end_wakeup());
 }
 
-Test(replica_turns, a_batch_replies_to_at_most_eight_connections)
+Test(replica_fair_queue, a_batch_replies_to_at_most_eight_connections)
 {
     serve();
     begin_reading();
@@ -532,7 +536,7 @@ Test(replica_turns, a_batch_replies_to_at_most_eight_connections)
     cr_assert_leq(loud_answers(), 8);
 }
 
-Test(replica_turns, a_connection_cannot_keep_the_front_of_the_write_queue)
+Test(replica_fair_queue, a_connection_cannot_keep_the_front_of_the_write_queue)
 {
     serve();
     begin_reading();
@@ -548,7 +552,7 @@ Test(replica_turns, a_connection_cannot_keep_the_front_of_the_write_queue)
     cr_assert_lt(loud[0]->answers, 250);
 }
 
-Test(replica_turns, the_first_write_of_a_reader_lowers_the_limit_of_writes)
+Test(replica_fair_queue, the_first_write_of_a_reader_lowers_the_limit_of_writes)
 {
     rig->config.outstanding_max = 400;
     serve();
@@ -564,7 +568,7 @@ Test(replica_turns, the_first_write_of_a_reader_lowers_the_limit_of_writes)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
 }
 
-Test(replica_turns, a_reader_that_closes_a_session_is_not_a_writer)
+Test(replica_fair_queue, a_reader_that_closes_a_session_is_not_a_writer)
 {
     serve();
     begin_reading();
@@ -575,7 +579,7 @@ Test(replica_turns, a_reader_that_closes_a_session_is_not_a_writer)
     cr_assert_eq(rig_view(rig).outstanding, 2 * FLIGHT);
 }
 
-Test(replica_turns, a_linearizable_reader_counts_as_a_writer)
+Test(replica_fair_queue, a_linearizable_reader_counts_as_a_writer)
 {
     rig->config.linearizable_reads = true;
     serve();

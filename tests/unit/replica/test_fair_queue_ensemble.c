@@ -15,7 +15,8 @@ static void end_ensemble(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_turns_ensemble, .init = begin_ensemble, .fini = end_ensemble);
+TestSuite(replica_fair_queue_ensemble, .init = begin_ensemble,
+          .fini = end_ensemble);
 
 /* Sends a STATUS. A writer of 0 omits the field, as release 0.3.0 does. */
 static void report(uint64_t from, uint64_t identity, uint64_t writer)
@@ -42,7 +43,7 @@ static bool digest_says_turns(void)
     return peers.last[PEER_DIGEST].digest.turns;
 }
 
-Test(replica_turns_ensemble, one_identity_on_two_learners_is_not_throttled)
+Test(replica_fair_queue_ensemble, one_identity_on_two_learners_is_not_throttled)
 {
     peers_lead(&peers);
     report(1, 77, 0);
@@ -51,7 +52,7 @@ Test(replica_turns_ensemble, one_identity_on_two_learners_is_not_throttled)
     cr_assert(!digest_says_turns());
 }
 
-Test(replica_turns_ensemble, two_remote_identities_enable_fair_queuing)
+Test(replica_fair_queue_ensemble, two_remote_identities_enable_fair_queuing)
 {
     peers_lead(&peers);
     report(1, 77, 0);
@@ -60,7 +61,7 @@ Test(replica_turns_ensemble, two_remote_identities_enable_fair_queuing)
     cr_assert(!peers.last[PEER_DIGEST].digest.sole_writer);
 }
 
-Test(replica_turns_ensemble, leader_proposes_a_sole_writers_load_in_steps)
+Test(replica_fair_queue_ensemble, leader_proposes_a_sole_writers_load_in_steps)
 {
     uint64_t session;
 
@@ -99,7 +100,7 @@ static void receive_digest(bool sole_writer)
                   .digest = {.turns = true, .sole_writer = sole_writer}});
 }
 
-Test(replica_turns_ensemble, a_learner_reports_who_is_writing)
+Test(replica_fair_queue_ensemble, a_learner_reports_who_is_writing)
 {
     follow();
     begin_reading();
@@ -117,7 +118,7 @@ Test(replica_turns_ensemble, a_learner_reports_who_is_writing)
     cr_assert_eq(peers.last[PEER_STATUS].status.writer, 0);
 }
 
-Test(replica_turns_ensemble, a_learner_allows_a_sole_writer_many_writes)
+Test(replica_fair_queue_ensemble, a_learner_allows_a_sole_writer_many_writes)
 {
     follow();
     receive_digest(true);
@@ -147,7 +148,7 @@ static zxid_t commit_many(int count)
     return last;
 }
 
-Test(replica_turns_ensemble, learner_applies_a_sole_writers_load_in_steps)
+Test(replica_fair_queue_ensemble, learner_applies_a_sole_writers_load_in_steps)
 {
     zxid_t first, last;
 
@@ -161,7 +162,7 @@ Test(replica_turns_ensemble, learner_applies_a_sole_writers_load_in_steps)
 }
 
 /* The event loop sends replies to four-letter commands with the effects. */
-Test(replica_turns_ensemble, a_wakeup_without_effects_is_not_deferred)
+Test(replica_fair_queue_ensemble, a_wakeup_without_effects_is_not_deferred)
 {
     follow();
     receive_digest(true);
@@ -170,7 +171,7 @@ Test(replica_turns_ensemble, a_wakeup_without_effects_is_not_deferred)
     cr_assert(replica_has_work(rig->replica));
 }
 
-Test(replica_turns_ensemble, a_learner_reports_who_is_active)
+Test(replica_fair_queue_ensemble, a_learner_reports_who_is_active)
 {
     follow();
     get(loud[0], 1);
@@ -184,7 +185,7 @@ Test(replica_turns_ensemble, a_learner_reports_who_is_active)
     cr_assert_eq(peers.last[PEER_STATUS].status.identity, 0);
 }
 
-Test(replica_turns_ensemble, learner_throttles_writes_if_the_leader_asks)
+Test(replica_fair_queue_ensemble, learner_throttles_writes_if_the_leader_asks)
 {
     follow();
     receive_digest(false);
@@ -193,7 +194,7 @@ Test(replica_turns_ensemble, learner_throttles_writes_if_the_leader_asks)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
 }
 
-Test(replica_turns_ensemble, an_identity_gets_half_of_a_learners_limit)
+Test(replica_fair_queue_ensemble, an_identity_gets_half_of_a_learners_limit)
 {
     rig->config.outstanding_max = 20;
     follow();
@@ -205,7 +206,7 @@ Test(replica_turns_ensemble, an_identity_gets_half_of_a_learners_limit)
     cr_assert(!loud[0]->paused);
 }
 
-Test(replica_turns_ensemble, a_learner_reports_a_paused_client_as_alive)
+Test(replica_fair_queue_ensemble, a_learner_reports_a_paused_client_as_alive)
 {
     follow();
     receive_digest(false);

@@ -26,7 +26,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_fences, .init = begin, .fini = end);
+TestSuite(replica_subtree_acls, .init = begin, .fini = end);
 
 static const char *lines_of(struct test_client *client)
 {
@@ -117,7 +117,8 @@ static void serve(void)
     cr_assert_eq(code(super, with_acl(FENCES_PATH, &fence_parent_acl)), 0);
 }
 
-Test(replica_fences, outsider_gets_no_auth_whether_or_not_the_znode_exists)
+Test(replica_subtree_acls,
+     outsider_gets_no_auth_whether_or_not_the_znode_exists)
 {
     serve();
     cr_assert_eq(fence(SHOP, ZK_PERM_ALL), 0);
@@ -139,7 +140,7 @@ Test(replica_fences, outsider_gets_no_auth_whether_or_not_the_znode_exists)
     cr_expect_eq(get(super, "/shop/a"), 0);
 }
 
-Test(replica_fences, access_needs_every_subtree_acl_and_the_znode_acl)
+Test(replica_subtree_acls, access_needs_every_subtree_acl_and_the_znode_acl)
 {
     struct zk_acl nobody = entry(ZK_PERM_ALL, "ip", "192.0.2.1");
 
@@ -154,7 +155,7 @@ Test(replica_fences, access_needs_every_subtree_acl_and_the_znode_acl)
     cr_expect_eq(create(bob, "/shop/a/b"), ZK_NO_AUTH, "the outer one");
 }
 
-Test(replica_fences, access_is_rechecked_after_a_subtree_acl_changes)
+Test(replica_subtree_acls, access_is_rechecked_after_a_subtree_acl_changes)
 {
     struct zk_acl other = entry(ZK_PERM_ALL, "ip", "192.0.2.1");
     struct client_request set_acl = {
@@ -171,7 +172,7 @@ Test(replica_fences, access_is_rechecked_after_a_subtree_acl_changes)
     cr_expect_eq(get(outsider, "/shop/a"), 0);
 }
 
-Test(replica_fences, subtree_acl_on_the_root_exempts_zookeeper_config)
+Test(replica_subtree_acls, subtree_acl_on_the_root_exempts_zookeeper_config)
 {
     serve();
     cr_assert_eq(fence(FENCES_PATH "/%2F", ZK_PERM_ALL), 0);
@@ -183,7 +184,8 @@ Test(replica_fences, subtree_acl_on_the_root_exempts_zookeeper_config)
     cr_expect_eq(get(bob, FENCES_PATH "/%2F"), ZK_NO_AUTH);
 }
 
-Test(replica_fences, a_write_is_checked_against_an_uncommitted_subtree_acl)
+Test(replica_subtree_acls,
+     a_write_is_checked_against_an_uncommitted_subtree_acl)
 {
     struct zk_acl acl = entry(ZK_PERM_ALL, "digest", BOB);
 
@@ -195,7 +197,7 @@ Test(replica_fences, a_write_is_checked_against_an_uncommitted_subtree_acl)
     cr_expect_eq(code_in(lines_of(outsider)), ZK_NO_AUTH);
 }
 
-Test(replica_fences, consecutive_quota_changes_do_not_starve_other_writes)
+Test(replica_subtree_acls, consecutive_quota_changes_do_not_starve_other_writes)
 {
     static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
 
@@ -217,7 +219,7 @@ Test(replica_fences, consecutive_quota_changes_do_not_starve_other_writes)
     cr_expect_eq(outsider->answers, 20);
 }
 
-Test(replica_fences, a_long_series_of_quota_changes_is_rate_limited)
+Test(replica_subtree_acls, a_long_series_of_quota_changes_is_rate_limited)
 {
     static const char limits[] = "/zookeeper/quota/shop/zookeeper_limits";
 
@@ -237,7 +239,7 @@ Test(replica_fences, a_long_series_of_quota_changes_is_rate_limited)
     cr_expect_eq(outsider->answers, 30);
 }
 
-Test(replica_fences, deleting_the_last_subtree_acl_notifies_no_outsider)
+Test(replica_subtree_acls, deleting_the_last_subtree_acl_notifies_no_outsider)
 {
     struct client_request all =
         request_type(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
@@ -249,7 +251,7 @@ Test(replica_fences, deleting_the_last_subtree_acl_notifies_no_outsider)
     cr_expect_str_eq(lines_of(outsider), "");
 }
 
-Test(replica_fences, watch_events_are_hidden_from_outsiders)
+Test(replica_subtree_acls, watch_events_are_hidden_from_outsiders)
 {
     struct client_request all =
         request_type(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
@@ -263,7 +265,7 @@ Test(replica_fences, watch_events_are_hidden_from_outsiders)
     cr_expect_not_null(strstr(lines_of(bob), "event created /shop/b"));
 }
 
-Test(replica_fences, descendant_count_excludes_inaccessible_subtrees)
+Test(replica_subtree_acls, descendant_count_excludes_inaccessible_subtrees)
 {
     struct client_request count =
         request_path(ZK_OP_GET_ALL_CHILDREN_NUMBER, "/");
@@ -278,7 +280,7 @@ Test(replica_fences, descendant_count_excludes_inaccessible_subtrees)
     cr_expect_not_null(strstr(answer(super, count), " 11\n"));
 }
 
-Test(replica_fences, dry_run_reports_requests_instead_of_denying_them)
+Test(replica_subtree_acls, dry_run_reports_requests_instead_of_denying_them)
 {
     struct client_request report = {.op = ZK_OP_LOAD,
                                     .report.query = SLICE_LITERAL("fences")};
@@ -301,7 +303,8 @@ Test(replica_fences, dry_run_reports_requests_instead_of_denying_them)
     cr_expect_not_null(strstr(answer(super, report), "\"refused\":0"));
 }
 
-Test(replica_fences, subtree_acl_changes_need_a_superuser_and_valid_znodes)
+Test(replica_subtree_acls,
+     subtree_acl_changes_need_a_superuser_and_valid_znodes)
 {
     rig->config.administrators = SLICE_LITERAL("digest:" BOB "\n");
     serve();
@@ -320,7 +323,7 @@ Test(replica_fences, subtree_acl_changes_need_a_superuser_and_valid_znodes)
     cr_expect_eq(create(super, FENCES_PATH), ZK_INVALID_ACL);
 }
 
-Test(replica_fences, subtree_acls_are_enforced_despite_skip_acl)
+Test(replica_subtree_acls, subtree_acls_are_enforced_despite_skip_acl)
 {
     rig->config.skip_acl = true;
     serve();
@@ -330,7 +333,7 @@ Test(replica_fences, subtree_acls_are_enforced_despite_skip_acl)
     cr_expect_eq(code(outsider, request_delete(SHOP, -1)), ZK_NO_AUTH);
 }
 
-Test(replica_fences, root_acl_grants_no_admin_rights_with_a_subtree_acl)
+Test(replica_subtree_acls, root_acl_grants_no_admin_rights_with_a_subtree_acl)
 {
     struct zk_acl own = entry(ZK_PERM_ALL, "auth", "");
     struct client_request close_root = {
@@ -344,7 +347,7 @@ Test(replica_fences, root_acl_grants_no_admin_rights_with_a_subtree_acl)
     cr_expect_eq(create(outsider, "/zookeeper/quota/x"), ZK_NO_AUTH);
 }
 
-Test(replica_fences, subtree_acls_are_unavailable_with_an_older_server)
+Test(replica_subtree_acls, subtree_acls_are_unavailable_with_an_older_server)
 {
     peers.version = PEER_VERSION_FENCES - 1;
     peers_lead(&peers);
@@ -353,7 +356,7 @@ Test(replica_fences, subtree_acls_are_unavailable_with_an_older_server)
                  ZK_UNIMPLEMENTED);
 }
 
-Test(replica_fences, older_server_cannot_join_once_a_subtree_acl_exists)
+Test(replica_subtree_acls, older_server_cannot_join_once_a_subtree_acl_exists)
 {
     struct zk_acl acl = entry(ZK_PERM_ALL, "digest", BOB);
 
@@ -382,7 +385,7 @@ static void deliver_create(const char *path, const char *data,
     (void)peers_deliver(&peers, &txn);
 }
 
-Test(replica_fences, znodes_under_an_open_fences_parent_are_not_enforced)
+Test(replica_subtree_acls, znodes_under_an_open_fences_parent_are_not_enforced)
 {
     struct zk_acl open = entry(ZK_PERM_ALL, "world", "anyone");
     struct zk_acl closed = entry(ZK_PERM_ALL, "digest", BOB);
@@ -394,7 +397,7 @@ Test(replica_fences, znodes_under_an_open_fences_parent_are_not_enforced)
     cr_expect_eq(get(outsider, "/shop"), ZK_NO_NODE);
 }
 
-Test(replica_fences, subtree_acl_in_an_unknown_format_denies_access)
+Test(replica_subtree_acls, subtree_acl_in_an_unknown_format_denies_access)
 {
     struct zk_acl open = entry(ZK_PERM_ALL, "world", "anyone");
 

@@ -20,7 +20,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_guests, .init = begin, .fini = end);
+TestSuite(replica_learner_sessions, .init = begin, .fini = end);
 
 static void say_moved(uint64_t session_id, uint64_t attachment)
 {
@@ -41,7 +41,7 @@ static void say_revalidated(uint64_t request, zxid_t place, bool ok)
     peers_say(&peers, peers.leader, &msg);
 }
 
-Test(replica_guests, a_learner_opens_a_session_through_the_leader)
+Test(replica_learner_sessions, a_learner_opens_a_session_through_the_leader)
 {
     struct test_client *client;
     struct txn txn;
@@ -66,7 +66,7 @@ Test(replica_guests, a_learner_opens_a_session_through_the_leader)
 
 /* By the time of the reply, the in-flight writes of the session's old
  * connection have been applied. */
-Test(replica_guests, a_resume_waits_until_the_leaders_zxid_is_applied)
+Test(replica_learner_sessions, a_resume_waits_until_the_leaders_zxid_is_applied)
 {
     struct test_client *client;
     struct txn txn;
@@ -92,7 +92,7 @@ Test(replica_guests, a_resume_waits_until_the_leaders_zxid_is_applied)
     rig_expect(client, "1 exists z2 v0 c0\n");
 }
 
-Test(replica_guests, a_rejected_resume_is_reported_as_expired)
+Test(replica_learner_sessions, a_rejected_resume_is_reported_as_expired)
 {
     struct test_client *client;
 
@@ -108,7 +108,7 @@ Test(replica_guests, a_rejected_resume_is_reported_as_expired)
 }
 
 /* A leader that sends the wrong kind of reply cannot be trusted. */
-Test(replica_guests, a_revalidate_reply_to_a_write_starts_an_election)
+Test(replica_learner_sessions, a_revalidate_reply_to_a_write_starts_an_election)
 {
     struct test_client *client;
 
@@ -122,7 +122,7 @@ Test(replica_guests, a_revalidate_reply_to_a_write_starts_an_election)
     cr_assert_eq(rig_view(rig).outstanding, 1); /* The write is retained. */
 }
 
-Test(replica_guests, a_short_password_is_revalidated_as_session_zero)
+Test(replica_learner_sessions, a_short_password_is_revalidated_as_session_zero)
 {
     static const uint8_t hello[] = {
         [14] = 0x27, [15] = 0x10, [16] = 1, [23] = 1, [27] = 4, [31] = 0};
@@ -137,7 +137,8 @@ Test(replica_guests, a_short_password_is_revalidated_as_session_zero)
 
 /* The learner must close the old connection itself, because it cannot rely on a
  * SESSION_MOVED from the leader. */
-Test(replica_guests, a_resume_closes_the_old_connection_once_revalidated)
+Test(replica_learner_sessions,
+     a_resume_closes_the_old_connection_once_revalidated)
 {
     struct test_client *old, *new;
 
@@ -156,7 +157,8 @@ Test(replica_guests, a_resume_closes_the_old_connection_once_revalidated)
 }
 
 /* Covers ZOOKEEPER-710 and related bugs. */
-Test(replica_guests, session_moved_closes_only_the_matching_connection)
+Test(replica_learner_sessions,
+     session_moved_closes_only_the_matching_connection)
 {
     uint64_t first, second;
     struct test_client *client;
@@ -180,7 +182,7 @@ Test(replica_guests, session_moved_closes_only_the_matching_connection)
     cr_assert(client->closed);
 }
 
-Test(replica_guests, session_moved_aborts_a_pending_resume)
+Test(replica_learner_sessions, session_moved_aborts_a_pending_resume)
 {
     struct test_client *client;
 
@@ -196,7 +198,8 @@ Test(replica_guests, session_moved_aborts_a_pending_resume)
 }
 
 /* ZOOKEEPER-417: the old leader is lost, and sends no SESSION_MOVED. */
-Test(replica_guests, session_write_via_another_server_closes_the_connection)
+Test(replica_learner_sessions,
+     session_write_via_another_server_closes_the_connection)
 {
     struct test_client *client;
     struct txn txn;
@@ -217,7 +220,8 @@ Test(replica_guests, session_write_via_another_server_closes_the_connection)
 
 /* While this server was away, the session moved to a replacement machine with
  * the same server ID. */
-Test(replica_guests, session_write_via_a_replacement_closes_the_connection)
+Test(replica_learner_sessions,
+     session_write_via_a_replacement_closes_the_connection)
 {
     struct test_client *client;
     struct txn txn;
@@ -238,7 +242,7 @@ Test(replica_guests, session_write_via_a_replacement_closes_the_connection)
     cr_assert(client->closed);
 }
 
-Test(replica_guests, active_sessions_are_reported_once_per_100_ms)
+Test(replica_learner_sessions, active_sessions_are_reported_once_per_100_ms)
 {
     struct test_client *one, *two;
 
@@ -264,7 +268,8 @@ Test(replica_guests, active_sessions_are_reported_once_per_100_ms)
 
 /* The attachment lets the leader distinguish the connection from an older
  * connection of the same session. */
-Test(replica_guests, status_identifies_the_connection_to_a_newer_leader)
+Test(replica_learner_sessions,
+     status_identifies_the_connection_to_a_newer_leader)
 {
     struct test_client *client;
     uint32_t attachment;
@@ -291,7 +296,7 @@ Test(replica_guests, status_identifies_the_connection_to_a_newer_leader)
 
 /* The client's pings are unread in its socket, which is the fault of this
  * server or of the leader. */
-Test(replica_guests, a_paused_connection_is_reported_as_active)
+Test(replica_learner_sessions, a_paused_connection_is_reported_as_active)
 {
     struct test_client *client;
 
@@ -309,7 +314,7 @@ Test(replica_guests, a_paused_connection_is_reported_as_active)
                          "2 status bytes=8 0x100000000000001\n");
 }
 
-Test(replica_guests, low_disk_space_is_reported_until_space_is_freed)
+Test(replica_learner_sessions, low_disk_space_is_reported_until_space_is_freed)
 {
     struct replica_input disk = {.type = REPLICA_DISK_SPACE};
 

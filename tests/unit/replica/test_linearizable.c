@@ -20,7 +20,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_linear, .init = begin, .fini = end);
+TestSuite(replica_linearizable, .init = begin, .fini = end);
 
 static struct client_request exists(const char *path)
 {
@@ -54,7 +54,7 @@ static void expect_rounds(unsigned count)
     peers_forget(&peers);
 }
 
-Test(replica_linear, a_leaders_read_waits_for_a_quorum)
+Test(replica_linearizable, a_leaders_read_waits_for_a_quorum)
 {
     struct test_client *client;
 
@@ -75,7 +75,7 @@ Test(replica_linear, a_leaders_read_waits_for_a_quorum)
 /* If the client recorded the ping's zxid and the connection then broke, the
  * client would lose the event, because its next setWatches would request only
  * later changes. */
-Test(replica_linear, a_ping_has_no_zxid_while_set_watches_is_pending)
+Test(replica_linearizable, a_ping_has_no_zxid_while_set_watches_is_pending)
 {
     static const struct slice paths[] = {{(const uint8_t *)"/a", 2}};
     struct client_request set = {
@@ -101,7 +101,7 @@ Test(replica_linear, a_ping_has_no_zxid_while_set_watches_is_pending)
     rig_expect(client, "-2 ping z2\n");
 }
 
-Test(replica_linear, a_standalone_server_reads_without_a_quorum)
+Test(replica_linearizable, a_standalone_server_reads_without_a_quorum)
 {
     struct test_client *client;
     struct rig alone;
@@ -118,7 +118,8 @@ Test(replica_linear, a_standalone_server_reads_without_a_quorum)
 
 /* A local session closes without the leader, so its closeSession does not prove
  * that this server is up to date. */
-Test(replica_linear, closing_a_local_session_does_not_confirm_earlier_reads)
+Test(replica_linearizable,
+     closing_a_local_session_does_not_confirm_earlier_reads)
 {
     struct test_client *client;
 
@@ -137,7 +138,7 @@ Test(replica_linear, closing_a_local_session_does_not_confirm_earlier_reads)
     cr_assert(client->closed);
 }
 
-Test(replica_linear, a_learners_read_waits_for_the_leaders_sync_reply)
+Test(replica_linearizable, a_learners_read_waits_for_the_leaders_sync_reply)
 {
     struct test_client *client;
     struct txn txn;
@@ -159,7 +160,7 @@ Test(replica_linear, a_learners_read_waits_for_the_leaders_sync_reply)
     rig_expect(client, "1 exists z2 v0 c0\n");
 }
 
-Test(replica_linear, many_reads_share_one_sync_request)
+Test(replica_linearizable, many_reads_share_one_sync_request)
 {
     struct test_client *clients[3];
 
@@ -188,7 +189,7 @@ Test(replica_linear, many_reads_share_one_sync_request)
 
 /* The leader rejects the round because the session has moved, so the learner
  * retries with another session. */
-Test(replica_linear, a_rejected_sync_request_is_retried)
+Test(replica_linearizable, a_rejected_sync_request_is_retried)
 {
     struct test_client *one, *two;
 
@@ -208,7 +209,7 @@ Test(replica_linear, a_rejected_sync_request_is_retried)
 
 /* The round in flight is never answered. A read has no uncertain outcome, so
  * its connection stays open. */
-Test(replica_linear, a_pending_read_is_retried_with_the_new_leader)
+Test(replica_linearizable, a_pending_read_is_retried_with_the_new_leader)
 {
     struct test_client *client;
 
@@ -226,7 +227,7 @@ Test(replica_linear, a_pending_read_is_retried_with_the_new_leader)
     rig_expect(client, "1 exists z1 v0 c1\n");
 }
 
-Test(replica_linear, reads_and_writes_stay_in_request_order)
+Test(replica_linearizable, reads_and_writes_stay_in_request_order)
 {
     struct test_client *client;
 
@@ -243,7 +244,7 @@ Test(replica_linear, reads_and_writes_stay_in_request_order)
 }
 
 /* The write commits before the round for the second read has begun. */
-Test(replica_linear, a_read_does_not_see_a_later_write_of_its_client)
+Test(replica_linearizable, a_read_does_not_see_a_later_write_of_its_client)
 {
     struct test_client *client;
     struct txn txn;
@@ -262,7 +263,7 @@ Test(replica_linear, a_read_does_not_see_a_later_write_of_its_client)
     rig_expect(client, "");
 }
 
-Test(replica_linear, disconnect_during_a_read_leaves_nothing_outstanding)
+Test(replica_linearizable, disconnect_during_a_read_leaves_nothing_outstanding)
 {
     struct test_client *one, *two;
 
@@ -311,14 +312,14 @@ static void expect_reads_before_writes(uint32_t units)
                        "5 create z3 /b\n6 exists z3 v0 c0\n");
 }
 
-Test(replica_linear, an_ordinary_read_does_not_see_a_later_write)
+Test(replica_linearizable, an_ordinary_read_does_not_see_a_later_write)
 {
     for (uint32_t units = 4; units < 60; units++) {
         expect_reads_before_writes(units);
     }
 }
 
-Test(replica_linear, writes_and_syncs_alternate_at_the_outstanding_limit)
+Test(replica_linearizable, writes_and_syncs_alternate_at_the_outstanding_limit)
 {
     struct test_client *reader, *writer;
     struct txn txn;
@@ -348,7 +349,7 @@ Test(replica_linear, writes_and_syncs_alternate_at_the_outstanding_limit)
     cr_assert_eq(reader->asked_count, 0);
 }
 
-Test(replica_linear, forwarded_writes_do_not_starve_the_leaders_reads)
+Test(replica_linearizable, forwarded_writes_do_not_starve_the_leaders_reads)
 {
     struct test_client *reader;
     uint64_t session;

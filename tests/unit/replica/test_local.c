@@ -20,7 +20,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_local, .init = begin, .fini = end);
+TestSuite(replica_local_sessions, .init = begin, .fini = end);
 
 static void follow(void)
 {
@@ -47,7 +47,8 @@ static void pass_with_pings(int64_t ms)
     }
 }
 
-Test(replica_local, a_local_session_opens_and_closes_without_the_leader)
+Test(replica_local_sessions,
+     a_local_session_opens_and_closes_without_the_leader)
 {
     follow();
     cr_assert_eq(client->session_id >> 56, 1);
@@ -66,7 +67,7 @@ Test(replica_local, a_local_session_opens_and_closes_without_the_leader)
                  client->session_id);
 }
 
-Test(replica_local, local_session_ids_are_not_reused_after_a_restart)
+Test(replica_local_sessions, local_session_ids_are_not_reused_after_a_restart)
 {
     uint64_t id;
 
@@ -80,7 +81,7 @@ Test(replica_local, local_session_ids_are_not_reused_after_a_restart)
     cr_assert_gt(client->session_id, id);
 }
 
-Test(replica_local, a_local_sessions_write_carries_no_connection_id)
+Test(replica_local_sessions, a_local_sessions_write_carries_no_connection_id)
 {
     struct txn txn;
 
@@ -92,7 +93,7 @@ Test(replica_local, a_local_sessions_write_carries_no_connection_id)
     rig_expect(client, "1 create z1 /a\n");
 }
 
-Test(replica_local, a_local_session_is_expired_by_its_own_server)
+Test(replica_local_sessions, a_local_session_is_expired_by_its_own_server)
 {
     follow();
     pass_with_pings(20000);
@@ -113,7 +114,7 @@ static void confirm(zxid_t place)
     peers_settle(&peers);
 }
 
-Test(replica_local, resuming_a_local_session_requires_its_password)
+Test(replica_local_sessions, resuming_a_local_session_requires_its_password)
 {
     struct test_client *thief;
 
@@ -130,7 +131,8 @@ Test(replica_local, resuming_a_local_session_requires_its_password)
     cr_assert_not(client->closed);
 }
 
-Test(replica_local, a_resume_waits_for_the_writes_of_the_old_connection)
+Test(replica_local_sessions,
+     a_resume_waits_for_the_writes_of_the_old_connection)
 {
     struct txn txn;
 
@@ -144,7 +146,7 @@ Test(replica_local, a_resume_waits_for_the_writes_of_the_old_connection)
     rig_expect(client, "session 10000\n");
 }
 
-Test(replica_local, a_local_session_survives_a_leader_change)
+Test(replica_local_sessions, a_local_session_survives_a_leader_change)
 {
     follow();
     peers_change_leader(&peers, 2);
@@ -154,7 +156,7 @@ Test(replica_local, a_local_session_survives_a_leader_change)
     rig_expect(client, "1 exists z0 -101\n");
 }
 
-Test(replica_local, the_first_ephemeral_upgrades_a_session_to_global)
+Test(replica_local_sessions, the_first_ephemeral_upgrades_a_session_to_global)
 {
     struct txn txn;
     uint64_t id;
@@ -179,7 +181,8 @@ Test(replica_local, the_first_ephemeral_upgrades_a_session_to_global)
     rig_expect(client, "1 create z2 /e\n2 exists z2 v0 c0\n");
 }
 
-Test(replica_local, an_ephemeral_create_if_not_exists_upgrades_the_session)
+Test(replica_local_sessions,
+     an_ephemeral_create_if_not_exists_upgrades_the_session)
 {
     struct client_request request = request_create("/e", "", ZK_EPHEMERAL);
 
@@ -190,7 +193,7 @@ Test(replica_local, an_ephemeral_create_if_not_exists_upgrades_the_session)
                  client->session_id);
 }
 
-Test(replica_local, a_resume_waits_for_a_pending_session_upgrade)
+Test(replica_local_sessions, a_resume_waits_for_a_pending_session_upgrade)
 {
     struct txn txn;
 
@@ -207,7 +210,8 @@ Test(replica_local, a_resume_waits_for_a_pending_session_upgrade)
     cr_assert_eq(rig_view(rig).local_sessions, 0);
 }
 
-Test(replica_local, a_leader_change_during_an_upgrade_closes_the_session)
+Test(replica_local_sessions,
+     a_leader_change_during_an_upgrade_closes_the_session)
 {
     follow();
     rig_send(rig, client, request_create("/e", "", ZK_EPHEMERAL));
@@ -216,7 +220,7 @@ Test(replica_local, a_leader_change_during_an_upgrade_closes_the_session)
     cr_assert_eq(rig_view(rig).local_sessions, 0);
 }
 
-Test(replica_local, sessions_are_global_under_an_older_leader)
+Test(replica_local_sessions, sessions_are_global_under_an_older_leader)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);
@@ -225,7 +229,7 @@ Test(replica_local, sessions_are_global_under_an_older_leader)
     peers_lose_leader(&peers);
 }
 
-Test(replica_local, a_leader_supports_local_sessions_and_upgrades)
+Test(replica_local_sessions, a_leader_supports_local_sessions_and_upgrades)
 {
     peers_lead(&peers);
     client = rig_connect(rig);
@@ -237,7 +241,7 @@ Test(replica_local, a_leader_supports_local_sessions_and_upgrades)
     cr_assert_eq(rig_view(rig).ephemerals, 0);
 }
 
-Test(replica_local, ephemerals_are_rejected_if_upgrades_are_disabled)
+Test(replica_local_sessions, ephemerals_are_rejected_if_upgrades_are_disabled)
 {
     struct client_request parts[] = {
         request_create("/b", "", ZK_PERSISTENT),
@@ -253,7 +257,8 @@ Test(replica_local, ephemerals_are_rejected_if_upgrades_are_disabled)
 }
 
 /* The session is local to the learner, so the leader does not know it. */
-Test(replica_local, leader_accepts_local_session_writes_except_ephemerals)
+Test(replica_local_sessions,
+     leader_accepts_local_session_writes_except_ephemerals)
 {
     uint64_t id = UINT64_C(2) << 56 | UINT64_C(1) << 55 | 7;
 
@@ -268,7 +273,7 @@ Test(replica_local, leader_accepts_local_session_writes_except_ephemerals)
                  zxid_make(2, 1));
 }
 
-Test(replica_local, sessions_of_a_standalone_server_are_global)
+Test(replica_local_sessions, sessions_of_a_standalone_server_are_global)
 {
     struct rig one;
 
@@ -280,7 +285,7 @@ Test(replica_local, sessions_of_a_standalone_server_are_global)
     rig_finish(&one);
 }
 
-Test(replica_local, leader_rejects_clients_if_leader_serves_is_off)
+Test(replica_local_sessions, leader_rejects_clients_if_leader_serves_is_off)
 {
     rig->config.local_sessions = false;
     rig->config.leads_only = true;

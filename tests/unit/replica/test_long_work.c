@@ -35,7 +35,7 @@ static void end(void)
     rig_finish(&rig);
 }
 
-TestSuite(replica_slices, .init = begin, .fini = end);
+TestSuite(replica_long_work, .init = begin, .fini = end);
 
 static void fill(const char *parent, int count, int32_t flags)
 {
@@ -63,7 +63,7 @@ static size_t go_on(void)
     return rig.steps - steps;
 }
 
-Test(replica_slices, a_session_with_many_ephemerals_closes_in_small_steps)
+Test(replica_long_work, a_session_with_many_ephemerals_closes_in_small_steps)
 {
     fill("", MANY, ZK_EPHEMERAL);
     rig_pass(&rig, 1500); /* let the checkpoint finish */
@@ -87,7 +87,7 @@ Test(replica_slices, a_session_with_many_ephemerals_closes_in_small_steps)
 
 /* Regardless of the number of queries, each step produces one page, and other
  * clients are served between the pages. */
-Test(replica_slices, find_queries_are_throttled_and_do_not_block_reads)
+Test(replica_long_work, find_queries_are_throttled_and_do_not_block_reads)
 {
     enum { ASKED = 32 };
     struct client_request request = {.op = ZK_OP_FIND};
@@ -132,7 +132,7 @@ static void send_first_events(void)
 /* Clients record the last positive zxid of a header. After a lower zxid than
  * that of the events, a client could reconnect to a server that has not applied
  * the transaction. After the same zxid, it would miss the remaining events. */
-Test(replica_slices, a_ping_between_the_events_of_a_transaction_has_no_zxid)
+Test(replica_long_work, a_ping_between_the_events_of_a_transaction_has_no_zxid)
 {
     watch_many_ephemerals();
     rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
@@ -161,7 +161,7 @@ static void expect_reply_after_events(void)
     cr_assert_eq(zxid_counter(other->zxid), 20003);
 }
 
-Test(replica_slices, a_history_reply_waits_for_the_events_of_a_transaction)
+Test(replica_long_work, a_history_reply_waits_for_the_events_of_a_transaction)
 {
     struct client_reply reply = {.xid = 2, .op = ZK_OP_HISTORY};
     struct buf packet = {0};
@@ -182,7 +182,7 @@ Test(replica_slices, a_history_reply_waits_for_the_events_of_a_transaction)
     expect_reply_after_events();
 }
 
-Test(replica_slices, a_backup_reply_waits_for_the_events_of_a_transaction)
+Test(replica_long_work, a_backup_reply_waits_for_the_events_of_a_transaction)
 {
     end();
     begin_with_administrators(SLICE_LITERAL("ip:127.0.0.1\n"));
@@ -198,7 +198,7 @@ Test(replica_slices, a_backup_reply_waits_for_the_events_of_a_transaction)
 
 /* Client caches watch both the data and the children of a znode. A delete sends
  * one event to each connection, but removes both watches. */
-Test(replica_slices, triggered_watches_are_removed_in_small_steps)
+Test(replica_long_work, triggered_watches_are_removed_in_small_steps)
 {
     size_t left = 2 * (size_t)MANY;
 
@@ -220,7 +220,7 @@ Test(replica_slices, triggered_watches_are_removed_in_small_steps)
 }
 
 /* A tick must not prepare a request against a partly applied transaction. */
-Test(replica_slices, a_session_expires_while_another_closes)
+Test(replica_long_work, a_session_expires_while_another_closes)
 {
     fill("", 20000, ZK_EPHEMERAL);
     rig_pass(&rig, 1500);
@@ -242,7 +242,7 @@ static void expect_part(const struct test_client *of, const char *part)
                        "the client did not receive \"%s\"", part);
 }
 
-Test(replica_slices, a_long_child_list_restarts_if_the_children_change)
+Test(replica_long_work, a_long_child_list_restarts_if_the_children_change)
 {
     struct test_client *third = rig_connect(&rig);
 
@@ -281,7 +281,7 @@ static void write_and_commit(struct client_request request)
 
 /* Writes wait only for a list that has already been restarted, and they then
  * wait in order. */
-Test(replica_slices, writes_proceed_until_a_long_list_has_restarted)
+Test(replica_long_work, writes_proceed_until_a_long_list_has_restarted)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/q", "");
@@ -310,7 +310,7 @@ Test(replica_slices, writes_proceed_until_a_long_list_has_restarted)
                       "8 create z60009 /q/b\n");
 }
 
-Test(replica_slices, lists_of_10000_and_10001_children_are_consistent)
+Test(replica_long_work, lists_of_10000_and_10001_children_are_consistent)
 {
     char *all;
 
@@ -328,7 +328,7 @@ Test(replica_slices, lists_of_10000_and_10001_children_are_consistent)
     mem_free(all);
 }
 
-Test(replica_slices, a_child_list_over_the_reply_limit_is_an_error)
+Test(replica_long_work, a_child_list_over_the_reply_limit_is_an_error)
 {
     rig_make(&rig, other, "/p", "");
     fill("/p", 12000, ZK_PERSISTENT);
@@ -345,7 +345,7 @@ Test(replica_slices, a_child_list_over_the_reply_limit_is_an_error)
     cr_assert_eq(rig_view(&rig).watches, 0);
 }
 
-Test(replica_slices, many_descendants_are_counted)
+Test(replica_long_work, many_descendants_are_counted)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/p/q", "");
@@ -356,7 +356,7 @@ Test(replica_slices, many_descendants_are_counted)
     rig_expect(other, "3 getAllChildrenNumber z30004 30001\n");
 }
 
-Test(replica_slices, many_ephemerals_are_listed)
+Test(replica_long_work, many_ephemerals_are_listed)
 {
     fill("", 20000, ZK_EPHEMERAL);
     client->answers = 0;
@@ -368,7 +368,7 @@ Test(replica_slices, many_ephemerals_are_listed)
         memmem(client->text.data, client->text.len, "/n009999)", 9));
 }
 
-Test(replica_slices, a_long_multi_read_completes_over_several_steps)
+Test(replica_long_work, a_long_multi_read_completes_over_several_steps)
 {
     static struct client_request parts[3000];
 
@@ -392,7 +392,7 @@ Test(replica_slices, a_long_multi_read_completes_over_several_steps)
 }
 
 /* ZOOKEEPER-706 */
-Test(replica_slices, a_large_set_watches_runs_in_small_steps)
+Test(replica_long_work, a_large_set_watches_runs_in_small_steps)
 {
     struct slice *paths = MEM_ARRAY(struct slice, MANY);
     char *text = mem_alloc(MANY * 12);
@@ -425,7 +425,7 @@ Test(replica_slices, a_large_set_watches_runs_in_small_steps)
     mem_free(text);
 }
 
-Test(replica_slices, a_long_read_is_cancelled_when_its_connection_closes)
+Test(replica_long_work, a_long_read_is_cancelled_when_its_connection_closes)
 {
     rig_make(&rig, other, "/p", "");
     fill("/p", 30000, ZK_PERSISTENT);
@@ -437,7 +437,7 @@ Test(replica_slices, a_long_read_is_cancelled_when_its_connection_closes)
     cr_assert_eq(rig_view(&rig).outstanding, 0);
 }
 
-Test(replica_slices, reads_wait_while_many_watchers_are_notified_in_steps)
+Test(replica_long_work, reads_wait_while_many_watchers_are_notified_in_steps)
 {
     struct test_client many;
 
@@ -474,7 +474,7 @@ Test(replica_slices, reads_wait_while_many_watchers_are_notified_in_steps)
     test_client_finish(&many);
 }
 
-Test(replica_slices, checkpoint_stays_consistent_with_concurrent_requests)
+Test(replica_long_work, checkpoint_stays_consistent_with_concurrent_requests)
 {
     struct inspect_server view;
 
@@ -501,7 +501,7 @@ Test(replica_slices, checkpoint_stays_consistent_with_concurrent_requests)
 
 /* Freezing lets an inspection that spans many loop iterations see one
  * consistent state (see inspect.h). */
-Test(replica_slices, freezing_the_state_blocks_everything_except_pings)
+Test(replica_long_work, freezing_the_state_blocks_everything_except_pings)
 {
     rig_send(&rig, other, request_create("/a", "", ZK_PERSISTENT));
     inspect_freeze_state(rig.replica);
@@ -531,7 +531,7 @@ static char *letters(size_t count)
 
 /* Otherwise, if the disk is slower than the writers, the pending checkpoints
  * would grow until the server runs out of memory. */
-Test(replica_slices, writes_wait_when_checkpoints_fall_far_behind)
+Test(replica_long_work, writes_wait_when_checkpoints_fall_far_behind)
 {
     enum { NODES = 50 };
     char *megabyte = letters(1000000);
@@ -561,7 +561,7 @@ Test(replica_slices, writes_wait_when_checkpoints_fall_far_behind)
     mem_free(megabyte);
 }
 
-Test(replica_slices, a_large_write_is_applied_in_a_step_of_its_own)
+Test(replica_long_work, a_large_write_is_applied_in_a_step_of_its_own)
 {
     char *text = letters(4000000);
 
@@ -583,7 +583,7 @@ Test(replica_slices, a_large_write_is_applied_in_a_step_of_its_own)
 
 /* Pages are sorted by name, regardless of the order of creation. The names vary
  * in length, and one of them exceeds the page size. */
-Test(replica_slices, a_long_list_is_read_in_pages)
+Test(replica_long_work, a_long_list_is_read_in_pages)
 {
     enum { COUNT = 700 };
     struct client_request page = {.op = ZK_OP_CHILDREN_PAGE};
@@ -639,7 +639,7 @@ Test(replica_slices, a_long_list_is_read_in_pages)
 
 /* Even an empty list is read by a job, during which the znode could be
  * deleted. */
-Test(replica_slices, a_delete_waits_while_a_page_of_children_is_read)
+Test(replica_long_work, a_delete_waits_while_a_page_of_children_is_read)
 {
     struct client_request page = {.op = ZK_OP_CHILDREN_PAGE,
                                   .page = {.path = SLICE_LITERAL("/p")}};

@@ -38,7 +38,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_merge, .fini = end);
+TestSuite(replica_message_merging, .fini = end);
 
 static void ask(uint64_t session, uint64_t origin_request, const char *path,
                 const char *data)
@@ -54,7 +54,7 @@ static void acked(uint32_t counter)
                                  .zxid = zxid_make(peers.epoch_seen, counter)});
 }
 
-Test(replica_merge, proposals_of_one_wakeup_are_merged, .init = lead)
+Test(replica_message_merging, proposals_of_one_wakeup_are_merged, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
     char path[16];
@@ -70,7 +70,8 @@ Test(replica_merge, proposals_of_one_wakeup_are_merged, .init = lead)
     cr_assert_eq(rig_view(rig).zxid, zxid_make(peers.epoch_seen, 6));
 }
 
-Test(replica_merge, merging_stops_at_the_message_size_limit, .init = lead)
+Test(replica_message_merging, merging_stops_at_the_message_size_limit,
+     .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
     static char data[100 * 1024 + 1];
@@ -87,7 +88,8 @@ Test(replica_merge, merging_stops_at_the_message_size_limit, .init = lead)
                                "12 propose z6 x1\n");
 }
 
-Test(replica_merge, already_sent_proposals_are_not_merged, .init = lead)
+Test(replica_message_merging, already_sent_proposals_are_not_merged,
+     .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 
@@ -96,7 +98,7 @@ Test(replica_merge, already_sent_proposals_are_not_merged, .init = lead)
     peers_expect_order(&peers, "12 propose z2 x1\n12 propose z3 x1\n");
 }
 
-Test(replica_merge, commits_of_one_wakeup_are_merged, .init = lead)
+Test(replica_message_merging, commits_of_one_wakeup_are_merged, .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 
@@ -113,7 +115,8 @@ Test(replica_merge, commits_of_one_wakeup_are_merged, .init = lead)
 
 /* Otherwise, the learner would apply z3 before the rejection that follows
  * z2. */
-Test(replica_merge, commits_are_not_merged_across_a_refusal, .init = lead)
+Test(replica_message_merging, commits_are_not_merged_across_a_refusal,
+     .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 
@@ -130,7 +133,7 @@ Test(replica_merge, commits_are_not_merged_across_a_refusal, .init = lead)
                        "12 commit z2\n1 refused z2 -110\n12 commit z3\n");
 }
 
-Test(replica_merge, acks_of_one_wakeup_are_merged, .init = follow)
+Test(replica_message_merging, acks_of_one_wakeup_are_merged, .init = follow)
 {
     struct test_client *client = peers_connect(&peers, 1);
     struct txn txn;
@@ -152,7 +155,8 @@ Test(replica_merge, acks_of_one_wakeup_are_merged, .init = follow)
 }
 
 /* A message for a new link must not be sent on the old link. */
-Test(replica_merge, a_proposal_is_still_sent_when_a_link_breaks, .init = lead)
+Test(replica_message_merging, a_proposal_is_still_sent_when_a_link_breaks,
+     .init = lead)
 {
     uint64_t session = peers_session(&peers, 1, ATTACHMENT);
 

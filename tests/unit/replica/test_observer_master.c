@@ -23,7 +23,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_feed, .init = begin, .fini = end);
+TestSuite(replica_observer_master, .init = begin, .fini = end);
 
 static void connect_observer(void)
 {
@@ -70,7 +70,7 @@ static void ask(uint64_t number)
                   request_create("/a", "", ZK_PERSISTENT));
 }
 
-Test(replica_feed, an_observer_receives_committed_transactions)
+Test(replica_observer_master, an_observer_receives_committed_transactions)
 {
     peers_follow(&peers, 3);
     deliver("/x");
@@ -79,7 +79,7 @@ Test(replica_feed, an_observer_receives_committed_transactions)
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
 }
 
-Test(replica_feed, requests_are_forwarded_with_the_observers_id)
+Test(replica_observer_master, requests_are_forwarded_with_the_observers_id)
 {
     peers_follow(&peers, 3);
     synchronize();
@@ -92,7 +92,7 @@ Test(replica_feed, requests_are_forwarded_with_the_observers_id)
 }
 
 /* The reply is ordered after the next transaction. */
-Test(replica_feed, a_reply_is_relayed_only_after_its_zxid_commits)
+Test(replica_observer_master, a_reply_is_relayed_only_after_its_zxid_commits)
 {
     struct peer_msg reply = {.type = PEER_SYNC_REPLY, .observer = OBSERVER};
     struct txn txn = rig_txn_create("/x");
@@ -126,14 +126,15 @@ static void ask_older_leader(struct client_request request, const char *answer)
     cr_assert_eq(peers.last[PEER_REFUSED].observer, 0);
 }
 
-Test(replica_feed, an_older_leader_is_not_asked_to_end_a_session)
+Test(replica_observer_master, an_older_leader_is_not_asked_to_end_a_session)
 {
     ask_older_leader(
         (struct client_request){.op = ZK_OP_END_SESSION, .session = {0x78}},
         "4 refused z1 -6\n");
 }
 
-Test(replica_feed, an_older_leader_is_reported_and_gets_no_keeper_write)
+Test(replica_observer_master,
+     an_older_leader_is_reported_and_gets_no_keeper_write)
 {
     struct client_request request = request_delete("/x", -1);
 
@@ -154,13 +155,13 @@ Test(replica_feed, an_older_leader_is_reported_and_gets_no_keeper_write)
 static const struct client_request check_stat = {
     .op = ZK_OP_CHECK_STAT, .check_stat.path = {(const uint8_t *)"/x", 2}};
 
-Test(replica_feed, an_older_leader_gets_no_check_stat_of_an_observer)
+Test(replica_observer_master, an_older_leader_gets_no_check_stat_of_an_observer)
 {
     ask_older_leader(request_multi(ZK_OP_MULTI, &check_stat, 1),
                      "4 refused z1 -6\n");
 }
 
-Test(replica_feed, an_older_leader_gets_no_long_request)
+Test(replica_observer_master, an_older_leader_gets_no_long_request)
 {
     char *data = MEM_ARRAY(char, PEER_FRAME_SIZE_OLD + 1);
 
@@ -170,7 +171,7 @@ Test(replica_feed, an_older_leader_gets_no_long_request)
     mem_free(data);
 }
 
-Test(replica_feed, observers_are_disconnected_on_a_leader_change)
+Test(replica_observer_master, observers_are_disconnected_on_a_leader_change)
 {
     peers_follow(&peers, 3);
     synchronize();
@@ -180,7 +181,7 @@ Test(replica_feed, observers_are_disconnected_on_a_leader_change)
     synchronize();
 }
 
-Test(replica_feed, a_leader_does_not_act_as_an_observer_master)
+Test(replica_observer_master, a_leader_does_not_act_as_an_observer_master)
 {
     peers_lead(&peers);
     peers.peer[OBSERVER].up = true;
@@ -188,7 +189,8 @@ Test(replica_feed, a_leader_does_not_act_as_an_observer_master)
     cr_assert_not(peers.peer[OBSERVER].up);
 }
 
-Test(replica_feed, a_follower_of_an_older_leader_is_no_observer_master)
+Test(replica_observer_master,
+     a_follower_of_an_older_leader_is_no_observer_master)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);
@@ -216,7 +218,8 @@ static void ask_through(uint64_t follower, uint64_t session, uint64_t number,
     peers_settle(&peers);
 }
 
-Test(replica_feed, the_leader_replies_through_the_forwarding_follower)
+Test(replica_observer_master,
+     the_leader_replies_through_the_forwarding_follower)
 {
     struct client_request remove = request_path(ZK_OP_DELETE, "/none");
 
@@ -237,7 +240,7 @@ Test(replica_feed, the_leader_replies_through_the_forwarding_follower)
 
 /* The observer has moved from a direct link to follower 2, and may have resent
  * request 51 there. */
-Test(replica_feed, a_delayed_request_on_a_direct_link_is_ignored)
+Test(replica_observer_master, a_delayed_request_on_a_direct_link_is_ignored)
 {
     struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
 
@@ -259,7 +262,8 @@ Test(replica_feed, a_delayed_request_on_a_direct_link_is_ignored)
                  zxid_make(2, 1));
 }
 
-Test(replica_feed, a_request_for_a_lost_leader_does_not_reach_the_next_leader)
+Test(replica_observer_master,
+     a_request_for_a_lost_leader_does_not_reach_the_next_leader)
 {
     peers_follow(&peers, 3);
     synchronize();
@@ -287,7 +291,8 @@ static void check_receivers(struct rig *from,
 }
 
 /* Dropping the link of a non-member observer releases the observer's index. */
-Test(replica_feed, nothing_is_sent_to_an_observer_without_a_member_index)
+Test(replica_observer_master,
+     nothing_is_sent_to_an_observer_without_a_member_index)
 {
     peers_finish(&peers);
     peers_init(&peers, 1, 3, 0);
@@ -303,7 +308,7 @@ Test(replica_feed, nothing_is_sent_to_an_observer_without_a_member_index)
     peers_lose_leader(&peers);
 }
 
-Test(replica_feed, forwarding_on_behalf_of_a_voter_closes_the_link)
+Test(replica_observer_master, forwarding_on_behalf_of_a_voter_closes_the_link)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION, .observer = 1};
 

@@ -258,7 +258,7 @@ static void storm(uint64_t seed)
     rig_finish(&rig);
 }
 
-Test(replica_storm, random_load_loses_no_data_and_leaves_nothing_pending)
+Test(replica_random_load, random_load_loses_no_data_and_leaves_nothing_pending)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed += test_step()) {
         storm(seed);

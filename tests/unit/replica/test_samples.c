@@ -10,7 +10,7 @@ static void end(void)
     samples_deinit(&samples);
 }
 
-TestSuite(replica_samples, .fini = end);
+TestSuite(replica_request_samples, .fini = end);
 
 static void offer(const char *path, size_t count)
 {
@@ -36,7 +36,7 @@ static uint64_t requests_at(const char *path)
     return sum;
 }
 
-Test(replica_samples, all_requests_are_kept_up_to_the_sample_limit)
+Test(replica_request_samples, all_requests_are_kept_up_to_the_sample_limit)
 {
     offer("/a", SAMPLES_MAX - 1);
     offer("/b", 1);
@@ -44,7 +44,7 @@ Test(replica_samples, all_requests_are_kept_up_to_the_sample_limit)
     cr_expect_eq(requests_at("/b"), 3);
 }
 
-Test(replica_samples, early_and_late_requests_have_equal_weight)
+Test(replica_request_samples, early_and_late_requests_have_equal_weight)
 {
     offer("/early", 70000);
     offer("/late", 30000);
@@ -54,7 +54,7 @@ Test(replica_samples, early_and_late_requests_have_equal_weight)
     cr_expect_geq(requests_at("/late"), 90000 - 300000 / (SAMPLES_MAX / 2));
 }
 
-Test(replica_samples, a_long_path_is_truncated)
+Test(replica_request_samples, a_long_path_is_truncated)
 {
     char path[2 * SAMPLE_PATH_MAX] = "/";
 

@@ -21,9 +21,9 @@ static void end(void)
     rig_finish(&rig);
 }
 
-TestSuite(replica_slow, .init = begin, .fini = end);
+TestSuite(replica_slow_requests, .init = begin, .fini = end);
 
-Test(replica_slow, slow_write_is_logged_with_the_time_of_each_step)
+Test(replica_slow_requests, slow_write_is_logged_with_the_time_of_each_step)
 {
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/a", false));
@@ -34,7 +34,7 @@ Test(replica_slow, slow_write_is_logged_with_the_time_of_each_step)
     rig_expect_log(&rig, " cxid=2 op=exists path=\"/a\" answered=150\n");
 }
 
-Test(replica_slow, step_latencies_are_recorded_for_successful_writes)
+Test(replica_slow_requests, step_latencies_are_recorded_for_successful_writes)
 {
     struct inspect_server view;
 
@@ -53,7 +53,7 @@ Test(replica_slow, step_latencies_are_recorded_for_successful_writes)
 }
 
 /* A long read spans many steps, so other reads run in between. */
-Test(replica_slow, long_read_is_logged_with_its_own_path)
+Test(replica_slow_requests, long_read_is_logged_with_its_own_path)
 {
     struct test_client *other;
 
@@ -77,7 +77,7 @@ Test(replica_slow, long_read_is_logged_with_its_own_path)
 }
 
 /* No subtree ACL matches an invalid path, so the report could not hide it. */
-Test(replica_slow, the_load_report_omits_invalid_paths)
+Test(replica_slow_requests, the_load_report_omits_invalid_paths)
 {
     const struct activity_minute *minute;
 
@@ -93,7 +93,7 @@ Test(replica_slow, the_load_report_omits_invalid_paths)
     cr_assert_eq(minute->slow[1].path_len, 0);
 }
 
-Test(replica_slow, request_below_the_threshold_is_not_logged)
+Test(replica_slow_requests, request_below_the_threshold_is_not_logged)
 {
     rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
     rig.now_ms += 99;

@@ -69,7 +69,7 @@ static void end(void)
     peers_finish(&peers);
 }
 
-TestSuite(replica_snap, .init = begin, .fini = end);
+TestSuite(replica_snapshot, .init = begin, .fini = end);
 
 /* Reconnects the leader with a different history, and stops before it sends the
  * snapshot. */
@@ -113,7 +113,7 @@ static void expect_new_tree(void)
 }
 
 /* The snapshot may contain the write, and it has no request IDs. */
-Test(replica_snap, pending_write_is_not_resent_after_a_snapshot)
+Test(replica_snapshot, pending_write_is_not_resent_after_a_snapshot)
 {
     rig_send(rig, client, request_create("/new", "", ZK_PERSISTENT));
     come_back();
@@ -125,7 +125,7 @@ Test(replica_snap, pending_write_is_not_resent_after_a_snapshot)
     peers_connect(&peers, 9);
 }
 
-Test(replica_snap, old_tree_is_not_checkpointed_after_the_snapshot_arrives)
+Test(replica_snapshot, old_tree_is_not_checkpointed_after_the_snapshot_arrives)
 {
     come_back();
     receive();
@@ -135,7 +135,7 @@ Test(replica_snap, old_tree_is_not_checkpointed_after_the_snapshot_arrives)
     expect_new_tree();
 }
 
-Test(replica_snap, unfinished_checkpoint_of_the_old_tree_is_discarded)
+Test(replica_snapshot, unfinished_checkpoint_of_the_old_tree_is_discarded)
 {
     end();
     follow(4);
@@ -150,7 +150,8 @@ Test(replica_snap, unfinished_checkpoint_of_the_old_tree_is_discarded)
     expect_new_tree();
 }
 
-Test(replica_snap, checkpoint_in_flight_does_not_purge_the_log_after_a_snapshot)
+Test(replica_snapshot,
+     checkpoint_in_flight_does_not_purge_the_log_after_a_snapshot)
 {
     come_back();
     rig->now_ms += 5000;
@@ -164,7 +165,7 @@ Test(replica_snap, checkpoint_in_flight_does_not_purge_the_log_after_a_snapshot)
 
 /* An inspection delays the load of the first snapshot until the store has been
  * told to install the second snapshot. */
-Test(replica_snap, a_delayed_load_does_not_overwrite_a_later_snapshot)
+Test(replica_snapshot, a_delayed_load_does_not_overwrite_a_later_snapshot)
 {
     struct txn txn = peers_create(&peers, "/later");
     zxid_t later;

@@ -5,7 +5,7 @@
 
 #include "tests/unit/scenarios/scenario.h"
 
-Test(golden, election_in_an_empty_ensemble_matches_the_trace)
+Test(golden_trace, election_in_an_empty_ensemble_matches_the_trace)
 {
     struct sim_options options;
     struct sim *sim;
@@ -40,7 +40,7 @@ static struct sim *three_with_one_away(unsigned *leader, unsigned *late,
     return sim;
 }
 
-Test(golden, diff_synchronization_matches_the_trace)
+Test(golden_trace, diff_synchronization_matches_the_trace)
 {
     unsigned leader, late;
     struct sim *sim = three_with_one_away(&leader, &late, 1);
@@ -51,7 +51,7 @@ Test(golden, diff_synchronization_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, trunc_synchronization_matches_the_trace)
+Test(golden_trace, trunc_synchronization_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim);
@@ -71,7 +71,7 @@ Test(golden, trunc_synchronization_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, snap_synchronization_matches_the_trace)
+Test(golden_trace, snap_synchronization_matches_the_trace)
 {
     unsigned leader, late;
     struct sim *sim = three_with_one_away(&leader, &late, 1);
@@ -89,7 +89,7 @@ Test(golden, snap_synchronization_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, leader_crash_during_broadcast_matches_the_trace)
+Test(golden_trace, leader_crash_during_broadcast_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     unsigned old = sim_leader(sim);
@@ -105,7 +105,7 @@ Test(golden, leader_crash_during_broadcast_matches_the_trace)
 }
 
 /* The test needs five servers, because the next leader also crashes. */
-Test(golden, leader_crash_during_discovery_matches_the_trace)
+Test(golden_trace, leader_crash_during_discovery_matches_the_trace)
 {
     struct sim *sim = scenario_start(5, 0, 0);
 
@@ -118,7 +118,7 @@ Test(golden, leader_crash_during_discovery_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, leader_crash_during_synchronization_matches_the_trace)
+Test(golden_trace, leader_crash_during_synchronization_matches_the_trace)
 {
     struct sim *sim = scenario_start(5, 0, 0);
 
@@ -131,7 +131,7 @@ Test(golden, leader_crash_during_synchronization_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, observer_join_and_replication_match_the_trace)
+Test(golden_trace, observer_join_and_replication_match_the_trace)
 {
     struct sim *sim = scenario_start(3, 1, 1);
 
@@ -148,7 +148,7 @@ Test(golden, observer_join_and_replication_match_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, epoch_change_without_an_election_matches_the_trace)
+Test(golden_trace, epoch_change_without_an_election_matches_the_trace)
 {
     struct sim_options options;
     struct sim *sim;
@@ -166,7 +166,7 @@ Test(golden, epoch_change_without_an_election_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, leader_handover_matches_the_trace)
+Test(golden_trace, leader_handover_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 0);
     unsigned old = sim_leader(sim);
@@ -178,7 +178,7 @@ Test(golden, leader_handover_matches_the_trace)
 }
 
 /* A rejected write has no log record, so a barrier orders its reply. */
-Test(golden, rejected_write_between_two_commits_matches_the_trace)
+Test(golden_trace, rejected_write_between_two_commits_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 2);
     unsigned leader = sim_leader(sim);
@@ -196,7 +196,7 @@ Test(golden, rejected_write_between_two_commits_matches_the_trace)
 
 /* The leader's disk lags, so one message announces three commits. The rejection
  * follows that message. */
-Test(golden, rejected_write_after_batched_commits_matches_the_trace)
+Test(golden_trace, rejected_write_after_batched_commits_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
     unsigned leader = sim_leader(sim);
@@ -215,7 +215,7 @@ Test(golden, rejected_write_after_batched_commits_matches_the_trace)
     scenario_finish(sim);
 }
 
-Test(golden, rejected_write_in_an_idle_ensemble_matches_the_trace)
+Test(golden_trace, rejected_write_in_an_idle_ensemble_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);
 

@@ -37,7 +37,8 @@ static struct sim_traffic traffic(unsigned observers)
                                 after.bytes - before.bytes};
 }
 
-Test(feed, leader_traffic_is_the_same_with_200_observers_as_with_none)
+Test(observer_master,
+     leader_traffic_is_the_same_with_200_observers_as_with_none)
 {
     struct sim_traffic none = traffic(0), many = traffic(200);
 
@@ -48,7 +49,8 @@ Test(feed, leader_traffic_is_the_same_with_200_observers_as_with_none)
 
 /* Without the transaction, a restarted leader would accept a write that server
  * 2 still holds for the session's old connection. */
-Test(feed, single_voter_logs_a_session_move_between_unlisted_observers)
+Test(observer_master,
+     single_voter_logs_a_session_move_between_unlisted_observers)
 {
     struct sim_options options;
     struct sim *sim;
@@ -65,7 +67,7 @@ Test(feed, single_voter_logs_a_session_move_between_unlisted_observers)
     scenario_finish(sim);
 }
 
-Test(feed, promoted_observer_connects_directly_to_the_leader)
+Test(observer_master, promoted_observer_connects_directly_to_the_leader)
 {
     const struct member members[] = {{.id = 1, .weight = 1},
                                      {.id = 2, .weight = 1},

@@ -9,7 +9,7 @@
 #include "server/config/config_internal.h"
 
 /* The text follows ZooKeeper's zoo_sample.cfg, which Debian also installs. */
-Test(server_config_found, zookeepers_sample_config_is_accepted)
+Test(server_config_existing, zookeepers_sample_config_is_accepted)
 {
     struct config config = {0};
 
@@ -32,7 +32,7 @@ Test(server_config_found, zookeepers_sample_config_is_accepted)
 }
 
 /* The official container image generates this text from its environment. */
-Test(server_config_found, official_container_image_config_is_accepted)
+Test(server_config_existing, official_container_image_config_is_accepted)
 {
     static const char text[] = "dataDir=/data\ndataLogDir=/datalog\n"
                                "tickTime=2000\ninitLimit=5\nsyncLimit=2\n"
@@ -53,7 +53,7 @@ Test(server_config_found, official_container_image_config_is_accepted)
     config_deinit(&config);
 }
 
-Test(server_config_found, value_spellings_that_zookeeper_allows_are_accepted)
+Test(server_config_existing, value_spellings_that_zookeeper_allows_are_accepted)
 {
     struct config config = {0};
 
@@ -75,7 +75,7 @@ Test(server_config_found, value_spellings_that_zookeeper_allows_are_accepted)
 
 /* These keys come from ZooKeeper's code, or are the names that its manual
  * uses. */
-Test(server_config_found, zookeepers_keys_are_known)
+Test(server_config_existing, zookeepers_keys_are_known)
 {
     static const char *const keys[] = {
         "observer.syncEnabled",
@@ -110,7 +110,7 @@ Test(server_config_found, zookeepers_keys_are_known)
 
 /* In ZooKeeper, forceSync=false still syncs, and skipACL=true still checks
  * every ACL. */
-Test(server_config_found, booleans_that_zookeeper_would_invert_are_rejected)
+Test(server_config_existing, booleans_that_zookeeper_would_invert_are_rejected)
 {
     struct config config = {0};
     struct buf printed = {0};
@@ -133,7 +133,7 @@ Test(server_config_found, booleans_that_zookeeper_would_invert_are_rejected)
 #define SUPER_DIGEST "DigestAuthenticationProvider.superDigest"
 #define HASH "D/InIHSb7yEEbrWz8b9l71RjZJU="
 
-Test(server_config_found, superuser_may_have_any_name)
+Test(server_config_existing, superuser_may_have_any_name)
 {
     static const char error[] =
         "E z:3: " SUPER_DIGEST
@@ -148,7 +148,7 @@ Test(server_config_found, superuser_may_have_any_name)
                       error);
 }
 
-Test(server_config_found, ensemble_scheme_cannot_be_required)
+Test(server_config_existing, ensemble_scheme_cannot_be_required)
 {
     config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n"
                                   "enforce.auth.schemes=ensemble\n",
@@ -167,7 +167,7 @@ static char *print_settings(const char *text)
     return buf_text(&printed);
 }
 
-Test(server_config_found, values_that_select_the_default_are_accepted)
+Test(server_config_existing, values_that_select_the_default_are_accepted)
 {
     static const char *const lines[] = {
         "initLimit=0",
@@ -208,7 +208,7 @@ Test(server_config_found, values_that_select_the_default_are_accepted)
                       "enforce.auth.schemes (for example, sasl)\n");
 }
 
-Test(server_config_found, tuning_values_beyond_the_range_are_accepted)
+Test(server_config_existing, tuning_values_beyond_the_range_are_accepted)
 {
     struct config config = {0};
     struct buf reports;
@@ -225,7 +225,7 @@ Test(server_config_found, tuning_values_beyond_the_range_are_accepted)
         "W z:3: preAllocSize is not between 64 and 1048576; using 1048576\n");
 }
 
-Test(server_config_found, tls_address_in_a_server_line_must_match_the_keys)
+Test(server_config_existing, tls_address_in_a_server_line_must_match_the_keys)
 {
     static const char wrong_port[] = "E z:3: server.1: set secureClientPort to "
                                      "the TLS client port in this line\n";
@@ -247,7 +247,7 @@ Test(server_config_found, tls_address_in_a_server_line_must_match_the_keys)
                       "client host in this line\n");
 }
 
-Test(server_config_found, tls_address_of_another_server_is_validated)
+Test(server_config_existing, tls_address_of_another_server_is_validated)
 {
     static const char *const invalid[] = {"x",  "0",         "65536",
                                           "h:", "[::1:2281", "2281;2282"};

@@ -39,7 +39,7 @@ static void expect_each(const char *format, const struct slip *slips,
     " is relative to the working directory; use an absolute path, or " \
     "prefix it with ./ if this is intended\n"
 
-Test(server_config_slips, mistyped_directory_paths_are_reported)
+Test(server_config_typos, mistyped_directory_paths_are_reported)
 {
     static const struct slip slips[] = {
         {"\"/zk-none\"", "E z:2: dataDir: \"'/zk-none'\"" QUOTES},
@@ -87,7 +87,7 @@ Test(server_config_slips, mistyped_directory_paths_are_reported)
     cr_expect_not_null(config_path_typo("~/zk-none"));
 }
 
-Test(server_config_slips, invalid_value_error_explains_the_likely_mistake)
+Test(server_config_typos, invalid_value_error_explains_the_likely_mistake)
 {
     static const struct slip slips[] = {
         {"clientPortAddress=\"::1\"",
@@ -115,7 +115,7 @@ Test(server_config_slips, invalid_value_error_explains_the_likely_mistake)
     EXPECT_EACH(CONFIG_BASE "%s\n", slips);
 }
 
-Test(server_config_slips, unknown_key_error_explains_the_syntax_mistake)
+Test(server_config_typos, unknown_key_error_explains_the_syntax_mistake)
 {
     static const struct slip slips[] = {
         {"; a note", "E z:3: unknown key ;: comments must begin with #\n"},
@@ -140,7 +140,7 @@ Test(server_config_slips, unknown_key_error_explains_the_syntax_mistake)
     EXPECT_EACH(CONFIG_BASE "%s\n", slips);
 }
 
-Test(server_config_slips, suggests_the_key_that_was_meant)
+Test(server_config_typos, suggests_the_key_that_was_meant)
 {
     static const char *const cases[][2] = {
         /* Names that people guess */
@@ -179,7 +179,7 @@ Test(server_config_slips, suggests_the_key_that_was_meant)
                       "E z:3: unknown key logDir (did you mean dataLogDir?)\n");
 }
 
-Test(server_config_slips, suggests_nothing_for_unrelated_or_ambiguous_keys)
+Test(server_config_typos, suggests_nothing_for_unrelated_or_ambiguous_keys)
 {
     static const char *const names[] = {
         "httpPort",
@@ -218,7 +218,7 @@ static size_t in_utf16(const char *mark, bool big, char *text)
     return len;
 }
 
-Test(server_config_slips, utf16_config_file_is_accepted)
+Test(server_config_typos, utf16_config_file_is_accepted)
 {
     static const struct {
         const char *mark;
@@ -242,7 +242,7 @@ Test(server_config_slips, utf16_config_file_is_accepted)
     }
 }
 
-Test(server_config_slips, client_port_address_must_be_a_plain_host)
+Test(server_config_typos, client_port_address_must_be_a_plain_host)
 {
     static const char *const good[][2] = {
         {"[::1]", "::1"},

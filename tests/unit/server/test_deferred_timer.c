@@ -20,9 +20,9 @@ static void end(void)
     event_base_free(base);
 }
 
-TestSuite(due, .init = begin, .fini = end, .timeout = 10);
+TestSuite(deferred_timer, .init = begin, .fini = end, .timeout = 10);
 
-Test(due, timer_fires_once)
+Test(deferred_timer, timer_fires_once)
 {
     deferred_timer_set(&due, 1002, 1000);
     cr_assert_not(deferred_timer_consume(&due));
@@ -31,7 +31,7 @@ Test(due, timer_fires_once)
     cr_assert_not(deferred_timer_consume(&due));
 }
 
-Test(due, setting_a_deadline_of_zero_cancels_the_timer)
+Test(deferred_timer, setting_a_deadline_of_zero_cancels_the_timer)
 {
     deferred_timer_set(&due, 1002, 1000);
     deferred_timer_set(&due, 0, 1001);
@@ -39,7 +39,7 @@ Test(due, setting_a_deadline_of_zero_cancels_the_timer)
 }
 
 /* The timer may fire before the loop's own clock has reached the deadline. */
-Test(due, timer_can_be_rearmed_for_the_same_deadline)
+Test(deferred_timer, timer_can_be_rearmed_for_the_same_deadline)
 {
     deferred_timer_set(&due, 1002, 1000);
     cr_assert_eq(event_base_loop(base, EVLOOP_ONCE), 0);

@@ -40,7 +40,7 @@ static void end(void)
     (void)rmdir(dir);
 }
 
-TestSuite(migrate_login, .init = begin, .fini = end);
+TestSuite(migrate_authentication, .init = begin, .fini = end);
 
 static void refused(const char *path, const char *why)
 {
@@ -53,7 +53,7 @@ static void refused(const char *path, const char *why)
     cr_expect_str_eq(link.why, said);
 }
 
-Test(migrate_login, invalid_password_file_is_reported_with_the_cause)
+Test(migrate_authentication, invalid_password_file_is_reported_with_the_cause)
 {
     static char line[66000];
 
@@ -71,7 +71,7 @@ Test(migrate_login, invalid_password_file_is_reported_with_the_cause)
 }
 
 /* GNU SASL would crash on each of these. */
-Test(migrate_login, malformed_sasl_challenge_fails_the_authentication)
+Test(migrate_authentication, malformed_sasl_challenge_fails_the_authentication)
 {
     static const char *const tokens[] = {"", "realm"};
 
@@ -103,7 +103,8 @@ static void take_line(void *warnings, struct slice line)
         memmem(line.ptr, line.len, said, sizeof(said) - 1) != NULL;
 }
 
-Test(migrate_login, missing_or_world_readable_password_file_causes_a_warning)
+Test(migrate_authentication,
+     missing_or_world_readable_password_file_causes_a_warning)
 {
     struct config config = {0};
     char text[256];

@@ -40,7 +40,8 @@ static void tear_down(void)
     log_set_sink(NULL, NULL);
 }
 
-TestSuite(net_peer_hello, .init = set_up, .fini = tear_down, .timeout = 120);
+TestSuite(net_peer_handshake, .init = set_up, .fini = tear_down,
+          .timeout = 120);
 
 static void nobody_came(void)
 {
@@ -73,7 +74,7 @@ static void is_refused(struct hello hello, const char *why)
                   hello, why);
 }
 
-Test(net_peer_hello, peer_that_supports_only_newer_protocols_is_refused)
+Test(net_peer_handshake, peer_that_supports_only_newer_protocols_is_refused)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -82,7 +83,7 @@ Test(net_peer_hello, peer_that_supports_only_newer_protocols_is_refused)
     is_refused(hello, "no common protocol version");
 }
 
-Test(net_peer_hello, a_release_that_cannot_read_our_data_is_refused)
+Test(net_peer_handshake, a_release_that_cannot_read_our_data_is_refused)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -93,13 +94,13 @@ Test(net_peer_hello, a_release_that_cannot_read_our_data_is_refused)
         "the older of the two servers does not support this ensemble's data");
 }
 
-Test(net_peer_hello, server_that_is_not_a_member_is_refused)
+Test(net_peer_handshake, server_that_is_not_a_member_is_refused)
 {
     is_refused(raw_hello(HELLO_QUORUM, 4, 2),
                "the connecting server is not a member of the ensemble");
 }
 
-Test(net_peer_hello, repeated_identical_refusals_are_logged_once)
+Test(net_peer_handshake, repeated_identical_refusals_are_logged_once)
 {
     struct hello later = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -115,19 +116,19 @@ Test(net_peer_hello, repeated_identical_refusals_are_logged_once)
     is_refused(later, "no common protocol version");
 }
 
-Test(net_peer_hello, peer_with_the_same_server_id_is_refused)
+Test(net_peer_handshake, peer_with_the_same_server_id_is_refused)
 {
     is_refused(raw_hello(HELLO_QUORUM, 2, 2),
                "both servers have the same server ID");
 }
 
-Test(net_peer_hello, handshake_addressed_to_another_server_is_refused)
+Test(net_peer_handshake, handshake_addressed_to_another_server_is_refused)
 {
     is_refused(raw_hello(HELLO_ELECTION, 3, 1),
                "the handshake is addressed to a different server ID");
 }
 
-Test(net_peer_hello, peer_from_another_ensemble_is_refused)
+Test(net_peer_handshake, peer_from_another_ensemble_is_refused)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 2);
 
@@ -151,7 +152,7 @@ static struct hello relative(int times)
     return hello;
 }
 
-Test(net_peer_hello, peer_from_a_successor_ensemble_stops_this_server)
+Test(net_peer_handshake, peer_from_a_successor_ensemble_stops_this_server)
 {
     is_refused(
         relative(2),
@@ -159,7 +160,8 @@ Test(net_peer_hello, peer_from_a_successor_ensemble_stops_this_server)
     cr_assert(two->replaced);
 }
 
-Test(net_peer_hello, peer_from_a_replaced_ensemble_does_not_stop_this_server)
+Test(net_peer_handshake,
+     peer_from_a_replaced_ensemble_does_not_stop_this_server)
 {
     is_refused(
         relative(-1),
@@ -167,7 +169,8 @@ Test(net_peer_hello, peer_from_a_replaced_ensemble_does_not_stop_this_server)
     cr_assert(!two->replaced);
 }
 
-Test(net_peer_hello, election_link_from_a_lower_id_is_refused_without_logging)
+Test(net_peer_handshake,
+     election_link_from_a_lower_id_is_refused_without_logging)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 1, 2);
     int fd = raw_connect(&rig, rig.election_ports[1]);
@@ -181,14 +184,14 @@ Test(net_peer_hello, election_link_from_a_lower_id_is_refused_without_logging)
     (void)close(fd);
 }
 
-Test(net_peer_hello, the_wrong_port_is_refused)
+Test(net_peer_handshake, the_wrong_port_is_refused)
 {
     is_refused_on(rig.election_ports[1], raw_hello(HELLO_QUORUM, 3, 2),
                   "connection to the wrong port (check the order of the quorum "
                   "and election ports)");
 }
 
-Test(net_peer_hello, peer_without_a_cluster_id_is_accepted)
+Test(net_peer_handshake, peer_without_a_cluster_id_is_accepted)
 {
     struct hello hello = raw_hello(HELLO_ELECTION, 3, 2);
     int fd = raw_connect(&rig, rig.election_ports[1]);
@@ -216,28 +219,28 @@ static void is_no_hello(const void *bytes, size_t size)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, http_request_is_rejected_as_a_handshake)
+Test(net_peer_handshake, http_request_is_rejected_as_a_handshake)
 {
     is_no_hello("GET / HTTP/1.1\r\n\r\n", 18);
 }
 
-Test(net_peer_hello, keepalive_is_rejected_as_a_handshake)
+Test(net_peer_handshake, keepalive_is_rejected_as_a_handshake)
 {
     is_no_hello("\0\0\0\0", 4);
 }
 
-Test(net_peer_hello, oversized_handshake_is_rejected)
+Test(net_peer_handshake, oversized_handshake_is_rejected)
 {
     is_no_hello("\0\0\2\1", 4);
 }
 
-Test(net_peer_hello, apache_zookeeper_handshake_is_rejected)
+Test(net_peer_handshake, apache_zookeeper_handshake_is_rejected)
 {
     /* QuorumCnxManager: protocol version, server id, length, address. */
     is_no_hello("\377\377\377\377\377\377\000\001\0\0\0\0\0\0\0\3", 16);
 }
 
-Test(net_peer_hello, corrupt_handshake_is_rejected)
+Test(net_peer_handshake, corrupt_handshake_is_rejected)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
     struct buf out = {0};
@@ -248,7 +251,7 @@ Test(net_peer_hello, corrupt_handshake_is_rejected)
     buf_deinit(&out);
 }
 
-Test(net_peer_hello, incomplete_handshake_times_out)
+Test(net_peer_handshake, incomplete_handshake_times_out)
 {
     int fd = raw_connect(&rig, rig.quorum_ports[1]);
     int64_t began_ms = clock_monotonic_ms();
@@ -261,7 +264,7 @@ Test(net_peer_hello, incomplete_handshake_times_out)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, idle_connections_neither_block_peers_nor_flood_the_log)
+Test(net_peer_handshake, idle_connections_neither_block_peers_nor_flood_the_log)
 {
     enum { COUNT = 600 };
     static int fds[COUNT];
@@ -316,7 +319,7 @@ static void an_answer_is_no_link(const struct hello *hello, const char *bytes)
     (void)close(listener);
 }
 
-Test(net_peer_hello, refusal_by_the_peer_fails_the_connection_and_is_logged)
+Test(net_peer_handshake, refusal_by_the_peer_fails_the_connection_and_is_logged)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -325,7 +328,7 @@ Test(net_peer_hello, refusal_by_the_peer_fails_the_connection_and_is_logged)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, refusal_for_the_wrong_link_direction_is_not_logged)
+Test(net_peer_handshake, refusal_for_the_wrong_link_direction_is_not_logged)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -334,7 +337,7 @@ Test(net_peer_hello, refusal_for_the_wrong_link_direction_is_not_logged)
     cr_assert_eq(lines, 0);
 }
 
-Test(net_peer_hello, reply_from_the_wrong_server_fails_the_connection)
+Test(net_peer_handshake, reply_from_the_wrong_server_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 1, 2);
 
@@ -342,7 +345,7 @@ Test(net_peer_hello, reply_from_the_wrong_server_fails_the_connection)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, reply_from_another_ensemble_fails_the_connection)
+Test(net_peer_handshake, reply_from_another_ensemble_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -351,7 +354,7 @@ Test(net_peer_hello, reply_from_another_ensemble_fails_the_connection)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, reply_with_only_newer_protocols_fails_the_connection)
+Test(net_peer_handshake, reply_with_only_newer_protocols_fails_the_connection)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -361,18 +364,18 @@ Test(net_peer_hello, reply_with_only_newer_protocols_fails_the_connection)
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, reply_that_is_not_a_handshake_fails_the_connection)
+Test(net_peer_handshake, reply_that_is_not_a_handshake_fails_the_connection)
 {
     an_answer_is_no_link(NULL, "HTTP/1.1 400 Bad Request\r\n\r\n");
     cr_assert_eq(lines, 1);
 }
 
-Test(net_peer_hello, close_before_the_handshake_reply_fails_the_connection)
+Test(net_peer_handshake, close_before_the_handshake_reply_fails_the_connection)
 {
     an_answer_is_no_link(NULL, NULL);
 }
 
-Test(net_peer_hello, outgoing_handshake_without_a_reply_times_out)
+Test(net_peer_handshake, outgoing_handshake_without_a_reply_times_out)
 {
     int listener = raw_listen(rig.quorum_ports[2]);
     int64_t began_ms = clock_monotonic_ms();

@@ -44,7 +44,8 @@ static void receive(int fd, char *text, size_t size)
 
 /* STATUS can change often, but READY=1 is sent only once and must not be
  * lost. */
-Test(notify, busy_service_manager_receives_the_latest_message_of_each_kind)
+Test(systemd_notify,
+     busy_service_manager_receives_the_latest_message_of_each_kind)
 {
     char text[16384], status[32];
     int fd = listen_as_manager();

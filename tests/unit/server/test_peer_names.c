@@ -69,7 +69,7 @@ static void tear_down(void)
     rig_finish(&rig);
 }
 
-TestSuite(peer_names, .init = set_up, .fini = tear_down, .timeout = 120);
+TestSuite(peer_dns, .init = set_up, .fini = tear_down, .timeout = 120);
 
 static struct loop *serve(uint64_t id)
 {
@@ -90,7 +90,7 @@ static void stop_one(const struct loop *two_loop)
     RIG_UNTIL(&rig, rig_told(two_loop, DOWN, PEER_LINK_ELECTION, 1) == 1);
 }
 
-Test(peer_names, cached_address_is_used_while_dns_does_not_respond)
+Test(peer_dns, cached_address_is_used_while_dns_does_not_respond)
 {
     struct loop *loop = serve(2);
 
@@ -103,7 +103,7 @@ Test(peer_names, cached_address_is_used_while_dns_does_not_respond)
     up(loop, 1, 2);
 }
 
-Test(peer_names, cached_address_is_used_when_the_name_no_longer_resolves)
+Test(peer_dns, cached_address_is_used_when_the_name_no_longer_resolves)
 {
     struct loop *loop = serve(2);
 
@@ -116,7 +116,7 @@ Test(peer_names, cached_address_is_used_when_the_name_no_longer_resolves)
     up(loop, 1, 2);
 }
 
-Test(peer_names, peer_is_reconnected_after_its_address_changes)
+Test(peer_dns, peer_is_reconnected_after_its_address_changes)
 {
     struct loop *loop = serve(2);
 
@@ -130,7 +130,7 @@ Test(peer_names, peer_is_reconnected_after_its_address_changes)
 
 /* The server with the higher ID normally opens the election link, but any
  * server may need to connect to the leader. */
-Test(peer_names, peer_address_is_resolved_before_the_peer_becomes_leader)
+Test(peer_dns, peer_address_is_resolved_before_the_peer_becomes_leader)
 {
     struct loop *loop = serve(1);
 
@@ -142,7 +142,7 @@ Test(peer_names, peer_address_is_resolved_before_the_peer_becomes_leader)
     RIG_UNTIL(&rig, rig_told(loop, UP, PEER_LINK_LEADER, 2) == 1);
 }
 
-Test(peer_names, server_waits_until_its_own_name_resolves_to_a_local_address)
+Test(peer_dns, server_waits_until_its_own_name_resolves_to_a_local_address)
 {
     /* 203.0.113.77 stands for a stale record with the previous address. */
     static const char *const before[] = {NO_SUCH_NAME, "203.0.113.77"};
@@ -163,7 +163,7 @@ Test(peer_names, server_waits_until_its_own_name_resolves_to_a_local_address)
 }
 
 /* Container images use this configuration. */
-Test(peer_names, own_server_line_can_use_the_wildcard_address)
+Test(peer_dns, own_server_line_can_use_the_wildcard_address)
 {
     static char any[] = "0.0.0.0";
     struct sockaddr_in6 at = {.sin6_family = AF_INET6,
@@ -190,7 +190,7 @@ static void wait_for_ipv4_port(uint16_t port)
     (void)close(fd);
 }
 
-Test(peer_names, own_name_can_be_resolved_from_etc_hosts)
+Test(peer_dns, own_name_can_be_resolved_from_etc_hosts)
 {
     static char host[] = "localhost";
 
@@ -199,7 +199,7 @@ Test(peer_names, own_name_can_be_resolved_from_etc_hosts)
     wait_for_ipv4_port(rig.election_ports[0]);
 }
 
-Test(peer_names, server_also_listens_on_addresses_from_a_late_dns_reply)
+Test(peer_dns, server_also_listens_on_addresses_from_a_late_dns_reply)
 {
     struct loop *loop;
 
@@ -212,7 +212,7 @@ Test(peer_names, server_also_listens_on_addresses_from_a_late_dns_reply)
     cr_assert_eq(loop->failure, 0);
 }
 
-Test(peer_names, port_in_use_is_fatal_after_a_delayed_name_resolution)
+Test(peer_dns, port_in_use_is_fatal_after_a_delayed_name_resolution)
 {
     int fd = raw_listen(rig.quorum_ports[0]);
     struct loop *loop;
@@ -227,7 +227,7 @@ Test(peer_names, port_in_use_is_fatal_after_a_delayed_name_resolution)
 }
 
 /* Release 0.2.0 replicated the leader's own address 0.0.0.0 to all servers. */
-Test(peer_names, peer_with_a_wildcard_address_is_reached_at_its_source_address)
+Test(peer_dns, peer_with_a_wildcard_address_is_reached_at_its_source_address)
 {
     static char any[] = "0.0.0.0", name[] = "localhost.test";
     struct sockaddr_storage from = {0};

@@ -76,7 +76,7 @@ static void tear_down(void)
     (void)unlink(authority.file);
 }
 
-TestSuite(peer_secure, .init = set_up, .fini = tear_down, .timeout = 120);
+TestSuite(peer_tls, .init = set_up, .fini = tear_down, .timeout = 120);
 
 static void secure(struct loop *loop, enum how how,
                    struct certificate *certificate)
@@ -172,7 +172,7 @@ static uint32_t crc_of_messages(const struct loop *loop)
     return crc;
 }
 
-Test(peer_secure, tls_links_deliver_messages_of_all_sizes)
+Test(peer_tls, tls_links_deliver_messages_of_all_sizes)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
     uint32_t to_two, to_one;
@@ -190,7 +190,7 @@ Test(peer_secure, tls_links_deliver_messages_of_all_sizes)
     cr_assert_not(was_said("peer_down"));
 }
 
-Test(peer_secure, adjacent_stages_of_a_rolling_tls_migration_can_connect)
+Test(peer_tls, adjacent_stages_of_a_rolling_tls_migration_can_connect)
 {
     static const enum how steps[][2] = {
         {PLAIN, UNIFIED},        {UNIFIED, UNIFIED},
@@ -209,14 +209,14 @@ Test(peer_secure, adjacent_stages_of_a_rolling_tls_migration_can_connect)
     cr_assert_not(was_said("peer_refused"));
 }
 
-Test(peer_secure, a_plaintext_server_suggests_ssl_quorum)
+Test(peer_tls, a_plaintext_server_suggests_ssl_quorum)
 {
     (void)serve(1, TLS_ONLY);
     (void)serve(2, PLAIN); /* dials 1 */
     RIG_UNTIL(&rig, was_said("if the peer requires TLS, set sslQuorum=true"));
 }
 
-Test(peer_secure, shared_secret_works_over_tls)
+Test(peer_tls, shared_secret_works_over_tls)
 {
     char file[] = "/tmp/corral-secret-XXXXXX";
     int fd = mkstemp(file);
@@ -288,12 +288,12 @@ static void is_refused(struct certificate *certificate, const char *why)
     cr_assert_eq(two->told_count, 0);
 }
 
-Test(peer_secure, peer_without_a_certificate_is_refused)
+Test(peer_tls, peer_without_a_certificate_is_refused)
 {
     is_refused(NULL, "peer did not return a certificate");
 }
 
-Test(peer_secure, a_certificate_of_another_authority_is_refused)
+Test(peer_tls, a_certificate_of_another_authority_is_refused)
 {
     const struct certificate_options options = {.name = "member", .san = HOST};
     struct certificate foreign;
@@ -303,7 +303,7 @@ Test(peer_secure, a_certificate_of_another_authority_is_refused)
     (void)unlink(foreign.file);
 }
 
-Test(peer_secure, an_expired_certificate_is_refused)
+Test(peer_tls, an_expired_certificate_is_refused)
 {
     const struct certificate_options options = {
         .name = "member", .san = HOST, .issuer = &authority, .expired = true};
@@ -315,7 +315,7 @@ Test(peer_secure, an_expired_certificate_is_refused)
 }
 
 /* Public CAs now issue certificates for either server or client use only. */
-Test(peer_secure, separate_client_and_server_certificates_are_accepted)
+Test(peer_tls, separate_client_and_server_certificates_are_accepted)
 {
     const struct certificate_options options = {
         .name = "member", .san = HOST, .issuer = &authority};
@@ -361,18 +361,18 @@ static void no_end_accepts(const char *san)
 }
 
 /* CVE-2026-24281: the certificate has the reverse DNS name of the address. */
-Test(peer_secure, a_certificate_for_another_host_is_refused)
+Test(peer_tls, a_certificate_for_another_host_is_refused)
 {
     no_end_accepts("DNS:localhost,IP:127.0.0.2");
 }
 
 /* CVE-2023-44981: the identity lacks the part that specifies the server. */
-Test(peer_secure, a_certificate_for_no_host_is_refused)
+Test(peer_tls, a_certificate_for_no_host_is_refused)
 {
     no_end_accepts(NULL);
 }
 
-Test(peer_secure, plaintext_peer_is_closed_without_a_reply)
+Test(peer_tls, plaintext_peer_is_closed_without_a_reply)
 {
     struct loop *two = serve(2, TLS_ONLY);
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
@@ -385,7 +385,7 @@ Test(peer_secure, plaintext_peer_is_closed_without_a_reply)
     (void)close(fd);
 }
 
-Test(peer_secure, tls_connection_to_a_plaintext_server_is_logged)
+Test(peer_tls, tls_connection_to_a_plaintext_server_is_logged)
 {
     struct stranger stranger;
 
@@ -399,7 +399,7 @@ Test(peer_secure, tls_connection_to_a_plaintext_server_is_logged)
 
 /* Handshakes from unknown addresses are rate-limited, and members do not wait
  * for them. */
-Test(peer_secure, handshake_flood_from_unknown_hosts_does_not_block_members)
+Test(peer_tls, handshake_flood_from_unknown_hosts_does_not_block_members)
 {
     enum { COUNT = 40 };
     static struct stranger strangers[COUNT];
@@ -433,7 +433,7 @@ static void replace(const char *file, const struct certificate *with)
     cr_assert_eq(rename(with->file, file), 0);
 }
 
-Test(peer_secure, certificate_that_expires_soon_is_logged_once)
+Test(peer_tls, certificate_that_expires_soon_is_logged_once)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
 
@@ -445,7 +445,7 @@ Test(peer_secure, certificate_that_expires_soon_is_logged_once)
     cr_assert_eq(net_peer_certificate_days(NULL), INT_MAX);
 }
 
-Test(peer_secure, reloaded_certificates_apply_only_to_new_links)
+Test(peer_tls, reloaded_certificates_apply_only_to_new_links)
 {
     struct loop *one = serve(1, TLS_ONLY), *two = serve(2, TLS_ONLY);
     struct certificate next;

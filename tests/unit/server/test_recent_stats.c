@@ -5,7 +5,7 @@
 
 #define MINUTE_MS 60000
 
-Test(recent, average_sync_time_stays_high_until_the_disk_is_fast_or_idle)
+Test(recent_stats, average_sync_time_stays_high_until_the_disk_is_fast_or_idle)
 {
     struct recent_syncs syncs = {0};
     int64_t now_ms = 5 * MINUTE_MS;
@@ -23,7 +23,7 @@ Test(recent, average_sync_time_stays_high_until_the_disk_is_fast_or_idle)
     cr_expect_eq(recent_syncs_average_ms(&syncs, now_ms), 0);
 }
 
-Test(recent, one_slow_sync_has_little_effect_on_the_average)
+Test(recent_stats, one_slow_sync_has_little_effect_on_the_average)
 {
     struct recent_syncs syncs = {0};
 
@@ -31,7 +31,7 @@ Test(recent, one_slow_sync_has_little_effect_on_the_average)
     cr_expect_eq(recent_syncs_average_ms(&syncs, 1), 100);
 }
 
-Test(recent, counter_excludes_events_older_than_ten_minutes)
+Test(recent_stats, counter_excludes_events_older_than_ten_minutes)
 {
     struct recent_count recent = {0};
     int64_t now_ms = 123 * MINUTE_MS;

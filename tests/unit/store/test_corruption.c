@@ -23,7 +23,7 @@ static void stop(void)
     bench_finish(&bench);
 }
 
-TestSuite(store_damage, .init = start, .fini = stop, .timeout = 300);
+TestSuite(store_corruption, .init = start, .fini = stop, .timeout = 300);
 
 #define E1 (UINT64_C(1) << 32)
 #define SEGMENT "log.1.100000001"
@@ -56,7 +56,7 @@ static void measure(void)
     batch_at[3] = at;
 }
 
-Test(store_damage, last_batch_torn_at_any_offset_is_truncated)
+Test(store_corruption, last_batch_torn_at_any_offset_is_truncated)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -79,7 +79,7 @@ Test(store_damage, last_batch_torn_at_any_offset_is_truncated)
 }
 
 /* The first sectors of the last write are lost, but later sectors survive. */
-Test(store_damage, last_batch_with_a_missing_start_is_discarded)
+Test(store_corruption, last_batch_with_a_missing_start_is_discarded)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -98,7 +98,8 @@ Test(store_damage, last_batch_with_a_missing_start_is_discarded)
     }
 }
 
-Test(store_damage, bit_flip_before_the_last_batch_is_reported_with_its_offset)
+Test(store_corruption,
+     bit_flip_before_the_last_batch_is_reported_with_its_offset)
 {
     measure();
     bench_in_child(&bench, three_batches);
@@ -119,7 +120,8 @@ Test(store_damage, bit_flip_before_the_last_batch_is_reported_with_its_offset)
 }
 
 /* A clean shutdown writes an empty batch after the last batch of records. */
-Test(store_damage, any_bit_flip_in_the_log_is_detected_after_a_clean_shutdown)
+Test(store_corruption,
+     any_bit_flip_in_the_log_is_detected_after_a_clean_shutdown)
 {
     measure();
     three_batches(&bench);
@@ -133,7 +135,7 @@ Test(store_damage, any_bit_flip_in_the_log_is_detected_after_a_clean_shutdown)
     }
 }
 
-Test(store_damage, verify_fails_for_a_log_with_two_corrupt_batches)
+Test(store_corruption, verify_fails_for_a_log_with_two_corrupt_batches)
 {
     measure();
     three_batches(&bench);
@@ -152,7 +154,7 @@ static void segments(struct bench *b)
     }
 }
 
-Test(store_damage, zeroed_tail_of_an_earlier_segment_is_corruption)
+Test(store_corruption, zeroed_tail_of_an_earlier_segment_is_corruption)
 {
     bench_in_child(&bench, segments);
     file_zero(&bench, SEGMENT, 800000, 1 << 20);
@@ -160,7 +162,7 @@ Test(store_damage, zeroed_tail_of_an_earlier_segment_is_corruption)
     cr_assert_not_null(strstr(bench.error, "log.1."), "%s", bench.error);
 }
 
-Test(store_damage, a_missing_segment_is_noticed)
+Test(store_corruption, a_missing_segment_is_noticed)
 {
     char path[512];
 
@@ -173,7 +175,7 @@ Test(store_damage, a_missing_segment_is_noticed)
 }
 
 /* The server has never stopped cleanly, and has written no checkpoint. */
-Test(store_damage, a_missing_log_is_noticed_after_the_first_crash)
+Test(store_corruption, a_missing_log_is_noticed_after_the_first_crash)
 {
     char path[512];
 
@@ -208,7 +210,7 @@ static void lose_two_segments(void)
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
 }
 
-Test(store_damage, log_that_ends_before_the_checkpoint_is_corruption)
+Test(store_corruption, log_that_ends_before_the_checkpoint_is_corruption)
 {
     bench_in_child(&bench, with_checkpoint);
     lose_two_segments();
@@ -216,7 +218,8 @@ Test(store_damage, log_that_ends_before_the_checkpoint_is_corruption)
                        "%s", bench.error);
 }
 
-Test(store_damage, missing_last_segments_are_detected_after_a_clean_shutdown)
+Test(store_corruption,
+     missing_last_segments_are_detected_after_a_clean_shutdown)
 {
     with_checkpoint(&bench);
     bench_close(&bench);
@@ -250,7 +253,8 @@ static void flip_all(const char *name)
     bench_restore(&bench);
 }
 
-Test(store_damage, bit_flip_in_a_checkpoint_is_reported_with_file_and_offset)
+Test(store_corruption,
+     bit_flip_in_a_checkpoint_is_reported_with_file_and_offset)
 {
     two_checkpoints(&bench);
     bench_close(&bench);
@@ -275,7 +279,7 @@ static void lose(const char *name)
     cr_assert_eq(unlink(path), 0);
 }
 
-Test(store_damage, a_missing_file_of_the_checkpoint_is_noticed)
+Test(store_corruption, a_missing_file_of_the_checkpoint_is_noticed)
 {
     bench_open(&bench);
     put_range(&bench, E1 + 1, E1 + 50);
@@ -300,7 +304,7 @@ Test(store_damage, a_missing_file_of_the_checkpoint_is_noticed)
 }
 
 /* The large record does not fit into the buffer of the preceding record. */
-Test(store_damage, a_running_server_finds_damage_in_a_large_record)
+Test(store_corruption, a_running_server_finds_damage_in_a_large_record)
 {
     static const uint8_t data[1 << 20];
     struct znode_record large = {.path = SLICE_LITERAL("/x"),
@@ -332,7 +336,7 @@ Test(store_damage, a_running_server_finds_damage_in_a_large_record)
     cr_assert_not_null(strstr(store_failure(bench.store), "checkpoint/base.1"));
 }
 
-Test(store_damage, corruption_found_by_a_merge_is_reported_with_its_offset)
+Test(store_corruption, corruption_found_by_a_merge_is_reported_with_its_offset)
 {
     struct buf list = {0};
     zxid_t zxid = E1 + 1;
@@ -353,7 +357,7 @@ Test(store_damage, corruption_found_by_a_merge_is_reported_with_its_offset)
 
 /* The search for a later batch must ignore client data that resembles a batch
  * header. */
-Test(store_damage, client_data_is_not_mistaken_for_a_batch_header)
+Test(store_corruption, client_data_is_not_mistaken_for_a_batch_header)
 {
     uint8_t *bytes;
     struct store_op op = {.type = STORE_APPEND, .zxid = E1 + 1};

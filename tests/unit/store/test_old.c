@@ -25,7 +25,7 @@ static void stop(void)
     bench_finish(&bench);
 }
 
-TestSuite(store_old, .init = start, .fini = stop, .timeout = 300);
+TestSuite(store_old_format, .init = start, .fini = stop, .timeout = 300);
 
 #define E1 (UINT64_C(1) << 32)
 
@@ -94,7 +94,7 @@ static void expect_taken_over(zxid_t marker, unsigned count)
     cr_assert_not(has_file(&bench, "checkpoint.copy"));
 }
 
-Test(store_old, leveldb_checkpoint_is_converted_at_startup)
+Test(store_old_format, leveldb_checkpoint_is_converted_at_startup)
 {
     uint64_t before;
     zxid_t zxid;
@@ -118,7 +118,7 @@ Test(store_old, leveldb_checkpoint_is_converted_at_startup)
 }
 
 /* Otherwise, the copy would be created in the root directory. */
-Test(store_old, read_only_open_uses_tmp_if_tmpdir_is_empty)
+Test(store_old_format, read_only_open_uses_tmp_if_tmpdir_is_empty)
 {
     bench_in_child(&bench, with_log);
     cr_assert_eq(setenv("TMPDIR", "", 1), 0); // NOLINT(concurrency-mt-unsafe)
@@ -129,7 +129,7 @@ Test(store_old, read_only_open_uses_tmp_if_tmpdir_is_empty)
     bench_close(&bench);
 }
 
-Test(store_old, leveldb_checkpoint_is_converted_without_symlink_support)
+Test(store_old_format, leveldb_checkpoint_is_converted_without_symlink_support)
 {
     bench_in_child(&bench, with_log);
     write_old(E1 + 30, 300);
@@ -234,17 +234,17 @@ static void go_back_and_come_again(bool members)
     buf_deinit(&before);
 }
 
-Test(store_old, data_survives_a_downgrade_and_an_upgrade)
+Test(store_old_format, data_survives_a_downgrade_and_an_upgrade)
 {
     go_back_and_come_again(false);
 }
 
-Test(store_old, membership_record_survives_a_downgrade_and_an_upgrade)
+Test(store_old_format, membership_record_survives_a_downgrade_and_an_upgrade)
 {
     go_back_and_come_again(true);
 }
 
-Test(store_old, store_without_a_checkpoint_can_be_downgraded)
+Test(store_old_format, store_without_a_checkpoint_can_be_downgraded)
 {
     with_log(&bench);
     go_back(&bench);
@@ -266,7 +266,7 @@ static void remove_runs_if_older_may_start(void)
     }
 }
 
-Test(store_old, crash_at_any_point_of_a_downgrade_loses_nothing)
+Test(store_old_format, crash_at_any_point_of_a_downgrade_loses_nothing)
 {
     int status = 77;
     int call = 0;
@@ -292,7 +292,8 @@ Test(store_old, crash_at_any_point_of_a_downgrade_loses_nothing)
 }
 
 /* A run file that an interrupted downgrade left behind must be ignored. */
-Test(store_old, crash_at_any_point_of_the_leveldb_conversion_loses_nothing)
+Test(store_old_format,
+     crash_at_any_point_of_the_leveldb_conversion_loses_nothing)
 {
     char path[512];
     FILE *left;
@@ -319,7 +320,7 @@ Test(store_old, crash_at_any_point_of_the_leveldb_conversion_loses_nothing)
 }
 
 /* A server that had not written a checkpoint yet has an empty database. */
-Test(store_old, empty_leveldb_database_is_treated_as_no_checkpoint)
+Test(store_old_format, empty_leveldb_database_is_treated_as_no_checkpoint)
 {
     zxid_t zxid;
 
@@ -338,7 +339,8 @@ Test(store_old, empty_leveldb_database_is_treated_as_no_checkpoint)
     cr_assert_eq(read_checkpoint(&bench, 1, 1000, &zxid), 100);
 }
 
-Test(store_old, crash_while_converting_an_empty_leveldb_database_loses_nothing)
+Test(store_old_format,
+     crash_while_converting_an_empty_leveldb_database_loses_nothing)
 {
     int status = 77;
     int call = 0;
@@ -395,7 +397,8 @@ static void with_known_checkpoint(void)
     write_old(E1 + 30, 200);
 }
 
-Test(store_old, bit_flip_in_a_leveldb_file_is_reported_with_file_and_offset)
+Test(store_old_format,
+     bit_flip_in_a_leveldb_file_is_reported_with_file_and_offset)
 {
     with_known_checkpoint();
     flip_all("", ".log", 97);
@@ -408,7 +411,8 @@ Test(store_old, bit_flip_in_a_leveldb_file_is_reported_with_file_and_offset)
 /* The last write to LevelDB's log is torn, and the state files do not record
  * it. The store recovers from the previous checkpoint and the transaction
  * log. */
-Test(store_old, torn_leveldb_checkpoint_falls_back_to_the_previous_checkpoint)
+Test(store_old_format,
+     torn_leveldb_checkpoint_falls_back_to_the_previous_checkpoint)
 {
     char name[256];
     uint64_t first;

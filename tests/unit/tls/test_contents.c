@@ -55,7 +55,7 @@ static void teardown(void)
     (void)unlink(file);
 }
 
-TestSuite(contents, .init = setup, .fini = teardown);
+TestSuite(tls_file_contents, .init = setup, .fini = teardown);
 
 static void save(struct slice bytes)
 {
@@ -134,7 +134,7 @@ static struct buf bundle(const char *first, const char *second,
     return all;
 }
 
-Test(contents, pem_is_parsed_despite_copy_and_paste_artifacts)
+Test(tls_file_contents, pem_is_parsed_despite_copy_and_paste_artifacts)
 {
     static const char *const forms[][5] = {
         {"clean", "", "", "\n", "\n"},
@@ -163,7 +163,7 @@ Test(contents, pem_is_parsed_despite_copy_and_paste_artifacts)
     }
 }
 
-Test(contents, pem_in_utf16_is_parsed)
+Test(tls_file_contents, pem_in_utf16_is_parsed)
 {
     struct buf all = bundle("", "", "\r\n", "\r\n"), wide = {0};
 
@@ -178,7 +178,7 @@ Test(contents, pem_in_utf16_is_parsed)
     buf_deinit(&all);
 }
 
-Test(contents, commented_out_certificate_is_ignored)
+Test(tls_file_contents, commented_out_certificate_is_ignored)
 {
     static const char *const signs[] = {"#", "# ", "; ", "//"};
 
@@ -194,7 +194,7 @@ Test(contents, commented_out_certificate_is_ignored)
     }
 }
 
-Test(contents, truncated_or_corrupt_pem_block_is_an_error)
+Test(tls_file_contents, truncated_or_corrupt_pem_block_is_an_error)
 {
     struct buf all = bundle("", "", "\n", "\n");
     size_t half = all.len / 2;
@@ -241,7 +241,7 @@ static void save_key(int method, const EVP_CIPHER *cipher, bool traditional)
     (void)fclose(out);
 }
 
-Test(contents, keys_are_read_whatever_they_are_encrypted_with)
+Test(tls_file_contents, keys_are_read_whatever_they_are_encrypted_with)
 {
     OSSL_PROVIDER *usual, *legacy;
 
@@ -266,7 +266,7 @@ Test(contents, keys_are_read_whatever_they_are_encrypted_with)
     (void)OSSL_PROVIDER_unload(usual);
 }
 
-Test(contents, alternative_password_is_tried_if_the_first_is_wrong)
+Test(tls_file_contents, alternative_password_is_tried_if_the_first_is_wrong)
 {
     struct tls_store store = {
         .file = file, .password = "wrong", .other_password = "secret"};
@@ -278,7 +278,7 @@ Test(contents, alternative_password_is_tried_if_the_first_is_wrong)
 }
 
 /* One file may serve as both stores, with a password for one of them. */
-Test(contents, encrypted_key_in_a_trust_store_is_ignored)
+Test(tls_file_contents, encrypted_key_in_a_trust_store_is_ignored)
 {
     struct contents contents;
     struct buf why = {0};
@@ -321,7 +321,7 @@ static void save_pkcs12(const struct form *form)
     (void)fclose(out);
 }
 
-Test(contents, pkcs12_variants_are_parsed)
+Test(tls_file_contents, pkcs12_variants_are_parsed)
 {
     static const struct form forms[] = {
         {"usual", true, true, 0, 0, 0},
@@ -355,7 +355,7 @@ Test(contents, pkcs12_variants_are_parsed)
     }
 }
 
-Test(contents, der_and_pkcs7_files_are_parsed)
+Test(tls_file_contents, der_and_pkcs7_files_are_parsed)
 {
     PKCS7 *bag = PKCS7_new();
     FILE *out = fopen(file, "w");

@@ -52,7 +52,7 @@ static void teardown(void)
     (void)unlink(other.file);
 }
 
-TestSuite(context, .init = setup, .fini = teardown);
+TestSuite(tls_context, .init = setup, .fini = teardown);
 
 /* Expects an error that ends in `reason`, or success if `reason` is NULL. */
 static void expect(const struct tls_settings *settings, const char *reason)
@@ -96,7 +96,7 @@ static void read_own(X509 **certificate, EVP_PKEY **key)
     cr_assert(*certificate != NULL && *key != NULL);
 }
 
-Test(context, reads_pkcs12_with_its_password)
+Test(tls_context, reads_pkcs12_with_its_password)
 {
     struct tls_settings settings = {.server = true, .own.file = file};
     EVP_PKEY *key;
@@ -119,7 +119,7 @@ Test(context, reads_pkcs12_with_its_password)
     EVP_PKEY_free(key);
 }
 
-Test(context, reads_an_encrypted_key_before_its_certificate)
+Test(tls_context, reads_an_encrypted_key_before_its_certificate)
 {
     struct tls_settings settings = {.server = true, .own.file = file};
     char password[] = "secret";
@@ -167,7 +167,7 @@ static void write_jks(struct buf *store)
     EVP_PKEY_free(key);
 }
 
-Test(context, reads_a_jks_trust_store)
+Test(tls_context, reads_a_jks_trust_store)
 {
     struct tls_settings settings = {.server = true,
                                     .own.file = own.file,
@@ -195,7 +195,7 @@ Test(context, reads_a_jks_trust_store)
     buf_deinit(&store);
 }
 
-Test(context, unusable_file_is_reported_with_the_cause)
+Test(tls_context, unusable_file_is_reported_with_the_cause)
 {
     static const uint8_t jceks[] = {0xce, 0xce, 0xce, 0xce, 0, 0, 0, 2};
     struct tls_settings settings = {.server = true,
@@ -236,7 +236,7 @@ Test(context, unusable_file_is_reported_with_the_cause)
     expect(&settings, NULL);
 }
 
-Test(context, accepts_iana_and_openssl_cipher_suite_names)
+Test(tls_context, accepts_iana_and_openssl_cipher_suite_names)
 {
     struct tls_settings settings = {
         .server = true,
@@ -263,7 +263,7 @@ Test(context, accepts_iana_and_openssl_cipher_suite_names)
 }
 
 /* In FIPS mode X25519 is missing. */
-Test(context, tolerates_missing_key_exchange_groups)
+Test(tls_context, tolerates_missing_key_exchange_groups)
 {
     struct tls_settings settings = {.server = true, .own.file = own.file};
 

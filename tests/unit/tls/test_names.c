@@ -67,7 +67,7 @@ static X509_NAME *decode(const char *hex)
     return name;
 }
 
-Test(names, distinguished_names_are_formatted_as_in_java)
+Test(tls_names, distinguished_names_are_formatted_as_in_java)
 {
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         X509_NAME *name = decode(names[i].der);
@@ -114,7 +114,7 @@ static void expect_id(const char *san, enum tls_id_type type, const char *match,
     X509_free(certificate);
 }
 
-Test(names, id_is_the_only_matching_san_or_else_the_subject)
+Test(tls_names, id_is_the_only_matching_san_or_else_the_subject)
 {
     static const char san[] =
         "DNS:a.example,DNS:b.example,URI:spiffe://corp/web,email:a@b.c";
@@ -132,7 +132,7 @@ Test(names, id_is_the_only_matching_san_or_else_the_subject)
     expect_id(NULL, TLS_URI, NULL, NULL, 0, "CN=alice");
 }
 
-Test(names, invalid_or_java_specific_regular_expressions_are_rejected)
+Test(tls_names, invalid_or_java_specific_regular_expressions_are_rejected)
 {
     static const char *const wrong[] = {"(?i)a", "\\d+", "a.*?b",  "a++",
                                         "(a|b",  "a\\",  "\\Qa\\E"};

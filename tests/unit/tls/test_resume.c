@@ -141,7 +141,7 @@ static void teardown(void)
     (void)unlink(authority.file);
 }
 
-TestSuite(resume, .init = setup, .fini = teardown);
+TestSuite(tls_resumption, .init = setup, .fini = teardown);
 
 static const struct {
     int version;
@@ -152,7 +152,8 @@ static const struct {
     {TLS1_2_VERSION, false}, /* Java 8 */
 };
 
-Test(resume, tls_session_cannot_be_resumed_after_the_certificate_expires)
+Test(tls_resumption,
+     tls_session_cannot_be_resumed_after_the_certificate_expires)
 {
     for (size_t i = 0; i < 3; i++) {
         open_all(clients[i].version, clients[i].tickets, 3600);
@@ -166,7 +167,7 @@ Test(resume, tls_session_cannot_be_resumed_after_the_certificate_expires)
 }
 
 /* Each resumption issues a new ticket, which must not extend the lifetime. */
-Test(resume, resuming_a_tls_session_does_not_extend_its_lifetime)
+Test(tls_resumption, resuming_a_tls_session_does_not_extend_its_lifetime)
 {
     for (size_t i = 0; i < 3; i++) {
         open_all(clients[i].version, clients[i].tickets, 0);
@@ -180,7 +181,8 @@ Test(resume, resuming_a_tls_session_does_not_extend_its_lifetime)
 }
 
 /* A server creates a new context when its TLS files change. */
-Test(resume, tls_session_cannot_be_resumed_after_the_certificate_is_revoked)
+Test(tls_resumption,
+     tls_session_cannot_be_resumed_after_the_certificate_is_revoked)
 {
     struct certificate list;
 

@@ -63,9 +63,9 @@ static void teardown(void)
     (void)unlink(authority.file);
 }
 
-TestSuite(stream, .init = setup, .fini = teardown);
+TestSuite(tls_stream, .init = setup, .fini = teardown);
 
-Test(stream, transfers_more_data_than_the_socket_buffer_holds)
+Test(tls_stream, transfers_more_data_than_the_socket_buffer_holds)
 {
     uint8_t *sent = mem_alloc(LONG_SIZE), *got = mem_alloc(LONG_SIZE);
     size_t in = 0, out = 0;
@@ -96,7 +96,7 @@ Test(stream, transfers_more_data_than_the_socket_buffer_holds)
     mem_free(got);
 }
 
-Test(stream, matches_peer_names_and_has_a_unique_channel_binding)
+Test(tls_stream, matches_peer_names_and_has_a_unique_channel_binding)
 {
     uint8_t bindings[2][TLS_BINDING_SIZE], other[TLS_BINDING_SIZE];
     int results[2];
@@ -124,7 +124,7 @@ Test(stream, matches_peer_names_and_has_a_unique_channel_binding)
 }
 
 /* A peer that is killed sends no close_notify alert. */
-Test(stream, shutdown_without_close_notify_is_reported_as_eof)
+Test(tls_stream, shutdown_without_close_notify_is_reported_as_eof)
 {
     int results[2];
     uint8_t byte;
@@ -137,7 +137,7 @@ Test(stream, shutdown_without_close_notify_is_reported_as_eof)
                  tls_error_message(ends[1]));
 }
 
-Test(stream, refuses_a_certificate_for_another_name)
+Test(tls_stream, refuses_a_certificate_for_another_name)
 {
     static const char *const others[] = {"other.test", "server.test..", ".",
                                          ""};
@@ -160,7 +160,7 @@ Test(stream, refuses_a_certificate_for_another_name)
     }
 }
 
-Test(stream, handshake_error_suggests_that_the_peer_does_not_use_tls)
+Test(tls_stream, handshake_error_suggests_that_the_peer_does_not_use_tls)
 {
     static const char http[] = "HTTP/1.1 400 Bad Request\r\n\r\n";
 
@@ -181,7 +181,7 @@ Test(stream, handshake_error_suggests_that_the_peer_does_not_use_tls)
 }
 
 /* A trailing dot makes the resolver skip its search list. */
-Test(stream, trailing_dot_in_the_host_name_is_ignored)
+Test(tls_stream, trailing_dot_in_the_host_name_is_ignored)
 {
     int results[2];
 
@@ -191,7 +191,7 @@ Test(stream, trailing_dot_in_the_host_name_is_ignored)
 }
 
 /* Otherwise, a caller that waits for the rest of the record would busy-loop. */
-Test(stream, has_no_input_while_a_record_is_incomplete)
+Test(tls_stream, has_no_input_while_a_record_is_incomplete)
 {
     static const uint8_t beginning[] = {0x16, 0x03, 0x01};
     uint8_t byte;

@@ -40,7 +40,7 @@ static void teardown(void)
     }
 }
 
-TestSuite(trust, .init = setup, .fini = teardown);
+TestSuite(tls_trust, .init = setup, .fini = teardown);
 
 /* Runs a handshake and expects the server to reject it with `reason`, or to
  * accept it if `reason` is empty. */
@@ -80,7 +80,7 @@ static void append(const struct certificate *to, const struct certificate *from)
     (void)fclose(out);
 }
 
-Test(trust, certificate_chain_is_accepted_in_any_order)
+Test(tls_trust, certificate_chain_is_accepted_in_any_order)
 {
     struct certificate file;
 
@@ -99,7 +99,7 @@ Test(trust, certificate_chain_is_accepted_in_any_order)
     (void)unlink(file.file);
 }
 
-Test(trust, any_trusted_certificate_is_a_trust_anchor)
+Test(tls_trust, any_trusted_certificate_is_a_trust_anchor)
 {
     accepts.trust.file = between.file; /* The root CA is not trusted. */
     connects.own.file = bob.file;
@@ -110,7 +110,7 @@ Test(trust, any_trusted_certificate_is_a_trust_anchor)
     expect("");
 }
 
-Test(trust, revoked_certificates_are_refused)
+Test(tls_trust, revoked_certificates_are_refused)
 {
     certificate_list_make(&list, &authority, &alice, false);
     accepts.revoked.file = list.file;
@@ -124,7 +124,7 @@ Test(trust, revoked_certificates_are_refused)
 }
 
 /* A trust anchor begins a chain and is not itself checked. */
-Test(trust, trust_anchors_are_not_checked_for_revocation)
+Test(tls_trust, trust_anchors_are_not_checked_for_revocation)
 {
     struct certificate lists, lists_of_between;
 
@@ -161,7 +161,7 @@ Test(trust, trust_anchors_are_not_checked_for_revocation)
     (void)unlink(lists_of_between.file);
 }
 
-Test(trust, expiry_of_a_trusted_ca_is_ignored)
+Test(tls_trust, expiry_of_a_trusted_ca_is_ignored)
 {
     struct certificate old, below, carol;
 
@@ -187,7 +187,7 @@ Test(trust, expiry_of_a_trusted_ca_is_ignored)
     (void)unlink(carol.file);
 }
 
-Test(trust, p384_and_p521_certificates_work_with_any_tls_settings)
+Test(tls_trust, p384_and_p521_certificates_work_with_any_tls_settings)
 {
     static const char *const curves[] = {"P-384", "P-521"};
 
@@ -213,14 +213,14 @@ Test(trust, p384_and_p521_certificates_work_with_any_tls_settings)
     }
 }
 
-Test(trust, expired_crl_rejects_a_valid_client)
+Test(tls_trust, expired_crl_rejects_a_valid_client)
 {
     certificate_list_make(&list, &authority, NULL, true);
     accepts.revoked.file = list.file;
     expect("CRL has expired");
 }
 
-Test(trust, client_without_certificate_is_accepted_only_if_optional)
+Test(tls_trust, client_without_certificate_is_accepted_only_if_optional)
 {
     connects.own.file = NULL;
     expect("peer did not return a certificate");
@@ -228,7 +228,7 @@ Test(trust, client_without_certificate_is_accepted_only_if_optional)
     expect("");
 }
 
-Test(trust, handshake_needs_a_common_version_and_cipher)
+Test(tls_trust, handshake_needs_a_common_version_and_cipher)
 {
     accepts.versions = TLS_1_3;
     connects.versions = TLS_1_2;

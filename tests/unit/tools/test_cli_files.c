@@ -19,7 +19,7 @@ static const char *parse(const char *line, struct export_line *node)
     return err == 0 ? NULL : text;
 }
 
-Test(cli_copy, base64_paths_and_acl_ids_are_decoded_and_validated)
+Test(cli_export_format, base64_paths_and_acl_ids_are_decoded_and_validated)
 {
     struct export_line node;
 
@@ -40,7 +40,7 @@ Test(cli_copy, base64_paths_and_acl_ids_are_decoded_and_validated)
         parse("{\"path_base64\":\"L2EAYg==\",\"data\":null}", &node));
 }
 
-Test(cli_copy, valid_export_lines_are_parsed)
+Test(cli_export_format, valid_export_lines_are_parsed)
 {
     struct export_line node;
 
@@ -85,7 +85,7 @@ Test(cli_copy, valid_export_lines_are_parsed)
     export_line_deinit(&node);
 }
 
-Test(cli_copy, malformed_export_lines_are_rejected)
+Test(cli_export_format, malformed_export_lines_are_rejected)
 {
     static const char *const lines[] = {
         "",
@@ -126,7 +126,7 @@ Test(cli_copy, malformed_export_lines_are_rejected)
 }
 
 /* Ignoring a misspelled ACL field would leave the znode open to everyone. */
-Test(cli_copy, parse_error_names_the_unknown_or_invalid_field)
+Test(cli_export_format, parse_error_names_the_unknown_or_invalid_field)
 {
     static const char *const lines[][2] = {
         {"{\"path\":\"/a//b\",\"data\":null}", "\"path\""},
@@ -169,7 +169,7 @@ Test(cli_copy, parse_error_names_the_unknown_or_invalid_field)
 }
 
 /* "corral --json get" and GET /v1/export?stat write a stat field. */
-Test(cli_copy, export_line_may_contain_a_stat)
+Test(cli_export_format, export_line_may_contain_a_stat)
 {
     struct export_line node;
 

@@ -6,7 +6,7 @@
 #include "client-lib/admin/json.h"
 #include "tools/corral/backup/parents.h"
 
-Test(cli_parents, next_sequence_number_is_derived_from_the_stat)
+Test(cli_import_parents, next_sequence_number_is_derived_from_the_stat)
 {
     struct corral_stat stat = {.cversion = 9, .children_count = 3};
 
@@ -19,7 +19,7 @@ Test(cli_parents, next_sequence_number_is_derived_from_the_stat)
     cr_expect_eq(next_sequence(&stat), 2000000000);
 }
 
-Test(cli_parents, sequence_number_is_parsed_from_the_end_of_a_name)
+Test(cli_import_parents, sequence_number_is_parsed_from_the_end_of_a_name)
 {
     static const struct {
         const char *name;
@@ -49,7 +49,7 @@ static void check_goal(const struct import_parents *parents, const char *path,
     cr_expect_eq(import_parent_exceeds_limit(parent), is_far, "%s", path);
 }
 
-Test(cli_parents, target_counter_continues_the_exported_sequence)
+Test(cli_import_parents, target_counter_continues_the_exported_sequence)
 {
     struct import_parents parents;
 
@@ -80,7 +80,7 @@ Test(cli_parents, target_counter_continues_the_exported_sequence)
     import_parents_deinit(&parents);
 }
 
-Test(cli_parents, names_do_not_override_a_recorded_counter)
+Test(cli_import_parents, names_do_not_override_a_recorded_counter)
 {
     static const char *const children[] = {
         "/q/n-2147483648", "/q/2145550123", "/q/time-1766370000",
@@ -106,7 +106,7 @@ static void check_rename(const struct import_parents *parents, const char *path,
     mem_free(renamed);
 }
 
-Test(cli_parents, renumbering_preserves_the_order_of_children)
+Test(cli_import_parents, renumbering_preserves_the_order_of_children)
 {
     struct import_parents parents;
 

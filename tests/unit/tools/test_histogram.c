@@ -5,7 +5,7 @@
 #include "base/prng.h"
 #include "tools/bench/bench.h"
 
-Test(tools_hist, percentiles_are_within_a_percent)
+Test(tools_histogram, percentiles_are_within_a_percent)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 
@@ -25,7 +25,7 @@ Test(tools_hist, percentiles_are_within_a_percent)
     mem_free(hist);
 }
 
-Test(tools_hist, single_outlier_affects_only_the_maximum)
+Test(tools_histogram, single_outlier_affects_only_the_maximum)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 
@@ -41,7 +41,7 @@ Test(tools_hist, single_outlier_affects_only_the_maximum)
     mem_free(hist);
 }
 
-Test(tools_hist, handles_extreme_values_and_an_empty_histogram)
+Test(tools_histogram, handles_extreme_values_and_an_empty_histogram)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 

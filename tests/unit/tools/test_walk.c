@@ -79,7 +79,7 @@ static void read_root(struct walk *walk)
     answer((struct corral_result){.stat = &stat});
 }
 
-Test(walk, deleted_root_fails_if_it_must_exist)
+Test(tree_walk, deleted_root_fails_if_it_must_exist)
 {
     struct walk walk = {.root_must_exist = true};
 
@@ -88,7 +88,7 @@ Test(walk, deleted_root_fails_if_it_must_exist)
     cr_expect(finished && failures == 1);
 }
 
-Test(walk, deleted_root_is_otherwise_skipped)
+Test(tree_walk, deleted_root_is_otherwise_skipped)
 {
     struct walk walk = {.list_leaves = true};
 
@@ -97,7 +97,7 @@ Test(walk, deleted_root_is_otherwise_skipped)
     cr_expect(finished && failures == 0 && visits == 0);
 }
 
-Test(walk, listing_error_precedes_any_visit)
+Test(tree_walk, listing_error_precedes_any_visit)
 {
     struct walk walk = {.list_leaves = true};
 
@@ -106,7 +106,7 @@ Test(walk, listing_error_precedes_any_visit)
     cr_expect(finished && failures == 1 && visits == 0);
 }
 
-Test(walk, stop_ends_paging)
+Test(tree_walk, stop_ends_paging)
 {
     const char *names[] = {"b"};
     struct walk walk = {.list_leaves = true};

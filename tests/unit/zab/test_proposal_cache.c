@@ -34,7 +34,7 @@ static zxid_t next_after(uint32_t epoch, uint32_t counter)
     return index == SIZE_MAX ? 0 : proposal_cache_at(&history, index)->zxid;
 }
 
-Test(zab_history, next_zxid_increments_the_counter_or_starts_an_epoch)
+Test(zab_proposal_cache, next_zxid_increments_the_counter_or_starts_an_epoch)
 {
     zxid_t last = zxid_make(3, 7);
 
@@ -53,7 +53,7 @@ Test(zab_history, next_zxid_increments_the_counter_or_starts_an_epoch)
         zxid_directly_follows(zxid_make(3, UINT32_MAX), zxid_make(4, 0)));
 }
 
-Test(zab_history, lookup_finds_the_next_proposal_across_epochs)
+Test(zab_proposal_cache, lookup_finds_the_next_proposal_across_epochs)
 {
     proposal_cache_init(&history, zxid_make(1, 4));
     fill(1, 5, 7);
@@ -68,7 +68,7 @@ Test(zab_history, lookup_finds_the_next_proposal_across_epochs)
 
 /* Covers the last zxid, zxids outside the history, and zxids before the
  * cache. */
-Test(zab_history, lookup_after_an_unknown_or_last_zxid_finds_nothing)
+Test(zab_proposal_cache, lookup_after_an_unknown_or_last_zxid_finds_nothing)
 {
     proposal_cache_init(&history, zxid_make(1, 4));
     cr_assert_eq(next_after(1, 4), 0);
@@ -85,7 +85,7 @@ Test(zab_history, lookup_after_an_unknown_or_last_zxid_finds_nothing)
 
 /* The first zxid of a later epoch could follow any zxid. The cache must know
  * its actual predecessor, because a wrong guess would skip writes. */
-Test(zab_history, lookup_does_not_skip_trimmed_records_to_a_new_epoch)
+Test(zab_proposal_cache, lookup_does_not_skip_trimmed_records_to_a_new_epoch)
 {
     proposal_cache_init(&history, zxid_make(1, 0));
     fill(1, 1, 9);
@@ -97,7 +97,7 @@ Test(zab_history, lookup_does_not_skip_trimmed_records_to_a_new_epoch)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, ring_buffer_keeps_its_order_while_growing)
+Test(zab_proposal_cache, ring_buffer_keeps_its_order_while_growing)
 {
     proposal_cache_init(&history, 0);
     for (uint32_t i = 1; i <= 1000; i++) {
@@ -115,7 +115,7 @@ Test(zab_history, ring_buffer_keeps_its_order_while_growing)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, trim_evicts_only_delivered_proposals_over_the_limit)
+Test(zab_proposal_cache, trim_evicts_only_delivered_proposals_over_the_limit)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -132,7 +132,7 @@ Test(zab_history, trim_evicts_only_delivered_proposals_over_the_limit)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, appends_continue_from_the_truncation_point)
+Test(zab_proposal_cache, appends_continue_from_the_truncation_point)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -146,7 +146,7 @@ Test(zab_history, appends_continue_from_the_truncation_point)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, truncation_before_the_first_entry_empties_the_cache)
+Test(zab_proposal_cache, truncation_before_the_first_entry_empties_the_cache)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -159,7 +159,7 @@ Test(zab_history, truncation_before_the_first_entry_empties_the_cache)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, range_bytes_sums_the_payloads_between_two_zxids)
+Test(zab_proposal_cache, range_bytes_sums_the_payloads_between_two_zxids)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -184,7 +184,7 @@ Test(zab_history, range_bytes_sums_the_payloads_between_two_zxids)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, reset_empties_the_cache_and_sets_the_last_zxid)
+Test(zab_proposal_cache, reset_empties_the_cache_and_sets_the_last_zxid)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -197,7 +197,7 @@ Test(zab_history, reset_empties_the_cache_and_sets_the_last_zxid)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, memory_is_released_after_a_burst)
+Test(zab_proposal_cache, memory_is_released_after_a_burst)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 100000);

@@ -3,7 +3,7 @@
 
 #include "tests/unit/zab/fixture.h"
 
-Test(zab_zab, golden_trace_of_a_first_start)
+Test(zab_single_server, golden_trace_of_a_first_start)
 {
     struct fixture f;
 
@@ -46,7 +46,7 @@ Test(zab_zab, golden_trace_of_a_first_start)
     fixture_finish(&f);
 }
 
-Test(zab_zab, leads_only_when_its_epoch_is_durable)
+Test(zab_single_server, leads_only_when_its_epoch_is_durable)
 {
     struct fixture f;
 
@@ -77,7 +77,7 @@ Test(zab_zab, leads_only_when_its_epoch_is_durable)
 }
 
 /* Further ticks must not repeat a request while the disk is slow. */
-Test(zab_zab, ticks_cause_no_effects_while_loading_or_idle)
+Test(zab_single_server, ticks_cause_no_effects_while_loading_or_idle)
 {
     struct fixture f;
 
@@ -94,7 +94,7 @@ Test(zab_zab, ticks_cause_no_effects_while_loading_or_idle)
     fixture_finish(&f);
 }
 
-Test(zab_zab, a_crash_loses_only_what_was_not_stored)
+Test(zab_single_server, a_crash_loses_only_what_was_not_stored)
 {
     struct fixture f;
 
@@ -118,7 +118,7 @@ Test(zab_zab, a_crash_loses_only_what_was_not_stored)
 
 /* Wherever a start crashes, the server never reuses a promised epoch and keeps
  * its cluster ID. */
-Test(zab_zab, the_epoch_rises_at_every_start)
+Test(zab_single_server, the_epoch_rises_at_every_start)
 {
     struct fixture f;
     uint32_t before = 0;
@@ -149,7 +149,7 @@ Test(zab_zab, the_epoch_rises_at_every_start)
     fixture_finish(&f);
 }
 
-Test(zab_zab, full_window_blocks_proposals_until_one_is_delivered)
+Test(zab_single_server, full_window_blocks_proposals_until_one_is_delivered)
 {
     struct fixture f;
 
@@ -172,7 +172,7 @@ Test(zab_zab, full_window_blocks_proposals_until_one_is_delivered)
     fixture_finish(&f);
 }
 
-Test(zab_zab, one_stored_notification_covers_all_earlier_writes)
+Test(zab_single_server, one_stored_notification_covers_all_earlier_writes)
 {
     struct fixture f;
 
@@ -189,7 +189,7 @@ Test(zab_zab, one_stored_notification_covers_all_earlier_writes)
     fixture_finish(&f);
 }
 
-Test(zab_zab, counter_exhaustion_starts_a_new_epoch_without_election)
+Test(zab_single_server, counter_exhaustion_starts_a_new_epoch_without_election)
 {
     struct fixture f;
 
