@@ -184,7 +184,7 @@ static void end(struct job *job)
     mem_free((void *)job->told);
 }
 
-static void every_answer_comes_once(void)
+static void each_request_completes_once(void)
 {
     struct job job;
 
@@ -204,7 +204,7 @@ static enum fake_does drop_sometimes(void *arg,
     return ++*count % 997 == 0 ? FAKE_HANGS_UP : FAKE_ANSWERS;
 }
 
-static void also_when_connections_break(void)
+static void each_request_completes_once_despite_disconnects(void)
 {
     int count = 0;
     struct fake_hooks hooks = {.asked = drop_sometimes, .arg = &count};
@@ -226,7 +226,7 @@ static enum fake_does keep_silent(void *arg,
 }
 
 /* Closes the client with answered, outstanding and unsent requests. */
-static void also_when_the_client_closes(void)
+static void each_request_completes_once_during_a_close(void)
 {
     struct fake_hooks hooks = {.asked = keep_silent};
     struct job job;
@@ -258,7 +258,7 @@ static void count_release(void *arg)
     job->released++;
 }
 
-static void closing_in_a_callback(void)
+static void a_client_can_be_closed_in_a_callback(void)
 {
     struct job job;
     struct corral_watch watch = {
@@ -309,7 +309,7 @@ static void *open_and_close(void *arg)
     return NULL;
 }
 
-static void opening_and_closing_at_once(void)
+static void threads_can_open_and_close_clients_concurrently(void)
 {
     struct fake *fake = fake_start(NULL);
     pthread_t threads[THREADS];
@@ -361,7 +361,7 @@ static void *listen_and_wait(void *arg)
     return NULL;
 }
 
-static void waits_and_listeners_from_many_threads(void)
+static void threads_can_wait_and_add_listeners_concurrently(void)
 {
     pthread_t threads[THREADS];
     struct job job;
@@ -385,7 +385,7 @@ static void beat(void *arg)
     corral_post(job->client, 1, beat, job);
 }
 
-static void a_beat_ends_with_the_client(void)
+static void closing_the_client_stops_a_repeating_callback(void)
 {
     struct job job;
 
@@ -400,13 +400,13 @@ static void a_beat_ends_with_the_client(void)
 
 int main(void)
 {
-    every_answer_comes_once();
-    also_when_connections_break();
-    also_when_the_client_closes();
-    closing_in_a_callback();
-    opening_and_closing_at_once();
-    waits_and_listeners_from_many_threads();
-    a_beat_ends_with_the_client();
+    each_request_completes_once();
+    each_request_completes_once_despite_disconnects();
+    each_request_completes_once_during_a_close();
+    a_client_can_be_closed_in_a_callback();
+    threads_can_open_and_close_clients_concurrently();
+    threads_can_wait_and_add_listeners_concurrently();
+    closing_the_client_stops_a_repeating_callback();
     (void)printf("client threads: ok\n");
     return 0;
 }

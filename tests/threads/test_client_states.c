@@ -180,7 +180,7 @@ static void end(struct play *play)
 
 /* ---- the end of sessions ------------------------------------------------- */
 
-static void a_refused_session_has_expired(void)
+static void a_rejected_resume_reports_session_expiry(void)
 {
     struct play play = {.greeting = FAKE_REFUSES};
     struct corral_session session = {.id = 7};
@@ -203,7 +203,7 @@ static void a_refused_session_has_expired(void)
     end(&play);
 }
 
-static void refused_credentials_end_the_client(void)
+static void rejected_credentials_fail_the_client_permanently(void)
 {
     struct play play;
 
@@ -250,7 +250,7 @@ static void a_session_outlives_its_connection(void)
     end(&play);
 }
 
-static void watches_are_set_again_in_pieces(void)
+static void watches_are_restored_in_several_requests(void)
 {
     struct play play;
     char path[256];
@@ -274,7 +274,7 @@ static void watches_are_set_again_in_pieces(void)
 
 /* ---- silence ------------------------------------------------------------- */
 
-static void a_silent_server_loses_the_session_in_time(void)
+static void session_loss_is_reported_in_time_if_the_server_is_silent(void)
 {
     int64_t begun_ms;
     struct play play;
@@ -300,7 +300,7 @@ static void a_silent_server_loses_the_session_in_time(void)
     end(&play);
 }
 
-static void a_suspended_machine_knows_at_once_that_it_lost_the_session(void)
+static void session_loss_is_reported_right_after_a_system_suspend(void)
 {
     struct play play = {0};
     struct fake_hooks hooks = {.greeted = on_greeted, .arg = &play};
@@ -318,7 +318,7 @@ static void a_suspended_machine_knows_at_once_that_it_lost_the_session(void)
     end(&play);
 }
 
-static void an_idle_client_pings_and_is_never_near(void)
+static void an_idle_client_keeps_its_session_alive_with_pings(void)
 {
     int64_t until_ms;
     struct play play;
@@ -337,7 +337,7 @@ static void an_idle_client_pings_and_is_never_near(void)
     end(&play);
 }
 
-static void what_waits_for_a_server_waits_no_longer_than_the_time_out(void)
+static void a_request_without_a_server_fails_after_the_session_timeout(void)
 {
     struct play play = {.greeting = FAKE_HANGS_UP};
     int64_t begun_ms = clock_monotonic_ms();
@@ -354,7 +354,7 @@ static void what_waits_for_a_server_waits_no_longer_than_the_time_out(void)
     end(&play);
 }
 
-static void failing_fast_does_not_wait(void)
+static void fail_fast_requests_do_not_wait_for_a_server(void)
 {
     struct play play = {.greeting = FAKE_HANGS_UP};
     int64_t begun_ms = clock_monotonic_ms();
@@ -382,13 +382,13 @@ static void a_lie_costs_the_connection(enum fake_does lie, const char *reason)
     end(&play);
 }
 
-static void wrong_order_and_wrong_lengths_cost_the_connection(void)
+static void invalid_reply_order_or_length_closes_the_connection(void)
 {
     a_lie_costs_the_connection(FAKE_MIXES_XIDS, "out of order");
     a_lie_costs_the_connection(FAKE_TOO_LONG, "exceeds the client's limit");
 }
 
-static void a_body_that_does_not_parse_is_one_requests_matter(void)
+static void a_malformed_reply_body_fails_only_its_request(void)
 {
     struct play play;
 
@@ -402,7 +402,7 @@ static void a_body_that_does_not_parse_is_one_requests_matter(void)
     end(&play);
 }
 
-static void replies_over_the_limit_are_not_taken(void)
+static void an_oversized_reply_causes_connection_loss(void)
 {
     struct play play = {0};
 
@@ -415,7 +415,7 @@ static void replies_over_the_limit_are_not_taken(void)
 
 /* ---- limits -------------------------------------------------------------- */
 
-static void too_much_outstanding_is_busy(void)
+static void requests_over_the_outstanding_limit_return_busy(void)
 {
     struct play play = {0};
     struct corral_options options = {.outstanding_max = 10,
@@ -453,7 +453,7 @@ static void too_much_outstanding_is_busy(void)
 
 /* ---- read-only servers --------------------------------------------------- */
 
-static void a_read_only_server_is_taken_only_when_asked_for(void)
+static void a_read_only_server_is_used_only_if_enabled(void)
 {
     struct play play = {.greeting = FAKE_READ_ONLY};
 
@@ -479,7 +479,7 @@ static void a_read_only_server_is_taken_only_when_asked_for(void)
     end(&play);
 }
 
-static void a_read_only_server_does_not_keep_the_session(void)
+static void a_read_only_server_does_not_keep_the_session_alive(void)
 {
     struct play play = {0};
 
@@ -500,7 +500,7 @@ static void a_read_only_server_does_not_keep_the_session(void)
     end(&play);
 }
 
-static void it_is_left_for_one_that_takes_writes(void)
+static void a_read_only_client_moves_to_a_writable_server(void)
 {
     struct fake_hooks hooks = {.isro = "rw"};
     struct fake *writable = fake_start(&hooks);
@@ -522,7 +522,7 @@ static void it_is_left_for_one_that_takes_writes(void)
 
 /* ---- removing watches ---------------------------------------------------- */
 
-static void the_servers_watch_stays_while_others_need_it(void)
+static void the_server_watch_remains_while_other_watchers_need_it(void)
 {
     struct play play, other;
     struct corral_watch mine = {.fn = on_event, .arg = &play};
@@ -551,7 +551,7 @@ static void the_servers_watch_stays_while_others_need_it(void)
 
 /* ---- leaving ------------------------------------------------------------- */
 
-static void a_left_session_can_be_resumed(void)
+static void a_detached_session_can_be_resumed(void)
 {
     struct corral_session session;
     struct corral_options options = {.resume = &session};
@@ -571,7 +571,7 @@ static void a_left_session_can_be_resumed(void)
 
 /* ---- other hosts --------------------------------------------------------- */
 
-static void a_server_that_is_no_host_any_more_is_left(void)
+static void the_client_leaves_a_server_removed_from_its_host_list(void)
 {
     struct play play;
     struct fake *other;
@@ -621,7 +621,7 @@ static void close_it(void *arg)
     corral_close_notify(looped->client, on_closed, looped);
 }
 
-static void an_event_base_needs_no_thread(void)
+static void a_client_on_an_event_base_needs_no_thread(void)
 {
     struct fake *fake = fake_start(NULL);
     struct looped looped = {.base = event_base_new()};
@@ -647,7 +647,7 @@ static void an_event_base_needs_no_thread(void)
     fake_stop(fake);
 }
 
-static void a_wait_on_the_clients_thread_does_not_begin(void)
+static void blocking_calls_are_refused_on_the_client_thread(void)
 {
     struct play play;
 
@@ -660,27 +660,27 @@ static void a_wait_on_the_clients_thread_does_not_begin(void)
 
 int main(void)
 {
-    a_refused_session_has_expired();
-    refused_credentials_end_the_client();
+    a_rejected_resume_reports_session_expiry();
+    rejected_credentials_fail_the_client_permanently();
     a_session_outlives_its_connection();
-    watches_are_set_again_in_pieces();
-    a_silent_server_loses_the_session_in_time();
-    a_suspended_machine_knows_at_once_that_it_lost_the_session();
-    an_idle_client_pings_and_is_never_near();
-    what_waits_for_a_server_waits_no_longer_than_the_time_out();
-    failing_fast_does_not_wait();
-    wrong_order_and_wrong_lengths_cost_the_connection();
-    a_body_that_does_not_parse_is_one_requests_matter();
-    replies_over_the_limit_are_not_taken();
-    too_much_outstanding_is_busy();
-    a_read_only_server_is_taken_only_when_asked_for();
-    a_read_only_server_does_not_keep_the_session();
-    it_is_left_for_one_that_takes_writes();
-    the_servers_watch_stays_while_others_need_it();
-    a_left_session_can_be_resumed();
-    a_server_that_is_no_host_any_more_is_left();
-    an_event_base_needs_no_thread();
-    a_wait_on_the_clients_thread_does_not_begin();
+    watches_are_restored_in_several_requests();
+    session_loss_is_reported_in_time_if_the_server_is_silent();
+    session_loss_is_reported_right_after_a_system_suspend();
+    an_idle_client_keeps_its_session_alive_with_pings();
+    a_request_without_a_server_fails_after_the_session_timeout();
+    fail_fast_requests_do_not_wait_for_a_server();
+    invalid_reply_order_or_length_closes_the_connection();
+    a_malformed_reply_body_fails_only_its_request();
+    an_oversized_reply_causes_connection_loss();
+    requests_over_the_outstanding_limit_return_busy();
+    a_read_only_server_is_used_only_if_enabled();
+    a_read_only_server_does_not_keep_the_session_alive();
+    a_read_only_client_moves_to_a_writable_server();
+    the_server_watch_remains_while_other_watchers_need_it();
+    a_detached_session_can_be_resumed();
+    the_client_leaves_a_server_removed_from_its_host_list();
+    a_client_on_an_event_base_needs_no_thread();
+    blocking_calls_are_refused_on_the_client_thread();
     (void)printf("client states: ok\n");
     return 0;
 }

@@ -283,7 +283,7 @@ static void run_until(struct rig *rig, size_t answers)
 
 /* ---- the tests ---- */
 
-static void answers_come_in_order_under_load(void)
+static void results_arrive_in_order_under_load(void)
 {
     enum { ROUNDS = 2000, EACH = 8 };
     struct rig rig;
@@ -310,7 +310,7 @@ static void answers_come_in_order_under_load(void)
     rig_finish(&rig);
 }
 
-static void all_that_is_queued_is_one_batch(void)
+static void queued_operations_run_as_one_batch(void)
 {
     struct rig rig;
 
@@ -329,7 +329,7 @@ static void all_that_is_queued_is_one_batch(void)
     rig_finish(&rig);
 }
 
-static void the_log_goes_before_the_slow_lane(void)
+static void log_writes_overtake_slow_operations(void)
 {
     struct rig rig;
 
@@ -353,7 +353,7 @@ static void the_log_goes_before_the_slow_lane(void)
 
 /* A checkpoint may take arbitrarily long. Checkpoint operations run in order,
  * and a barrier waits for them. */
-static void the_log_does_not_wait_for_the_checkpoint(void)
+static void log_writes_do_not_wait_for_a_checkpoint(void)
 {
     struct rig rig;
 
@@ -408,7 +408,7 @@ static void a_slow_op_is_not_starved(void)
     rig_finish(&rig);
 }
 
-static void a_fence_waits_for_both_lanes_and_holds_both(void)
+static void a_barrier_orders_the_operations_of_both_queues(void)
 {
     static const enum store_op_type expected[] = {
         STORE_APPEND, /* held */
@@ -439,7 +439,7 @@ static void a_fence_waits_for_both_lanes_and_holds_both(void)
     rig_finish(&rig);
 }
 
-static void an_idle_disk_is_told_so(void)
+static void the_store_is_notified_when_the_disk_thread_is_idle(void)
 {
     struct rig rig;
     struct store_space space;
@@ -484,7 +484,7 @@ static void deferred_appends_do_not_wake_the_loop(void)
     rig_finish(&rig);
 }
 
-static void stopping_finishes_what_was_submitted(void)
+static void stopping_completes_all_submitted_operations(void)
 {
     struct rig rig;
 
@@ -500,7 +500,7 @@ static void stopping_finishes_what_was_submitted(void)
     mem_free(rig.store);
 }
 
-static void damage_is_marked_when_all_else_is_done(void)
+static void corruption_is_marked_after_all_other_operations(void)
 {
     struct rig rig;
 
@@ -515,7 +515,7 @@ static void damage_is_marked_when_all_else_is_done(void)
     mem_free(rig.store);
 }
 
-static void a_failed_write_ends_the_process(void)
+static void a_failed_write_terminates_the_process(void)
 {
     int status;
     pid_t child = fork();
@@ -540,17 +540,17 @@ static void a_failed_write_ends_the_process(void)
 int main(void)
 {
     /* The fork comes before any thread. */
-    a_failed_write_ends_the_process();
-    answers_come_in_order_under_load();
-    all_that_is_queued_is_one_batch();
-    the_log_goes_before_the_slow_lane();
-    the_log_does_not_wait_for_the_checkpoint();
+    a_failed_write_terminates_the_process();
+    results_arrive_in_order_under_load();
+    queued_operations_run_as_one_batch();
+    log_writes_overtake_slow_operations();
+    log_writes_do_not_wait_for_a_checkpoint();
     a_slow_op_is_not_starved();
-    a_fence_waits_for_both_lanes_and_holds_both();
-    an_idle_disk_is_told_so();
+    a_barrier_orders_the_operations_of_both_queues();
+    the_store_is_notified_when_the_disk_thread_is_idle();
     deferred_appends_do_not_wake_the_loop();
-    stopping_finishes_what_was_submitted();
-    damage_is_marked_when_all_else_is_done();
+    stopping_completes_all_submitted_operations();
+    corruption_is_marked_after_all_other_operations();
     (void)puts("disk thread: ok");
     return 0;
 }

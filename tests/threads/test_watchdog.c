@@ -85,7 +85,7 @@ static int ended_by(void (*what)(void))
     return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
 }
 
-static void stand_still(void)
+static void a_stalled_loop_aborts_the_process(void)
 {
     struct watchdog *watchdog = start(true);
 
@@ -96,7 +96,7 @@ static void stand_still(void)
     }
 }
 
-static void go_on(void)
+static void a_running_loop_does_not_abort(void)
 {
     struct watchdog *watchdog = start(true);
 
@@ -161,7 +161,7 @@ static void begin(void *(*work)(void *), pthread_t *thread)
 }
 
 /* Writes by other threads, such as the log's, must not count as progress. */
-static void hang_on_the_disk(void)
+static void a_hung_disk_is_reported_as_a_stall(void)
 {
     struct watchdog *watchdog;
     pthread_t thread, other;
@@ -187,7 +187,7 @@ static int wait_for_stall(void *watchdog)
 
 /* A thread that waits for a CLONE_VFORK child is in the same uninterruptible
  * state as a thread that waits for a disk. */
-static void block_the_loop_in_the_kernel(void)
+static void a_loop_blocked_in_the_kernel_does_not_abort(void)
 {
     static _Alignas(16) char stack[256 * 1024];
     struct watchdog *watchdog = start(true);
@@ -212,17 +212,17 @@ static void busy_with(void *(*work)(void *))
     CHECK(pthread_join(thread, NULL) == 0);
 }
 
-static void write_slowly(void)
+static void slow_disk_writes_do_not_abort(void)
 {
     busy_with(read_and_write);
 }
 
-static void compute_for_long(void)
+static void a_long_computation_does_not_abort(void)
 {
     busy_with(compute);
 }
 
-static void a_stopped_process_does_not_hang(void)
+static void a_suspended_process_is_not_aborted(void)
 {
     static const struct timespec for_long = {1, 500 * 1000 * 1000};
     int status, started[2];
@@ -259,7 +259,7 @@ static void a_stopped_process_does_not_hang(void)
     CHECK(WEXITSTATUS(status) == 0);
 }
 
-static void standalone_goes_on_with_a_slow_disk(void)
+static void a_standalone_server_survives_disk_stalls(void)
 {
     struct watchdog *watchdog;
 
@@ -328,25 +328,25 @@ static void block(void)
     (void)nanosleep(&duration, NULL);
 }
 
-static void a_working_loop_is_busy(void)
+static void a_working_loop_is_reported_as_busy(void)
 {
     CHECK(repeat_until_logged(do_counted_work, "event=busy what=loop",
                               "state=working") == 0);
 }
 
-static void an_endlessly_working_loop_is_hung(void)
+static void an_endlessly_working_loop_is_reported_as_hung(void)
 {
     CHECK(repeat_until_logged(do_counted_work, "event=stalled what=loop",
                               "state=") >= 2);
 }
 
-static void a_spinning_loop_is_hung(void)
+static void a_spinning_loop_is_reported_as_hung(void)
 {
     CHECK(repeat_until_logged(spin, "event=stalled what=loop",
                               "state=spinning") >= 2);
 }
 
-static void a_blocked_loop_is_hung(void)
+static void a_blocked_loop_is_reported_as_hung(void)
 {
     CHECK(repeat_until_logged(block, "event=stalled what=loop",
                               "state=blocked") >= 2);
@@ -362,7 +362,7 @@ static void *compete_for_cpu(void *arg)
 
 /* Shares one CPU among eight threads. In two timeouts, the loop then receives
  * only a quarter of the CPU time after which it would count as spinning. */
-static void a_starved_loop_is_busy(void)
+static void a_cpu_starved_loop_is_reported_as_busy(void)
 {
     pthread_t competitors[7];
     cpu_set_t cpus;
@@ -384,19 +384,19 @@ static void a_starved_loop_is_busy(void)
 int main(void)
 {
     /* Forks come before any thread. */
-    CHECK(ended_by(stand_still) == SIGABRT);
-    CHECK(ended_by(hang_on_the_disk) == 0);
-    CHECK(ended_by(block_the_loop_in_the_kernel) == 0);
-    CHECK(ended_by(go_on) == 0);
-    CHECK(ended_by(write_slowly) == 0);
-    CHECK(ended_by(compute_for_long) == 0);
-    CHECK(ended_by(a_working_loop_is_busy) == 0);
-    CHECK(ended_by(an_endlessly_working_loop_is_hung) == 0);
-    CHECK(ended_by(a_spinning_loop_is_hung) == 0);
-    CHECK(ended_by(a_blocked_loop_is_hung) == 0);
-    CHECK(ended_by(a_starved_loop_is_busy) == 0);
-    a_stopped_process_does_not_hang();
-    standalone_goes_on_with_a_slow_disk();
+    CHECK(ended_by(a_stalled_loop_aborts_the_process) == SIGABRT);
+    CHECK(ended_by(a_hung_disk_is_reported_as_a_stall) == 0);
+    CHECK(ended_by(a_loop_blocked_in_the_kernel_does_not_abort) == 0);
+    CHECK(ended_by(a_running_loop_does_not_abort) == 0);
+    CHECK(ended_by(slow_disk_writes_do_not_abort) == 0);
+    CHECK(ended_by(a_long_computation_does_not_abort) == 0);
+    CHECK(ended_by(a_working_loop_is_reported_as_busy) == 0);
+    CHECK(ended_by(an_endlessly_working_loop_is_reported_as_hung) == 0);
+    CHECK(ended_by(a_spinning_loop_is_reported_as_hung) == 0);
+    CHECK(ended_by(a_blocked_loop_is_reported_as_hung) == 0);
+    CHECK(ended_by(a_cpu_starved_loop_is_reported_as_busy) == 0);
+    a_suspended_process_is_not_aborted();
+    a_standalone_server_survives_disk_stalls();
     (void)puts("watchdog: ok");
     return 0;
 }
