@@ -25,25 +25,25 @@ class Compare(unittest.TestCase):
 
 
 class Judge(unittest.TestCase):
-    def test_a_steady_loss_is_worse(self) -> None:
+    def test_a_consistent_slowdown_is_a_regression(self) -> None:
         row = builds.judge([1.1, 1.08, 1.12, 1.1, 1.09, 1.1, 1.07, 1.1, 1.13,
                             1.1])
         self.assertTrue(row.worse)
         self.assertAlmostEqual(row.ratio, 1.1)
 
-    def test_one_good_round_does_not_hide_it(self) -> None:
+    def test_one_fast_round_does_not_hide_a_regression(self) -> None:
         self.assertTrue(builds.judge([0.5] + [1.1] * 9).worse)
 
-    def test_a_median_over_the_limit_may_be_noise(self) -> None:
+    def test_a_noisy_slowdown_is_not_a_regression(self) -> None:
         row = builds.judge([0.9, 0.95, 1.0, 1.04, 1.1, 1.1, 1.1, 1.2, 1.2,
                             1.3])
         self.assertGreater(row.ratio, builds.LIMIT)
         self.assertFalse(row.worse)
 
-    def test_a_loss_below_the_limit_is_allowed(self) -> None:
+    def test_a_slowdown_below_the_threshold_is_accepted(self) -> None:
         self.assertFalse(builds.judge([1.04] * 10).worse)
 
-    def test_few_rounds_prove_nothing(self) -> None:
+    def test_a_regression_requires_at_least_six_rounds(self) -> None:
         self.assertFalse(builds.judge([2.0] * 5).worse)
         self.assertTrue(builds.judge([2.0] * 6).worse)
 

@@ -57,7 +57,7 @@ class Page(unittest.TestCase):
                        'the median of 3 rounds', 'was different: B.'):
             self.assertIn(wanted, ' '.join(text.split()))
 
-    def test_other_lines_do_not_end_the_first_table(self) -> None:
+    def test_table_parsing_skips_interleaved_text_lines(self) -> None:
         text = '| a |\n|---|\n| 1 |\nbar: ok\n| 2 |\n\n| b |\n|---|\n| 3 |\n'
         self.assertEqual(page.first_table(text), [['a'], ['1'], ['2']])
 

@@ -100,7 +100,7 @@ def test_only_a_pause_of_the_holder_excuses_a_late_lock_loss_report() -> None:
         event(3600, 0, 'x-pause'), event(4900, 0, 'x-resume'))), 0)
 
 
-def test_a_resumed_holder_must_not_claim_the_lock() -> None:
+def test_holding_a_lost_lock_after_a_pause_is_rejected() -> None:
     resume = event(4990, 0, 'x-resume')
     equal(check.check_holders(handover(4000, resume, look(4991, 0, False))),
           [])

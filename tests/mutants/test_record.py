@@ -60,15 +60,15 @@ class Record(unittest.TestCase):
             [self.path('tests/mutants/record.py'), argument],
             stdout=subprocess.DEVNULL, check=False).returncode
 
-    def test_lines_above_do_not_matter(self) -> None:
+    def test_a_patch_still_applies_after_lines_are_inserted(self) -> None:
         self.write('zab/quorum.c', '#include "zab/zab.h"\n\n' + CODE)
         self.assertEqual(self.record('--check'), 0)
 
-    def test_a_second_place_of_the_kind_is_refused(self) -> None:
+    def test_a_patch_that_matches_two_places_is_rejected(self) -> None:
         self.write('zab/quorum.c', CODE + CODE)
         self.assertEqual(self.record('--check'), 1)
 
-    def test_code_in_another_file_is_followed(self) -> None:
+    def test_a_patch_follows_code_moved_to_another_file(self) -> None:
         self.write('zab/quorum.c', '')
         self.write('zab/count.c', CODE)
         self.assertEqual(self.record('--check'), 1)
@@ -76,7 +76,7 @@ class Record(unittest.TestCase):
         self.assertEqual(self.record('--check'), 0)
         self.assertIn('+++ b/zab/count.c\n', self.patch())
 
-    def test_a_conflict_is_solved_by_hand(self) -> None:
+    def test_a_conflicting_patch_can_be_resolved_manually(self) -> None:
         self.write('zab/quorum.c', CODE.replace('total;', 'all;'))
         self.assertEqual(self.record('7'), 1)
         self.assertEqual(self.record('7'), 1)  # not solved yet

@@ -56,7 +56,7 @@ class TableTest(unittest.TestCase):
             for file in job.files:
                 self.assertTrue(os.path.exists(os.path.join(ROOT, file)), file)
 
-    def test_the_fixed_lists_name_existing_jobs(self) -> None:
+    def test_hardcoded_job_lists_name_only_existing_jobs(self) -> None:
         names = [job.name for job in jobs.Table(7, long=False).jobs]
         for pattern in (*jobs.SLOW, *jobs.UNIT_TESTS_WITH_CLOCKS,
                         *(name + '-2' for name in jobs.HALVED)):
@@ -132,7 +132,7 @@ class SelectionTest(unittest.TestCase):
         self.assertTrue(job.command[0].endswith('/gcc/tests/unit-zab'))
         self.assertEqual(job.command[1:], ['--filter', '@(%s/*)' % suite])
 
-    def test_a_single_case(self) -> None:
+    def test_a_single_test_case_can_be_selected(self) -> None:
         case = sources.criterion_cases(FOLLOWER)[0]
         for name in (FOLLOWER + '::' + case.split('/')[1],
                      'unit-zab::' + case):
@@ -173,10 +173,10 @@ class CommandLineTest(unittest.TestCase):
                 [sys.executable, '-B', '-c', program, str(day * 24 * 3600)],
                 cwd=os.path.join(ROOT, 'tests', 'runner'), text=True))
 
-    def test_part_is_ignored(self) -> None:
+    def test_the_part_option_is_ignored(self) -> None:
         self.assertEqual(self.listing('--part', '3'), self.listing())
 
-    def test_only_long_uses_a_fresh_seed(self) -> None:
+    def test_only_the_long_option_uses_a_random_seed(self) -> None:
         self.assertGreater(
             len({self.listing('--long', 'sim') for _ in range(3)}), 1)
         self.assertIn('corral-sim --seed 42000 ',
@@ -253,7 +253,7 @@ class PoolTest(unittest.TestCase):
             self.addCleanup(os.close, process)
             self.assertTrue(polling.select([process], [], [], 60)[0])
 
-    def test_the_summary(self) -> None:
+    def test_the_summary_counts_jobs_by_outcome(self) -> None:
         pool = self.run_jobs(shell_job('good'),
                              shell_job('bad', 'echo the cause; exit 3'),
                              shell_job('skip', 'echo the reason; exit 77'))

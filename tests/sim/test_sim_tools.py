@@ -41,7 +41,7 @@ class BranchTest(unittest.TestCase):
     def hashes(self, options: str) -> List[str]:
         return re.findall(r'hash (\w+)', self.output(options))
 
-    def test_branch_points_determine_a_run(self) -> None:
+    def test_each_branch_gives_a_distinct_reproducible_run(self) -> None:
         paths = ['', '--branch 500:1', '--branch 500:2', '--branch 505:1',
                  '--branch 500:1,1000:1']
         hashes = {self.hashes('--twice ' + path)[0] for path in paths}
@@ -55,7 +55,7 @@ class BranchTest(unittest.TestCase):
 
     @unittest.skipUnless(os.path.exists('/proc/thread-self/children'),
                          'the kernel does not list child processes')
-    def test_a_crash_in_a_branch_is_a_finding(self) -> None:
+    def test_a_crash_in_a_branch_is_reported_as_a_failure(self) -> None:
         # The two given points leave room for only one level of branches.
         options = SMALL + ' --seeds 500 --branching --branch 5:2,10:2'
         with subprocess.Popen([str(PROGRAM), *options.split()],
@@ -87,7 +87,7 @@ class CorpusTest(unittest.TestCase):
         with contextlib.redirect_stdout(io.StringIO()) as output:
             return corpus.replay(program, [entry]), output.getvalue()
 
-    def test_a_stale_entry_is_reported_but_passes(self) -> None:
+    def test_a_stale_corpus_entry_is_reported_but_passes(self) -> None:
         status, output = self.replay(
             PROGRAM, corpus.Entry(SMALL, ['a mark that was removed']))
         self.assertEqual(status, 0)
@@ -116,7 +116,7 @@ class CorpusTest(unittest.TestCase):
                                     {'a': .1, 'b': 1, 'c': 1}, 5)
         self.assertEqual(entries, [corpus.Entry('rare', ['b', 'a'])])
 
-    def test_a_refresh_keeps_findings_and_leaves_nothing_stale(self) -> None:
+    def test_a_corpus_refresh_keeps_known_bug_entries(self) -> None:
         finding = corpus.Entry(SMALL, found=['A bug.'])
         with tempfile.TemporaryDirectory() as directory:
             path = Path(directory) / 'corpus.txt'
@@ -130,7 +130,7 @@ class CorpusTest(unittest.TestCase):
         self.assertTrue(entries[1].reaches)
         self.assertIn('0 failed, 0 stale', output.getvalue())
 
-    def test_findings_do_not_use_up_the_budget(self) -> None:
+    def test_bug_entries_do_not_use_up_the_corpus_budget(self) -> None:
         finding = corpus.Entry(SMALL, found=['A bug.'])
         result = corpus.Result(0, '', {'a': 0}, 10)
         with mock.patch.object(corpus, 'simulate', return_value=result), \
@@ -182,7 +182,7 @@ class CampaignTest(unittest.TestCase):
                 stdout=subprocess.PIPE, text=True, timeout=120)
         return result.returncode, result.stdout
 
-    def test_a_killed_simulator_is_a_finding(self) -> None:
+    def test_a_killed_simulator_is_reported_as_a_failure(self) -> None:
         status, output = self.campaign('kill -KILL $$')
         self.assertEqual(status, 1)
         self.assertRegex(output, r'total .* 20 findings')
@@ -196,7 +196,7 @@ class CampaignTest(unittest.TestCase):
 
 
 class CoverageTest(unittest.TestCase):
-    def test_only_check_statements_are_omitted(self) -> None:
+    def test_coverage_excludes_only_check_statements(self) -> None:
         source = ('if (a > CHECK_TICKS) {\n'
                   '    CHECK(a &&\n'
                   '          b);\n'

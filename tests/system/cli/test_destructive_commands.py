@@ -205,7 +205,7 @@ def test_hash_like_acl_secret_is_hashed_if_declared_a_password() -> None:
     equal(stored_id(root, '/ambiguous'), hashed(login))
 
 
-def test_passwords_are_hashed() -> None:
+def test_passwords_in_digest_acls_are_hashed() -> None:
     for index, password in enumerate(('secret', 'ab' * 32, 'A' * 22 + '==')):
         path, login = '/plain%d' % index, 'app:' + password
         cli('create', path, '', 'digest:%s:cdrwa' % login)

@@ -233,7 +233,7 @@ def test_members_can_be_reached_at_other_addresses() -> None:
             assert "not in the ensemble's configuration" in text, text
 
 
-def test_crashed_leaders_are_named_instead_of_the_survivor() -> None:
+def test_status_warns_only_about_the_servers_that_crashed() -> None:
     with NamedPorts(config=SMALL +
                     'leaderTimeoutMs=2500\n').running() as ensemble:
         survivor = ensemble.servers[0]

@@ -68,7 +68,7 @@ def test_top_reports_the_busiest_client_and_subtree() -> None:
     assert load['operations_per_second']['getData'] > 50, load
 
 
-def test_a_page_is_readable_at_80_columns() -> None:
+def test_top_output_fits_in_80_columns() -> None:
     lines = administrator('top', '--once').splitlines()
     assert LOUD in ''.join(lines), lines
     assert all(len(line) <= 80 for line in lines), lines

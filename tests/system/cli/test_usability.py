@@ -48,7 +48,7 @@ def test_help_lists_every_command_within_80_columns() -> None:
     equal(cli.json('help', 'tls')[0]['text'], cli('help', 'tls'))
 
 
-def test_the_member_commands_are_aliases() -> None:
+def test_member_commands_are_aliases_of_server_commands() -> None:
     for words in ('list', 'add x', 'remove x', 'promote x', 'demote 7',
                   'replace 7'):
         old, new = (cli.result(name, *words.split())

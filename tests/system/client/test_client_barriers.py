@@ -157,7 +157,7 @@ def test_waiter_repeats_a_lost_sync(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_interrupted_lift_keeps_a_later_barrier(
+def test_interrupted_removal_keeps_a_recreated_barrier(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
@@ -171,7 +171,7 @@ def test_interrupted_lift_keeps_a_later_barrier(
 
 
 @on_each
-def test_interrupted_raise_keeps_a_barrier_lifted(
+def test_interrupted_set_does_not_restore_a_barrier(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
@@ -428,7 +428,7 @@ def test_simultaneous_arrivals_form_full_rounds(
 
 
 @on_each
-def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
+def test_resent_leave_does_not_break_the_next_round(address: Address, zk: KazooClient,
                                            path: str) -> None:
     with interrupted(address) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
@@ -443,7 +443,7 @@ def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_resent_cleanup_keeps_the_next_round(
+def test_resent_cleanup_does_not_break_the_next_round(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/ready')
     with interrupted(address) as (a, proxy), agent(address) as b:

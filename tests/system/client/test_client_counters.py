@@ -79,7 +79,7 @@ def test_interrupted_addition_applies_once(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_add_applies_at_most_once_without_markers(
+def test_add_applies_at_most_once_if_create_is_denied(
         address: Address, zk: KazooClient, path: str) -> None:
     """The ACL forbids creating the marker znodes, so an addition either is
     applied once or reports that its outcome is unknown."""

@@ -183,7 +183,7 @@ def test_put_and_take_cost_is_independent_of_queue_length(
 
 
 @on_each
-def test_no_watch_for_one_take_or_a_short_queue(
+def test_one_take_or_short_queue_adds_no_watch(
         address: Address, zk: Kazoo, path: str) -> None:
     for length, takes in (LONG, 1), (20, 20):
         queue = '%s/%d' % (path, length)
@@ -231,7 +231,7 @@ def test_item_put_while_disconnected_comes_first(
 
 
 @on_each
-def test_missed_events_are_detected(
+def test_consumer_detects_missed_watch_events(
         address: Address, zk: Kazoo, path: str) -> None:
     """One creation and one deletion leave the number of entries unchanged."""
     fill(address, path, LONG)
@@ -247,7 +247,7 @@ def test_missed_events_are_detected(
 
 
 @on_each
-def test_acls_are_enforced_as_in_a_listing(
+def test_watching_consumer_respects_acl_changes(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     everyone = [make_acl('world', 'anyone', all=True)]

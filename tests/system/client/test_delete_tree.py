@@ -250,7 +250,7 @@ def test_atomic_delete_includes_new_znodes() -> None:
     assert not proxy.pending and not s.zk.exists(top)
 
 
-def test_atomic_delete_keeps_a_new_tree() -> None:
+def test_atomic_delete_keeps_a_recreated_tree() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     proxy = BeforeAtomicDelete(s, top, lambda: replace_tree(s, top, ['new']))
@@ -259,7 +259,7 @@ def test_atomic_delete_keeps_a_new_tree() -> None:
     equal(s.children(top), ['new'])
 
 
-def test_atomic_delete_over_http_keeps_a_new_tree() -> None:
+def test_atomic_http_delete_keeps_a_recreated_tree() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     proxy = BeforeAtomicDelete(s, top, lambda: replace_tree(s, top, ['new']))

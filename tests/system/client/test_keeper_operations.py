@@ -355,7 +355,7 @@ def test_large_multis_are_accepted_up_to_the_limits() -> None:
                                 json.dumps([0] * 262145)).json['message']
 
 
-def test_reading_the_flags_does_not_enable_keeper_mode() -> None:
+def test_reading_feature_flags_does_not_enable_keeper_mode() -> None:
     with CorralServer() as server:
         cli = Cli(server.hosts)
         cli('get', '/keeper/feature_flags', status=3)

@@ -22,7 +22,7 @@ EITHER_ZNODE: List[Callable[[str], str]] = [str, companion]
 
 
 @each_server_if_long
-def test_one_transaction_creates_and_deletes_the_pair(s: Server) -> None:
+def test_both_lock_znodes_are_created_and_deleted_atomically(s: Server) -> None:
     path = s.path()
     s.zk.create(path)
     with s.agent() as a:
@@ -43,7 +43,7 @@ def test_one_transaction_creates_and_deletes_the_pair(s: Server) -> None:
 
 
 @each_server_if_long
-def test_other_kinds_and_layouts_use_one_znode(s: Server) -> None:
+def test_other_lock_types_and_layouts_use_one_znode(s: Server) -> None:
     with s.agent() as a:
         for kind, layout in (('lock', 'kazoo-only'), ('lock', 'curator'),
                              ('read', 'kazoo'), ('write', 'kazoo'),

@@ -257,7 +257,7 @@ def test_a_slow_callback_does_not_leave_the_session_open(s: Server) -> None:
 
 
 @each_reaping_server
-def test_children_of_an_earlier_path_are_not_counted(s: Server) -> None:
+def test_a_recreated_lock_path_used_by_kazoo_is_kept(s: Server) -> None:
     """The two children that the first client reports late would otherwise
     account for the two children of kazoo."""
     path = s.path()
@@ -275,7 +275,7 @@ def test_children_of_an_earlier_path_are_not_counted(s: Server) -> None:
 
 
 @each_reaping_server
-def test_the_count_in_a_copied_path_is_ignored(s: Server) -> None:
+def test_a_lock_path_with_copied_metadata_is_not_deleted(s: Server) -> None:
     original, copy = s.path(), s.path()
     lock = s.zk.Lock(copy)
     with s.agent() as a:

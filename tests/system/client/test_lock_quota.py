@@ -32,7 +32,7 @@ def test_commands_omit_an_owner_description_that_exceeds_a_quota() -> None:
         assert 'holds' in cli(*words, path, '--', CORRAL, 'line', path)
 
 
-def test_explicit_data_is_not_omitted() -> None:
+def test_explicit_lock_data_over_the_quota_is_rejected() -> None:
     cli('lock', '--data', 'too long', '/full/lock', '--', 'true', status=9)
 
 

@@ -84,7 +84,7 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
             assert member.corral('ls') == 'of-1\nzookeeper\n'
 
 
-def test_set_aside_is_refused_without_other_servers() -> None:
+def test_manual_quarantine_is_refused_on_the_only_server() -> None:
     with Ensemble(servers=1) as e:
         alone(e.servers[0], ['create', '/a'])
         done = subprocess.run(

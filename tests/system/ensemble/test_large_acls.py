@@ -105,7 +105,7 @@ def test_a_restore_deletes_the_acl_records() -> None:
         expect_acls(server.start())
 
 
-def test_an_older_peer_version_keeps_the_older_format() -> None:
+def test_an_older_peer_protocol_keeps_the_older_disk_format() -> None:
     with CorralServer(CONFIG + 'peerProtocolVersion=6\n') as server:
         create_parents(server)
         equal(server.stop(), 0)

@@ -169,7 +169,7 @@ def test_recovery_from_an_older_copy_keeps_fencing_tokens_rising() -> None:
         assert token(server) > first
 
 
-def test_a_lost_cursor_is_rejected_even_without_new_ensemble() -> None:
+def test_a_feed_cursor_is_rejected_after_a_data_rollback() -> None:
     with CorralServer() as server:
         server.corral('create', '/kept')
         server.stop()

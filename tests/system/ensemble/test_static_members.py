@@ -186,7 +186,7 @@ def test_a_voter_whose_file_lists_only_itself_rejoins() -> None:
         assert 'voters are 1, 2, 3' in status, status
 
 
-def test_a_replacement_with_join_ensemble_needs_no_command() -> None:
+def test_a_wiped_server_with_join_ensemble_rejoins_by_itself() -> None:
     with Edited(3, {1, 2, 3}).running() as e:
         one, two, three = e.servers
         three.kill()

@@ -119,7 +119,7 @@ def test_a_simple_job_runs_in_the_foreground() -> None:
     run_table(check, itertools.product(MAIN))
 
 
-def test_ctrl_c_reaches_what_remains_of_a_stopped_command() -> None:
+def test_ctrl_c_reaches_leftover_processes_of_a_command() -> None:
     def check(case: Case, wrapper: str) -> None:
         case.start(*case.wrap(wrapper), 'sh', '-c',
                    'setsid -f "$@"; exec sleep 1000', 'sh', *case.worker,

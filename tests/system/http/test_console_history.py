@@ -187,7 +187,7 @@ def test_the_timeline_shows_a_gap_after_a_restore() -> None:
     page.see(r'restored(?s:.*)Gap in the history: (?s:.*)typo', '.timeline')
 
 
-def test_a_waiting_page_shows_the_reason_and_then_the_result() -> None:
+def test_a_page_reports_indexing_until_its_result_arrives() -> None:
     anna('create', '/config', 'value')
     anna('delete', '/config')
     with blocked_history(server, '/config'):

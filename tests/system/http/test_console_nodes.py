@@ -50,7 +50,7 @@ def test_the_root_shows_health_and_children() -> None:
     page.find(ROWS, 'zookeeper')
 
 
-def test_the_root_says_how_to_restore() -> None:
+def test_the_root_page_explains_how_to_restore_a_backup() -> None:
     page.go('/')
     page.choose('Backup and restore')
     page.see('operator.auth restore FILE', 'dialog')

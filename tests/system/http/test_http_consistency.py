@@ -26,7 +26,7 @@ def multi(*operations: Any) -> Any:
     return web('POST', '/v1/multi', json.dumps(operations)).json['results']
 
 
-def test_flags_accept_every_way_to_say_yes() -> None:
+def test_boolean_parameters_accept_all_spellings_of_true() -> None:
     for value in ('', '1', 'true', 'yes', 'YES', 'on', 'On', 'y', 'parents'):
         answer = web('POST', '/v1/node/f%s/a?parents=%s' % (value, value))
         equal((value, answer.status), (value, 201))

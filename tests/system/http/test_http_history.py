@@ -304,7 +304,7 @@ def test_a_plan_with_an_oversized_znode_is_shown_but_rejected() -> None:
     get('node/heavy', 404)
 
 
-def test_a_restore_starts_a_new_chapter_after_a_gap() -> None:
+def test_a_restore_appears_as_a_gap_in_the_history() -> None:
     create('/gap')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)

@@ -259,7 +259,7 @@ def test_every_operation_matches_its_schemas() -> None:
            for method in item if method != 'parameters'})
 
 
-def test_mismatches_are_detected() -> None:
+def test_the_schema_checker_rejects_invalid_values() -> None:
     schema = {'$ref': '#/components/schemas/Session'}
     valid: Any = {'session': 'token', 'id': '0x1', 'timeout': 1}
     equal(mismatch(schema, valid), None)

@@ -97,7 +97,7 @@ def test_the_memory_budget_limits_a_request() -> None:
         server.wait_log('key=clientMemoryMax')
 
 
-def test_a_fixed_limit_is_not_blamed_on_the_memory_budget() -> None:
+def test_the_log_distinguishes_fixed_limits_from_memory_limits() -> None:
     with CorralServer('clientMemoryMax=2G\n') as server, \
             keeper_session(server) as conn:
         conn.must('create', path='/v', data=VALUE)

@@ -37,7 +37,7 @@ def values(conn: zkwire.Conn, path: str) -> List[bytes]:
     return [entry['data'] for entry in page['entries']]
 
 
-def test_a_table_that_the_disk_does_not_give() -> None:
+def test_a_query_survives_a_truncated_index_file() -> None:
     """A mapped file that is cut short raises the same signal."""
     with CorralServer(CONFIG + 'historyIndexInAdvance=true\n') as server:
         conn = zkwire.open_session(server.address)
@@ -53,7 +53,7 @@ def test_a_table_that_the_disk_does_not_give() -> None:
         assert 'event=history_index_dropped' in server.log_text()
 
 
-def test_a_disk_that_hangs_holds_up_no_other_question() -> None:
+def test_a_query_on_a_hung_disk_does_not_block_other_requests() -> None:
     """To open a pipe for reading waits for a writer."""
     with CorralServer(CONFIG) as server:
         first, second = zkwire.open_session(
@@ -77,7 +77,7 @@ def test_a_disk_that_hangs_holds_up_no_other_question() -> None:
         assert server.stop() == 0
 
 
-def test_wrong_words() -> None:
+def test_queries_with_random_fields_return_valid_replies() -> None:
     draw = random.Random(1)
     edges = [0, 1, 2, 3, -1, -2, -3, 2**31 - 1, -2**31]
     longs = edges + [2**32, 2**32 + 2, 2**32 + 3, 2**63 - 1, -2**63]
@@ -112,7 +112,7 @@ def test_wrong_words() -> None:
         assert server.stop() == 0
 
 
-def test_a_crowd_that_asks_and_never_reads() -> None:
+def test_clients_that_never_read_replies_do_not_block_queries() -> None:
     def limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (400, 400))
 

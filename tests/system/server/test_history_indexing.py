@@ -51,14 +51,14 @@ def test_each_query_builds_only_the_index_that_it_needs() -> None:
         equal(server.metrics()['zk_corral_history_rebuilds'], '0')
 
 
-def test_indexing_in_advance_needs_no_query() -> None:
+def test_index_in_advance_builds_the_index_without_a_query() -> None:
     with CorralServer(CONFIG + 'historyIndexInAdvance=true\n') as server:
         fill_segments(server)
         wait_for(lambda: indexes(server) == ['index'] and
                  unindexed(server) < 20, 'the index')
 
 
-def test_a_waiting_command_prints_the_reason() -> None:
+def test_a_command_explains_why_it_waits_for_the_server() -> None:
     with CorralServer(CONFIG) as server:
         server.corral('create', '/a', 'value')
         with blocked_history(server, '/a'):

@@ -198,7 +198,7 @@ def test_archived_segments_give_up_their_preallocated_space() -> None:
         wait_for(has_small_segment, 'a truncated segment', 30)
 
 
-def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
+def test_missing_hard_link_support_is_reported() -> None:
     with tempfile.TemporaryDirectory(dir='/dev/shm') as elsewhere, \
             CorralServer(start=False) as server:
         log_dir = server.directory + '/log'

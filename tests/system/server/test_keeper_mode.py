@@ -43,7 +43,7 @@ def test_feature_flags_require_authentication_if_it_is_enforced() -> None:
             equal(get(conn, FLAGS), b'\xff\xea')
 
 
-def test_browsing_to_the_flags_does_not_change_the_encoding() -> None:
+def test_browsing_feature_flags_does_not_enable_keeper_mode() -> None:
     with CorralServer() as server:
         for op, path, watch in [('getChildren', '/', False),
                                 ('exists', FLAGS, False),

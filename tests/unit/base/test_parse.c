@@ -87,7 +87,7 @@ Test(base_parse, ports_are_from_1_to_65535)
     cr_expect_not(parse_port(SLICE_LITERAL("002181"), &port));
 }
 
-Test(base_parse, each_additional_form_needs_its_flag)
+Test(base_parse, plus_hex_and_whitespace_are_accepted_only_with_their_flags)
 {
     expect_int("+5", PARSE_PLUS, 5);
     expect_int("+5", PARSE_HEX | PARSE_SPACE, UNCHANGED);
@@ -110,7 +110,7 @@ Test(base_parse, signed_numbers_respect_the_range)
 }
 
 /* Tries every text of up to four characters from a small alphabet. */
-Test(base_parse, space_and_plus_accept_the_same_as_strtoll)
+Test(base_parse, whitespace_and_plus_signs_are_parsed_as_in_strtoll)
 {
     static const char alphabet[] = "09ax+- \t\r\v\b\016";
     const size_t size = sizeof(alphabet);

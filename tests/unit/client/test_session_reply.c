@@ -79,7 +79,7 @@ Test(client_reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
     fake_finish(&fake);
 }
 
-Test(client_reply, an_unanswered_probe_does_not_keep_the_session_open)
+Test(client_reply, an_unanswered_feature_probe_does_not_delay_close_session)
 {
     struct call withheld = {0};
     struct fake fake;
@@ -139,7 +139,7 @@ Test(client_reply, extension_support_is_probed_again_after_a_reconnect)
     fake_finish(&fake);
 }
 
-Test(client_reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
+Test(client_reply, the_feature_probe_follows_auth_and_is_retried_if_throttled)
 {
     struct call refused = {0}, sent = {0};
     struct fake fake;
@@ -312,7 +312,7 @@ Test(client_reply, unsolicited_reply_closes_the_connection)
 
 /* The framing is intact, so the client may or may not keep the connection. In
  * both cases, each request must complete exactly once, with an error. */
-Test(client_reply, a_body_that_does_not_parse_is_an_error)
+Test(client_reply, a_malformed_reply_body_fails_the_request)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -413,7 +413,7 @@ Test(client_reply, close_completes_as_soon_as_close_session_is_answered)
     fake_finish(&fake);
 }
 
-Test(client_reply, a_close_waits_no_longer_than_a_second)
+Test(client_reply, an_unanswered_close_session_times_out_after_a_second)
 {
     struct fake fake;
     int64_t began;

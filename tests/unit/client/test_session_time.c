@@ -418,7 +418,7 @@ Test(client_timing, pings_go_out_between_callbacks)
 
 /* The session is reported as LOST, but the callbacks still receive their
  * replies. Later replies then prove that the session is alive. */
-Test(client_timing, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
+Test(client_timing, replies_queued_behind_slow_callbacks_are_still_delivered)
 {
     struct fake fake;
     struct busy all = {.fake = &fake};
@@ -618,7 +618,7 @@ Test(client_timing, requests_beyond_outstanding_max_return_busy)
 }
 
 /* Each path alone is allowed, but their total size is not. */
-Test(client_timing, a_multi_of_long_paths_is_refused)
+Test(client_timing, a_multi_whose_total_path_size_is_too_large_is_rejected)
 {
     enum { LEN = 1000000, OPS = 2200 };
     struct fake fake;

@@ -80,7 +80,7 @@ Test(history_files, snapshot_sync_after_an_empty_chapter_leaves_a_gap)
     expect_text(log_of("/a"), "gap /a@3, created /a=1@1");
 }
 
-Test(history_files, a_restore_leaves_a_gap)
+Test(history_files, restoring_a_backup_leaves_a_gap_in_the_history)
 {
     change("create /a 1");
     change("set /a 2");
@@ -93,7 +93,7 @@ Test(history_files, a_restore_leaves_a_gap)
     expect_text(state_of("/a", 3), "/a=3");
 }
 
-Test(history_files, a_restore_without_a_new_chapter_leaves_a_gap_too)
+Test(history_files, a_restore_leaves_a_gap_even_without_a_new_base_snapshot)
 {
     change("create /a 1");
     restore_tree("set /a 2", false);

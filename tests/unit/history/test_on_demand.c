@@ -212,7 +212,7 @@ Test(history_on_demand, a_time_is_resolved_without_indexing_other_chapters)
     expect_text(files(FULL_INDEXES), "history/2/index history/4/index");
 }
 
-Test(history_on_demand, the_first_query_deletes_no_chapter)
+Test(history_on_demand, indexing_for_the_first_query_deletes_no_history)
 {
     struct history_status before;
 
@@ -368,7 +368,7 @@ static void record_replies(const char *path, int64_t time_ms, struct buf *out)
     }
 }
 
-Test(history_on_demand, path_indexes_answer_like_the_full_index)
+Test(history_on_demand, path_indexes_return_the_same_results_as_the_full_index)
 {
     struct buf replies[2][PATHS] = {0};
     struct prng prng;

@@ -9,7 +9,7 @@
 
 TestSuite(history_query, .init = past_init, .fini = past_finish);
 
-Test(history_query, a_deleted_node_has_its_last_value_in_the_log)
+Test(history_query, the_log_shows_the_last_value_of_a_deleted_znode)
 {
     change("create /a one");
     change("set /a two");
@@ -78,7 +78,7 @@ Test(history_query, historical_stats_match_those_of_the_live_tree)
     }
 }
 
-Test(history_query, pages_of_any_size_give_the_same_answer)
+Test(history_query, results_do_not_depend_on_the_page_size)
 {
     change("create /a; create /a/b 1; create /a-b; create /a/b/c 2");
     begin_chapter();
@@ -194,7 +194,7 @@ Test(history_query, nonexistent_zxid_between_epochs_is_flagged)
     }
 }
 
-Test(history_query, a_zxid_of_another_ensemble_is_unknown)
+Test(history_query, a_query_with_a_zxid_of_another_ensemble_returns_unknown)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 0);
 
@@ -323,7 +323,7 @@ Test(history_query, time_resolves_if_the_history_starts_in_a_clock_jump)
     expect_text(at_time(1025), "unknown");
 }
 
-Test(history_query, a_time_in_a_gap_is_unknown)
+Test(history_query, a_query_for_a_time_in_a_history_gap_returns_unknown)
 {
     change("create /a 1010");
     change("set /a 1020");

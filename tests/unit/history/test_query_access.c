@@ -12,7 +12,7 @@ static void fence(const char *path, const char *verb, const char *acl)
     change("%s %.*s%s", verb, (int)node.len, node.ptr, acl);
 }
 
-Test(history_access, a_value_needs_the_acl_of_then_and_of_now)
+Test(history_access, a_past_value_is_protected_by_the_past_and_current_acl)
 {
     change("create /a open");
     change("acl /a @anna");
@@ -29,7 +29,7 @@ Test(history_access, a_value_needs_the_acl_of_then_and_of_now)
     expect_text(state_of("/a", 3), "/a=secret");
 }
 
-Test(history_access, a_deleted_node_needs_its_last_acl_and_its_parent)
+Test(history_access, a_deleted_znode_is_protected_by_its_last_acl_and_parent)
 {
     change("create /p; create /p/a 1; create /p/b 2");
     change("acl /p/a @anna");
@@ -43,7 +43,7 @@ Test(history_access, a_deleted_node_needs_its_last_acl_and_its_parent)
     expect_text(log_of("/p/b"), "");
 }
 
-Test(history_access, creating_a_path_again_does_not_open_its_past)
+Test(history_access, recreating_a_znode_does_not_expose_its_earlier_values)
 {
     change("create /a secret; create /b 1");
     change("acl /a @anna");
@@ -55,7 +55,7 @@ Test(history_access, creating_a_path_again_does_not_open_its_past)
     expect_text(state_of("/b", 1), "/b=1");
 }
 
-Test(history_access, a_parent_that_is_created_again_does_not_open_its_children)
+Test(history_access, recreating_a_parent_does_not_expose_its_former_children)
 {
     change("create /a 1; create /a/secret 2");
     change("acl /a @anna");
@@ -65,7 +65,7 @@ Test(history_access, a_parent_that_is_created_again_does_not_open_its_children)
 }
 
 /* Both nodes have one czxid. */
-Test(history_access, the_last_acl_is_not_that_of_an_earlier_part_of_a_multi)
+Test(history_access, a_znode_recreated_in_a_multi_is_protected_by_its_last_acl)
 {
     change("create /a 1; delete /a; create /a secret");
     change("acl /a @anna");
@@ -75,7 +75,7 @@ Test(history_access, the_last_acl_is_not_that_of_an_earlier_part_of_a_multi)
     expect_text(state_of("/a", 1), "error -102");
 }
 
-Test(history_access, a_node_that_went_in_a_gap_is_the_super_users)
+Test(history_access, only_the_superuser_can_read_a_znode_deleted_in_a_gap)
 {
     change("create /a 1");
     settle();
@@ -85,7 +85,7 @@ Test(history_access, a_node_that_went_in_a_gap_is_the_super_users)
     expect_text(state_of("/a", 1), "/a=1");
 }
 
-Test(history_access, names_below_a_closed_node_are_not_told)
+Test(history_access, children_of_an_unreadable_znode_are_hidden_from_the_log)
 {
     change("create /p @anna; create /p/name 1");
     change("acl /p");
@@ -94,7 +94,7 @@ Test(history_access, names_below_a_closed_node_are_not_told)
     expect_text(log_of("/p/name"), "set /p/name=2@3, created /p/name=1@1");
 }
 
-Test(history_access, a_page_cannot_begin_below_a_closed_node)
+Test(history_access, a_page_cannot_start_below_an_unreadable_znode)
 {
     struct zk_history_request request = about(ZK_HISTORY_STATE, "/", 1);
 
@@ -104,7 +104,7 @@ Test(history_access, a_page_cannot_begin_below_a_closed_node)
     expect_text(ask(request), "/q");
 }
 
-Test(history_access, fences_count_then_and_now)
+Test(history_access, both_past_and_current_subtree_acls_are_enforced)
 {
     change("create /t 1");
     change("create " FENCES_PATH);
@@ -122,7 +122,7 @@ Test(history_access, fences_count_then_and_now)
                 "created /t=1@1, gone /t@3, appeared /t=3@6");
 }
 
-Test(history_access, what_appears_from_behind_a_fence_needs_its_last_acl)
+Test(history_access, a_znode_acl_still_applies_after_a_subtree_acl_is_removed)
 {
     change("create " FENCES_PATH);
     fence("/t", "create", " @anna");
@@ -134,7 +134,7 @@ Test(history_access, what_appears_from_behind_a_fence_needs_its_last_acl)
     expect_text(changes_of("/", 0), "gone /t@5, created /t=mine@7");
 }
 
-Test(history_access, replacing_a_fence_is_one_event)
+Test(history_access, replacing_a_subtree_acl_produces_one_event)
 {
     change("create /t 1; create " FENCES_PATH);
     fence("/t", "create", " @anna");
@@ -145,7 +145,7 @@ Test(history_access, replacing_a_fence_is_one_event)
     expect_text(changes_of("/t", 2), "appeared /t=1@3");
 }
 
-Test(history_access, nested_fences_in_one_transaction_are_one_event)
+Test(history_access, nested_subtree_acls_in_one_transaction_produce_one_event)
 {
     change("create /t 1; create /t/u 2; create " FENCES_PATH);
     change("create " FENCES_PATH "/%%2Ft%%2Fu @anna; create " FENCES_PATH
@@ -155,7 +155,7 @@ Test(history_access, nested_fences_in_one_transaction_are_one_event)
     expect_text(changes_of("/t/u", 1), "gone /t/u@2, appeared /t/u=2@3");
 }
 
-Test(history_access, the_feed_tells_what_is_gone_and_what_appears)
+Test(history_access, the_change_feed_reports_lost_and_regained_read_access)
 {
     change("create /a 1; create /a/b");
     change("acl /a @anna");
@@ -170,14 +170,14 @@ Test(history_access, the_feed_tells_what_is_gone_and_what_appears)
                 "acl /a=1@2, set /a=2@3, deleted /a/b@3, acl /a=2@4");
 }
 
-Test(history_access, the_feed_tells_the_deletion_of_its_own_path)
+Test(history_access, the_change_feed_reports_the_deletion_of_its_root)
 {
     change("create /p @anna; create /p/mine 1");
     change("delete /p/mine");
     expect_text(changes_of("/p/mine", 1), "deleted /p/mine@2");
 }
 
-Test(history_access, hashes_are_told_only_when_asked_for)
+Test(history_access, password_hashes_are_masked_unless_requested)
 {
     struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 1);
     const struct zk_history_response *response = &past.reply.history;
@@ -192,7 +192,7 @@ Test(history_access, hashes_are_told_only_when_asked_for)
     cr_expect(slice_equal_text(response->entries[0].acl[0].id.id, "anna:hash"));
 }
 
-Test(history_access, who_is_for_administrators)
+Test(history_access, only_administrators_can_see_or_filter_by_author)
 {
     struct zk_history_request request = about(ZK_HISTORY_LOG, "/a", 1);
 
@@ -237,7 +237,7 @@ Test(history_access, a_closed_connection_is_not_notified)
     cr_expect_eq(rings(), 1);
 }
 
-Test(history_access, a_follower_is_rung_once_and_only_for_what_it_may_read)
+Test(history_access, a_subscriber_is_notified_once_and_only_of_readable_changes)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);
 

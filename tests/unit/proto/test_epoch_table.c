@@ -28,7 +28,7 @@ static void fill_table(void)
 
 TestSuite(proto_epoch_table, .init = fill_table);
 
-Test(proto_epoch_table, only_a_proven_loss_is_reported)
+Test(proto_epoch_table, a_zxid_is_reported_as_lost_only_if_the_table_proves_it)
 {
     cr_expect_not(excludes(3, 5, 33));
     cr_expect_not(excludes(3, 5, 0));
@@ -42,7 +42,7 @@ Test(proto_epoch_table, only_a_proven_loss_is_reported)
     cr_expect_not(excludes(7, 1, 77));
 }
 
-Test(proto_epoch_table, only_transactions_of_the_history_have_a_tag)
+Test(proto_epoch_table, tag_lookup_finds_only_zxids_that_the_table_covers)
 {
     struct slice entries = epoch_table_bytes(&table);
 

@@ -90,7 +90,7 @@ Test(path, loose_validation_requires_a_slash_and_no_nul)
     cr_assert_not(path_is_loosely_valid(SLICE_LITERAL("/a\0b")));
 }
 
-Test(path, four_paths_are_builtin)
+Test(path, only_the_root_and_three_zookeeper_znodes_are_built_in)
 {
     cr_assert(path_is_builtin(SLICE_LITERAL("/")));
     cr_assert(path_is_builtin(SLICE_LITERAL("/zookeeper")));

@@ -51,7 +51,7 @@ static const struct {
      "waiting for the absent voters after a restart; absent voters: 1, 4"},
 };
 
-Test(wait_reason, released_sentences_round_trip)
+Test(wait_reason, messages_of_older_releases_round_trip)
 {
     cr_assert_eq(ARRAY_SIZE(released), WAIT_CODES_COUNT - 1);
     for (size_t i = 0; i < ARRAY_SIZE(released); i++) {
@@ -80,7 +80,7 @@ Test(wait_reason, messages_do_not_resemble_membership_lines)
     }
 }
 
-Test(wait_reason, unknown_input_has_no_code)
+Test(wait_reason, an_unknown_name_or_message_has_no_reason_code)
 {
     struct wait_reason reason;
 

@@ -156,7 +156,7 @@ Test(lock_queue, kazoo_and_curator_znode_pair_counts_as_one_contender)
     cr_expect_null(lock_queue_first(names + 4, 1));
 }
 
-Test(lock_queue, overflowed_numbers_are_ambiguous)
+Test(lock_queue, overflowed_sequence_numbers_make_the_order_ambiguous)
 {
     static const char *const names[] = {
         "a__lock__2147483646",      "b__lock__2147483648",

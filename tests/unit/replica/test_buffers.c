@@ -5,7 +5,7 @@
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/rig.h"
 
-Test(replica_buffers, a_long_list_of_effects_is_released)
+Test(replica_buffers, the_output_array_shrinks_after_a_burst)
 {
     static struct replica r;
     static struct replica_effects effects;

@@ -220,7 +220,7 @@ Test(replica_client_ahead, a_learner_asks_the_leader_to_close_the_session)
 }
 
 /* The session was closed by another request in the meantime. */
-Test(replica_client_ahead, a_refused_close_is_answered_as_expired)
+Test(replica_client_ahead, a_session_closed_concurrently_is_reported_as_expired)
 {
     struct test_client *client;
     uint64_t asked;

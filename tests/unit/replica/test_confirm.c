@@ -104,7 +104,7 @@ Test(replica_session_confirmation,
 }
 
 Test(replica_session_confirmation,
-     a_repeated_batch_does_not_wait_for_a_later_round)
+     a_resent_confirmation_needs_no_new_heartbeat_round)
 {
     struct test_client *client = lead_with_client();
 
@@ -168,7 +168,7 @@ Test(replica_session_confirmation,
 }
 
 Test(replica_session_confirmation,
-     a_follower_relays_the_result_of_its_own_batch)
+     a_follower_relays_only_the_reply_to_its_current_request)
 {
     struct test_client *client = follow_with_client();
     uint64_t number;
@@ -201,7 +201,7 @@ Test(replica_session_confirmation, a_pending_ping_goes_to_the_next_leader)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
-Test(replica_session_confirmation, an_unanswered_batch_is_repeated)
+Test(replica_session_confirmation, an_unanswered_confirmation_request_is_resent)
 {
     struct test_client *client = follow_with_client();
     uint64_t number;

@@ -93,8 +93,7 @@ Test(replica_delayed_commit, a_delayed_commit_is_sent_at_its_deadline)
     cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
 }
 
-Test(replica_delayed_commit,
-     learner_that_stops_being_lazy_gets_the_commit_at_once)
+Test(replica_delayed_commit, a_learner_that_opts_out_gets_the_commit_at_once)
 {
     lead();
     create(101, "/a");
@@ -149,7 +148,8 @@ Test(replica_delayed_commit, commits_are_not_delayed_unless_a_learner_opts_in)
     peers_expect_order(&peers, "12 propose z2 x1\n12 commit z2\n");
 }
 
-Test(replica_delayed_commit, a_learner_without_watches_eventually_reports_lazy)
+Test(replica_delayed_commit,
+     a_learner_without_watches_opts_in_to_delayed_commits)
 {
     struct test_client *client;
 

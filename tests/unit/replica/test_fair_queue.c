@@ -225,7 +225,7 @@ Test(replica_fair_queue, pings_are_answered_while_requests_are_queued)
     rig_expect(loud[1], "-2 ping z0\n");
 }
 
-Test(replica_fair_queue, a_full_inbox_pauses_its_connection)
+Test(replica_fair_queue, a_full_request_queue_pauses_its_connection)
 {
     size_t sent = 0;
 
@@ -329,7 +329,7 @@ Test(replica_fair_queue, a_closed_connection_is_not_resumed)
 }
 
 Test(replica_fair_queue,
-     an_inbox_of_expensive_reads_does_not_starve_queued_writes)
+     a_queue_of_expensive_reads_does_not_starve_queued_writes)
 {
     rig->config.slice_units = 40;
     rig->config.output_mark = UINT32_MAX;
@@ -462,7 +462,7 @@ Test(replica_fair_queue,
     cr_assert_eq(loud_answers(), PIPELINES * DEPTH);
 }
 
-Test(replica_fair_queue, another_identity_or_a_tick_ends_the_batch)
+Test(replica_fair_queue, another_identity_or_a_tick_flushes_the_write_batch)
 {
     serve();
     begin_reading();
@@ -509,7 +509,7 @@ Test(replica_fair_queue, a_frequent_reader_keeps_the_batches_small)
     expect_small_batches();
 }
 
-Test(replica_fair_queue, ten_reads_in_every_second_allow_large_batches)
+Test(replica_fair_queue, an_infrequent_reader_allows_large_write_batches)
 {
     serve();
     for (int i = 0; i < 3; i++) {
@@ -552,7 +552,7 @@ Test(replica_fair_queue, a_connection_cannot_keep_the_front_of_the_write_queue)
     cr_assert_lt(loud[0]->answers, 250);
 }
 
-Test(replica_fair_queue, the_first_write_of_a_reader_lowers_the_limit_of_writes)
+Test(replica_fair_queue, a_second_writer_lowers_the_limit_on_writes_in_flight)
 {
     rig->config.outstanding_max = 400;
     serve();

@@ -100,7 +100,8 @@ static void receive_digest(bool sole_writer)
                   .digest = {.turns = true, .sole_writer = sole_writer}});
 }
 
-Test(replica_fair_queue_ensemble, a_learner_reports_who_is_writing)
+Test(replica_fair_queue_ensemble,
+     a_learner_reports_the_writing_identity_to_the_leader)
 {
     follow();
     begin_reading();
@@ -171,7 +172,8 @@ Test(replica_fair_queue_ensemble, a_wakeup_without_effects_is_not_deferred)
     cr_assert(replica_has_work(rig->replica));
 }
 
-Test(replica_fair_queue_ensemble, a_learner_reports_who_is_active)
+Test(replica_fair_queue_ensemble,
+     a_learner_reports_the_active_identity_to_the_leader)
 {
     follow();
     get(loud[0], 1);

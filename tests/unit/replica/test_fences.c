@@ -385,7 +385,8 @@ static void deliver_create(const char *path, const char *data,
     (void)peers_deliver(&peers, &txn);
 }
 
-Test(replica_subtree_acls, znodes_under_an_open_fences_parent_are_not_enforced)
+Test(replica_subtree_acls,
+     subtree_acls_under_a_world_writable_parent_are_ignored)
 {
     struct zk_acl open = entry(ZK_PERM_ALL, "world", "anyone");
     struct zk_acl closed = entry(ZK_PERM_ALL, "digest", BOB);

@@ -102,7 +102,8 @@ Test(replica_first_children, the_reply_size_limits_the_names)
     expect_first(ZK_FIRST_CHILDREN_MAX, FITTING);
 }
 
-Test(replica_first_children, the_cache_follows_random_changes)
+Test(replica_first_children,
+     cached_child_names_stay_correct_under_random_changes)
 {
     struct prng prng;
     int front = 0, scans = 0;

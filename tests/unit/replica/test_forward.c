@@ -339,7 +339,7 @@ Test(replica_forward, close_session_is_forwarded_and_later_writes_are_not)
     cr_assert(client->closed);
 }
 
-Test(replica_forward, an_older_leader_gets_no_check_stat)
+Test(replica_forward, check_stat_is_not_forwarded_to_an_older_leader)
 {
     const struct client_request part = {.op = ZK_OP_CHECK_STAT,
                                         .check_stat.path = SLICE_LITERAL("/")};

@@ -144,7 +144,7 @@ static bool write_overtakes(struct client_request request)
     return reader->zxid == writer->zxid;
 }
 
-Test(replica_keeper_reads, only_a_list_of_all_names_lets_writes_overtake_it)
+Test(replica_keeper_reads, writes_overtake_only_unfiltered_lists_of_child_names)
 {
     reader->quiet = true;
     create_children(40000);

@@ -103,7 +103,8 @@ Test(replica_keeper_versions, a_rejection_is_bounded_by_the_request_size)
     cr_assert_not(peers.peer[3].up);
 }
 
-Test(replica_keeper_versions, a_multi_that_the_leader_rejects_has_no_body)
+Test(replica_keeper_versions,
+     the_reply_to_a_multi_rejected_by_the_leader_has_no_body)
 {
     struct test_client *client;
 
@@ -139,7 +140,7 @@ Test(replica_keeper_versions, the_leader_reports_the_oldest_version)
 }
 
 Test(replica_keeper_versions,
-     a_waiting_request_gets_all_features_after_an_election)
+     feature_flags_requested_during_an_election_are_complete)
 {
     struct test_client *client;
 

@@ -221,7 +221,7 @@ Test(replica_learner_sessions,
 /* While this server was away, the session moved to a replacement machine with
  * the same server ID. */
 Test(replica_learner_sessions,
-     session_write_via_a_replacement_closes_the_connection)
+     write_via_a_replacement_server_closes_the_old_connection)
 {
     struct test_client *client;
     struct txn txn;

@@ -387,7 +387,7 @@ Test(replica_limits, acls_count_toward_the_memory_limit)
     cr_assert(set_root_acl(client, 200));
 }
 
-Test(replica_limits, exemptions_end_far_above_the_memory_limit)
+Test(replica_limits, exempt_writes_are_rejected_far_above_the_memory_limit)
 {
     static char data[600000];
     struct test_client *client;

@@ -281,7 +281,7 @@ static void write_and_commit(struct client_request request)
 
 /* Writes wait only for a list that has already been restarted, and they then
  * wait in order. */
-Test(replica_long_work, writes_proceed_until_a_long_list_has_restarted)
+Test(replica_long_work, writes_wait_only_for_a_child_listing_that_has_restarted)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/q", "");
@@ -345,7 +345,7 @@ Test(replica_long_work, a_child_list_over_the_reply_limit_is_an_error)
     cr_assert_eq(rig_view(&rig).watches, 0);
 }
 
-Test(replica_long_work, many_descendants_are_counted)
+Test(replica_long_work, a_large_subtree_is_counted_over_several_steps)
 {
     rig_make(&rig, other, "/p", "");
     rig_make(&rig, other, "/p/q", "");

@@ -121,7 +121,8 @@ static void ask_leader(int action, const char *servers)
 
 /* ---- The first record */
 
-Test(replica_members_auto, first_record_is_static_and_has_all_data_ids)
+Test(replica_members_auto,
+     first_membership_record_is_static_and_has_every_data_id)
 {
     lead(PEER_VERSION_MAX);
     cr_expect(last_record().is_static);
@@ -131,7 +132,8 @@ Test(replica_members_auto, first_record_is_static_and_has_all_data_ids)
     cr_expect_eq(replica_min_peer_version(peers.rig.replica), PEER_VERSION_MIN);
 }
 
-Test(replica_members_auto, first_record_waits_for_the_end_of_an_upgrade)
+Test(replica_members_auto,
+     first_membership_record_waits_for_the_end_of_an_upgrade)
 {
     lead(VERSION_OF_0_4);
     peers.version = PEER_VERSION_MAX;
@@ -166,7 +168,7 @@ static void restart_and_lead(void)
     peers_pass(&peers, 100);
 }
 
-Test(replica_members_auto, checkpoint_keeps_the_static_record)
+Test(replica_members_auto, checkpoint_keeps_the_static_membership_record)
 {
     zxid_t first;
 
@@ -178,7 +180,8 @@ Test(replica_members_auto, checkpoint_keeps_the_static_record)
 }
 
 /* A checkpoint that release 0.4.0 writes omits the record. */
-Test(replica_members_auto, record_is_repeated_for_a_learner_that_lost_it)
+Test(replica_members_auto,
+     membership_record_is_repeated_for_a_learner_that_lost_it)
 {
     zxid_t first;
 
@@ -226,7 +229,7 @@ Test(replica_members_auto, standalone_server_ignores_a_record_in_its_checkpoint)
     expect_standalone_start();
 }
 
-Test(replica_members_auto, leadership_transfer_writes_no_record)
+Test(replica_members_auto, leadership_transfer_writes_no_membership_record)
 {
     zxid_t first;
 
@@ -443,21 +446,22 @@ static void expect_record_before_vote(bool is_static)
     cr_expect_eq(last_record().is_static, is_static);
 }
 
-Test(replica_members_auto, emptied_voter_waits_for_the_first_record)
+Test(replica_members_auto, wiped_voter_waits_for_the_first_membership_record)
 {
     lead(VERSION_OF_0_4);
     empty_second_server(false);
     expect_record_before_vote(true);
 }
 
-Test(replica_members_auto, emptied_voter_waits_for_a_new_static_record)
+Test(replica_members_auto, wiped_voter_waits_for_a_new_static_membership_record)
 {
     lead(PEER_VERSION_MAX);
     empty_second_server(false);
     expect_record_before_vote(true);
 }
 
-Test(replica_members_auto, emptied_voter_waits_for_a_new_dynamic_record)
+Test(replica_members_auto,
+     wiped_voter_waits_for_a_new_dynamic_membership_record)
 {
     lead(PEER_VERSION_MAX);
     ask_leader(ZK_MEMBERS_UPGRADE, "");
@@ -513,7 +517,7 @@ Test(replica_members_auto, joining_voter_does_not_wait_for_a_failed_member)
 }
 
 /* The voter that is resynchronizing could elect the old machine. */
-Test(replica_members_auto, emptied_voter_waits_if_a_quorum_is_missing)
+Test(replica_members_auto, wiped_voter_waits_if_a_quorum_is_missing)
 {
     lead(VERSION_OF_0_4);
     empty_second_server(false);
@@ -532,7 +536,7 @@ Test(replica_members_auto, emptied_voter_waits_if_a_quorum_is_missing)
 }
 
 /* A queued write takes every proposal slot as soon as it becomes free. */
-Test(replica_members_auto, continuous_writes_do_not_delay_the_record)
+Test(replica_members_auto, continuous_writes_do_not_delay_the_membership_record)
 {
     prepare(0, THREE_VOTERS, VERSION_OF_0_4);
     peers.rig.config.zab.proposals_inflight_max = 1;
@@ -568,7 +572,8 @@ static void add_too_many_observers(void)
     buf_deinit(&text);
 }
 
-Test(replica_members_auto, emptied_voter_syncs_if_too_many_servers_to_record)
+Test(replica_members_auto,
+     wiped_voter_rejoins_if_the_membership_is_too_big_to_record)
 {
     prepare(0, THREE_VOTERS, PEER_VERSION_MAX);
     add_too_many_observers();

@@ -284,7 +284,8 @@ Test(replica_members_change, server_without_an_address_cannot_add_members)
                  ZK_BAD_ARGUMENTS);
 }
 
-Test(replica_members_change, changes_on_old_data_require_a_finished_upgrade)
+Test(replica_members_change,
+     reconfig_on_data_of_an_older_release_needs_a_finished_upgrade)
 {
     rig.config.data_is_new = false;
     serve();
@@ -592,7 +593,7 @@ Test(replica_members_change, pending_leader_transfer_is_dropped_on_election)
 }
 
 /* The voter resynchronizes, but its data ID differs from the recorded ID. */
-Test(replica_members_change, an_emptied_voter_gets_its_vote_back)
+Test(replica_members_change, a_wiped_voter_regains_its_vote)
 {
     struct peers peers;
 

@@ -155,13 +155,15 @@ Test(replica_observer_master,
 static const struct client_request check_stat = {
     .op = ZK_OP_CHECK_STAT, .check_stat.path = {(const uint8_t *)"/x", 2}};
 
-Test(replica_observer_master, an_older_leader_gets_no_check_stat_of_an_observer)
+Test(replica_observer_master,
+     an_observers_check_stat_is_not_sent_to_an_older_leader)
 {
     ask_older_leader(request_multi(ZK_OP_MULTI, &check_stat, 1),
                      "4 refused z1 -6\n");
 }
 
-Test(replica_observer_master, an_older_leader_gets_no_long_request)
+Test(replica_observer_master,
+     an_oversized_request_is_not_sent_to_an_older_leader)
 {
     char *data = MEM_ARRAY(char, PEER_FRAME_SIZE_OLD + 1);
 

@@ -247,7 +247,7 @@ Test(replica_resend, nothing_is_resent_before_the_barrier_completes)
 /* Schedule b: the leader rejects the first create, another client creates the
  * missing parent, and the second create is committed by the next leader. The
  * first create would succeed if it were resent. */
-Test(replica_resend, a_lost_rejection_before_a_commit_closes_the_connection)
+Test(replica_resend, a_lost_error_reply_before_a_commit_closes_the_connection)
 {
     struct txn parent = rig_txn_create("/p"), second;
 
@@ -267,7 +267,7 @@ Test(replica_resend, a_lost_rejection_before_a_commit_closes_the_connection)
 }
 
 /* An observer master can lose a reply while the observer's link is intact. */
-Test(replica_resend, a_lost_reply_is_detected_before_the_role_ends)
+Test(replica_resend, an_observer_detects_a_lost_reply_while_its_link_is_intact)
 {
     struct txn second;
 
@@ -281,7 +281,8 @@ Test(replica_resend, a_lost_reply_is_detected_before_the_role_ends)
 }
 
 /* Schedule c. */
-Test(replica_resend, a_lost_rejection_before_a_rejection_closes_the_connection)
+Test(replica_resend,
+     a_lost_error_reply_before_another_error_closes_the_connection)
 {
     struct txn second;
 
@@ -667,7 +668,7 @@ static struct txn send_to_three_leaders(void)
     return peers_create(&peers, "/fatal");
 }
 
-Test(replica_resend, a_write_is_not_sent_to_a_fourth_leader)
+Test(replica_resend, a_write_is_not_resent_after_three_leader_failures)
 {
     send_to_three_leaders();
     send_create("/later");
@@ -680,7 +681,7 @@ Test(replica_resend, a_write_is_not_sent_to_a_fourth_leader)
     cr_assert_eq(rig->replica->resend.phase, RESEND_IDLE);
 }
 
-Test(replica_resend, a_write_that_the_third_leader_proposed_is_answered)
+Test(replica_resend, a_write_proposed_on_its_last_allowed_attempt_succeeds)
 {
     struct txn txn = send_to_three_leaders();
 

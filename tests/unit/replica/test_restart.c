@@ -136,7 +136,7 @@ Test(replica_restart, the_volume_of_changed_data_triggers_a_checkpoint)
 }
 
 /* Acknowledged writes must be durable. Other writes may or may not survive. */
-Test(replica_restart, nothing_acknowledged_is_lost_at_any_point)
+Test(replica_restart, a_crash_at_any_point_loses_no_acknowledged_write)
 {
     struct test_client *client = rig_connect(&rig);
 

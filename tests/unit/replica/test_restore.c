@@ -384,7 +384,7 @@ Test(replica_restore, a_crash_at_any_step_leaves_one_of_the_two_trees)
     cr_assert(kept > 3 && replayed > 3);
 }
 
-Test(replica_restore, the_reply_follows_the_commit)
+Test(replica_restore, the_restore_reply_is_sent_only_after_the_commit)
 {
     send_large_backup();
     while (client->text.len == 0) {

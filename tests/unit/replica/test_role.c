@@ -94,7 +94,7 @@ Test(replica_role, a_reelected_leader_is_treated_as_a_new_leader)
 }
 
 /* The replica notices the change only after the new role has begun. */
-Test(replica_role, a_leader_change_while_frozen_is_handled_afterwards)
+Test(replica_role, a_leader_change_is_deferred_while_the_state_is_frozen)
 {
     struct test_client *client;
 

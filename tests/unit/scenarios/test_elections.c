@@ -265,7 +265,7 @@ Test(scenario_45, crash_during_a_zxid_counter_overflow_loses_no_writes)
 }
 
 /* The other voter is connected but cannot vote, so it counts as unavailable. */
-Test(scenario_oracle, the_favored_voter_leads_if_the_other_has_lost_its_data)
+Test(scenario_oracle, the_oracles_choice_leads_if_the_other_voter_lost_its_data)
 {
     struct sim_options options;
     struct sim *sim;
@@ -289,7 +289,7 @@ Test(scenario_oracle, the_favored_voter_leads_if_the_other_has_lost_its_data)
     scenario_finish(sim);
 }
 
-Test(scenario_oracle, the_favored_voter_leads_if_the_other_fails_in_discovery)
+Test(scenario_oracle, the_oracles_choice_leads_if_the_other_fails_in_discovery)
 {
     struct sim_options options;
     struct sim *sim;

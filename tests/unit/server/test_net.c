@@ -15,7 +15,7 @@
 
 /* ---- frames in ---- */
 
-Test(server_net, takes_a_frame_byte_by_byte)
+Test(server_net, a_frame_may_arrive_byte_by_byte)
 {
     struct loop *loop = rig_create();
     int fd = rig_connect(loop);
@@ -38,7 +38,7 @@ Test(server_net, takes_a_frame_byte_by_byte)
 
 /* Frames of every size around the buffer's, cut anywhere, with a loop that
  * takes only a few in each wake-up. */
-Test(server_net, keeps_order_and_bytes_of_a_flood_in_small_turns)
+Test(server_net, a_flood_of_frames_is_delivered_intact_and_in_order)
 {
     struct loop *loop = rig_create();
     int fd = rig_connect(loop);
@@ -166,7 +166,7 @@ static void expect_closed_on(const char *bytes, size_t size)
     rig_destroy(loop);
 }
 
-Test(server_net, closes_on_lengths_that_cannot_be)
+Test(server_net, an_invalid_frame_length_closes_the_connection)
 {
     expect_closed_on("\xff\xff\xff\xff", 4);
     expect_closed_on("\x80\0\0\0", 4);
@@ -181,7 +181,7 @@ static void keep_line(void *arg, struct slice line)
     buf_append(arg, line);
 }
 
-Test(server_net, names_who_speaks_another_protocol)
+Test(server_net, a_client_with_the_wrong_protocol_is_logged)
 {
     static const struct {
         const char *bytes, *reason;
@@ -211,7 +211,7 @@ Test(server_net, names_who_speaks_another_protocol)
 
 /* Of a request that is too big the head is told, whatever the pieces that it
  * comes in, and what stands behind it is a frame again. */
-Test(server_net, passes_over_a_request_that_is_too_big)
+Test(server_net, the_body_of_an_oversized_request_is_skipped)
 {
     static const size_t pieces[] = {1, 5, 11, 12, 13, 70000, SIZE_MAX};
     static uint8_t bytes[4 + 0x100000 + 6];
@@ -241,7 +241,7 @@ Test(server_net, passes_over_a_request_that_is_too_big)
     }
 }
 
-Test(server_net, closes_on_what_may_not_be_passed_over)
+Test(server_net, a_request_too_large_to_skip_closes_the_connection)
 {
     static const char *const heads[] = {
         "\0\x10\0\0\xff\xff\xff\xf8\0\0\0\x65", /* setWatches */
@@ -264,7 +264,7 @@ Test(server_net, closes_on_what_may_not_be_passed_over)
     }
 }
 
-Test(server_net, stops_feeding_at_once_when_paused)
+Test(server_net, pausing_a_connection_stops_frame_delivery_at_once)
 {
     struct loop *loop = rig_create();
     int fd = rig_connect(loop);
@@ -293,7 +293,7 @@ Test(server_net, stops_feeding_at_once_when_paused)
 
 /* ---- frames out ---- */
 
-Test(server_net, a_slow_reader_is_not_fed_and_loses_nothing)
+Test(server_net, a_slow_reader_is_throttled_and_loses_no_replies)
 {
     enum { FRAMES = 400, SIZE = 100000 };
     struct loop *loop = rig_new();
@@ -332,7 +332,7 @@ Test(server_net, a_slow_reader_is_not_fed_and_loses_nothing)
 }
 
 /* A client thread need not be woken for an answer that comes alone. */
-Test(server_net, single_answers_to_a_slow_reader_come_whole)
+Test(server_net, individual_replies_reach_a_slow_reader_intact)
 {
     enum { FRAMES = 3000, SIZE = 3999 }; /* more than two sockets hold */
     struct loop *loop = rig_new();
@@ -360,7 +360,7 @@ Test(server_net, single_answers_to_a_slow_reader_come_whole)
     rig_destroy(loop);
 }
 
-Test(server_net, too_much_unread_output_closes)
+Test(server_net, too_much_unread_output_closes_the_connection)
 {
     struct loop *loop = rig_new();
     int fd;
@@ -377,7 +377,7 @@ Test(server_net, too_much_unread_output_closes)
     rig_destroy(loop);
 }
 
-Test(server_net, what_was_sent_arrives_before_the_close)
+Test(server_net, queued_output_is_sent_before_the_connection_closes)
 {
     enum { SIZE = 20 << 20 };
     struct loop *loop = rig_create();
@@ -399,7 +399,7 @@ Test(server_net, what_was_sent_arrives_before_the_close)
 
 /* Frames are gone after the flush they were sent in, also for sockets that had
  * no turn yet. */
-Test(server_net, writes_to_thousands_and_the_rest_in_the_next_wake_up)
+Test(server_net, frames_for_thousands_of_connections_arrive_in_order)
 {
     enum { CONNS = 2500, ROUNDS = 3 };
     struct loop *loop = rig_new();
@@ -441,7 +441,7 @@ Test(server_net, writes_to_thousands_and_the_rest_in_the_next_wake_up)
 
 /* ---- limits ---- */
 
-Test(server_net, limits_connections_per_address_and_in_all)
+Test(server_net, connections_are_limited_per_address_and_in_total)
 {
     for (int all = 0; all < 2; all++) {
         struct loop *loop = rig_new();
@@ -468,7 +468,7 @@ Test(server_net, limits_connections_per_address_and_in_all)
     }
 }
 
-Test(server_net, ends_connections_without_a_whole_first_frame)
+Test(server_net, an_incomplete_handshake_times_out)
 {
     struct loop *loop = rig_new();
     int fds[3];
@@ -494,7 +494,7 @@ Test(server_net, ends_connections_without_a_whole_first_frame)
 }
 
 /* Their time-out is long, but the server is full. */
-Test(server_net, silent_clients_keep_no_others_out)
+Test(server_net, silent_connections_are_evicted_when_the_server_is_full)
 {
     struct loop *loop = rig_new();
     int silent[3], talks, other;
@@ -550,7 +550,7 @@ static struct net_memory memory_of(const struct loop *loop)
     return memory;
 }
 
-Test(server_net, who_holds_most_of_too_much_is_closed)
+Test(server_net, the_largest_connection_is_closed_at_the_memory_limit)
 {
     struct loop *loop = rig_new();
     int fds[20], count = 0, large;
@@ -582,7 +582,7 @@ Test(server_net, who_holds_most_of_too_much_is_closed)
     rig_destroy(loop);
 }
 
-Test(server_net, unread_answers_have_a_limit_in_all)
+Test(server_net, total_memory_for_unread_replies_is_limited)
 {
     enum { CLIENTS = 12, SIZE = 10 << 20 };
     struct loop *loop = rig_new();
@@ -612,7 +612,7 @@ Test(server_net, unread_answers_have_a_limit_in_all)
 }
 
 /* However long its request: it goes on, and those that stand still go. */
-Test(server_net, who_moves_is_closed_last)
+Test(server_net, stalled_connections_are_evicted_before_active_ones)
 {
     enum { HALVES = 5 };
     struct loop *loop = rig_new();
@@ -645,7 +645,7 @@ Test(server_net, who_moves_is_closed_last)
     rig_destroy(loop);
 }
 
-Test(server_net, what_the_replica_holds_counts)
+Test(server_net, memory_held_by_the_replica_counts_toward_the_limit)
 {
     struct loop *loop = rig_new();
     int fds[5];
@@ -667,7 +667,7 @@ Test(server_net, what_the_replica_holds_counts)
 }
 
 /* Turned away, not left waiting; and the loop does not spin on accept(). */
-Test(server_net, survives_the_end_of_descriptors)
+Test(server_net, survives_running_out_of_file_descriptors)
 {
     struct loop *loop = rig_create();
     struct rlimit limit;
@@ -698,7 +698,7 @@ Test(server_net, survives_the_end_of_descriptors)
     rig_destroy(loop);
 }
 
-Test(server_net, a_taken_port_is_an_error)
+Test(server_net, listening_fails_if_the_port_is_in_use)
 {
     struct loop *loop = rig_create();
     struct loop *other = rig_new();
@@ -732,7 +732,7 @@ static void expect_answer(const char *word, size_t size, bool slowly,
     rig_destroy(loop);
 }
 
-Test(server_net, answers_words_however_they_come)
+Test(server_net, four_letter_commands_may_arrive_whole_or_byte_by_byte)
 {
     expect_answer("ruok", 4, false, "imok");
     expect_answer("ruok\n", 5, false, "imok");
@@ -770,18 +770,18 @@ static void read_long_answer(int turns)
     rig_destroy(loop);
 }
 
-Test(server_net, a_long_answer_waits_for_its_reader)
+Test(server_net, long_command_output_waits_for_a_slow_reader)
 {
     read_long_answer(1100);
 }
 
 /* It reads enough to be no slow one any more, while the answer goes on. */
-Test(server_net, a_reader_may_catch_up_with_a_long_answer)
+Test(server_net, a_slow_reader_can_catch_up_with_long_command_output)
 {
     read_long_answer(950);
 }
 
-Test(server_net, a_reader_that_leaves_ends_its_word)
+Test(server_net, a_disconnect_cancels_a_running_four_letter_command)
 {
     struct loop *loop = rig_create();
     int fd = rig_connect(loop);

@@ -245,7 +245,7 @@ Test(net_peer, pending_message_is_sent_on_the_old_link_not_its_replacement)
     (void)close(second);
 }
 
-Test(net_peer, a_dropped_election_link_is_dialled_again)
+Test(net_peer, a_dropped_election_link_is_reconnected)
 {
     struct loop *two = serve(2), *one = serve(1);
 
@@ -421,7 +421,7 @@ Test(net_peer, partly_received_large_frame_counts_as_a_heartbeat)
     (void)close(fd);
 }
 
-Test(net_peer, a_frame_may_come_byte_by_byte)
+Test(net_peer, a_peer_message_may_arrive_byte_by_byte)
 {
     struct loop *one = serve(1);
     struct hello hello = raw_hello(HELLO_ELECTION, 2, 1);
@@ -558,7 +558,7 @@ Test(net_peer, a_length_over_the_limit_breaks_the_link_at_once)
     breaks_on(length, sizeof(length));
 }
 
-Test(net_peer, a_damaged_frame_breaks_the_link)
+Test(net_peer, a_corrupt_frame_closes_the_link)
 {
     struct peer_msg msg = vote(9);
     struct buf out = {0};
@@ -709,7 +709,7 @@ Test(net_peer, stalled_link_is_closed_when_its_send_queue_is_full)
     (void)close(fd);
 }
 
-Test(net_peer, a_slow_reader_gets_everything)
+Test(net_peer, a_slow_peer_receives_all_messages)
 {
     enum { COUNT = 20, SIZE = 1 << 20 };
     static uint8_t bytes[SIZE];

@@ -293,7 +293,7 @@ Test(peer_tls, peer_without_a_certificate_is_refused)
     is_refused(NULL, "peer did not return a certificate");
 }
 
-Test(peer_tls, a_certificate_of_another_authority_is_refused)
+Test(peer_tls, a_certificate_from_an_untrusted_ca_is_refused)
 {
     const struct certificate_options options = {.name = "member", .san = HOST};
     struct certificate foreign;

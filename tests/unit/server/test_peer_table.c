@@ -81,7 +81,7 @@ Test(peer_table, removed_server_is_not_reconnected)
 
 /* Server 2 would normally open the link, but it has the wrong address for
  * server 1. */
-Test(peer_table, both_ends_dial_when_there_is_no_link)
+Test(peer_table, either_server_can_open_a_missing_election_link)
 {
     struct loop *one = serve(1, 2), *two;
     uint16_t right = rig.lines[0].election_port;

@@ -626,7 +626,7 @@ Test(store_faults, a_write_needs_only_one_sync)
     cr_assert_eq(after.syncs - before.syncs, 2);
 }
 
-Test(store_faults, a_start_records_the_end_of_the_log)
+Test(store_faults, startup_recreates_a_missing_end_of_log_record)
 {
     create_log(1, 5);
     kill_process();

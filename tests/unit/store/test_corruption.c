@@ -304,7 +304,7 @@ Test(store_corruption, a_missing_file_of_the_checkpoint_is_noticed)
 }
 
 /* The large record does not fit into the buffer of the preceding record. */
-Test(store_corruption, a_running_server_finds_damage_in_a_large_record)
+Test(store_corruption, a_running_server_detects_corruption_in_a_large_record)
 {
     static const uint8_t data[1 << 20];
     struct znode_record large = {.path = SLICE_LITERAL("/x"),

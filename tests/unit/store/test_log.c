@@ -27,7 +27,7 @@ TestSuite(store_log, .init = start, .fini = stop);
 #define SEGMENT "log.1.100000001"
 #define ZEROS_AHEAD (256 * 1024)
 
-Test(store_log, what_was_appended_is_read_back)
+Test(store_log, appended_records_can_be_read_back)
 {
     bench_open(&bench);
     put(&bench, E1 + 1);
@@ -126,7 +126,7 @@ Test(store_log, single_large_records_still_go_into_prewritten_blocks)
     }
 }
 
-Test(store_log, what_was_appended_is_there_after_a_restart)
+Test(store_log, appended_records_survive_a_restart)
 {
     const struct durable_state *durable;
 
@@ -258,7 +258,7 @@ Test(store_log, truncation_removes_later_segments)
     expect_log(&bench, 0, E1 + 1, E1 + 5);
 }
 
-Test(store_log, everything_can_be_truncated)
+Test(store_log, the_whole_log_can_be_truncated)
 {
     bench_open(&bench);
     put_range(&bench, E1 + 1, E1 + 10);

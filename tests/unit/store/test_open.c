@@ -421,7 +421,7 @@ Test(store_open, server_id_cannot_change_after_a_record_is_logged)
     expect_not_of_two();
 }
 
-Test(store_open, another_servers_data_are_refused)
+Test(store_open, data_of_another_server_is_refused)
 {
     bench.options.server_id = 1;
     bench_open(&bench);

@@ -349,19 +349,19 @@ static void flip_each(const char *sub, const char *prefix, const char *suffix,
               count);
 }
 
-Test(store_quarantine, no_flipped_bit_of_the_log_is_served)
+Test(store_quarantine, a_bit_flip_in_the_log_never_yields_corrupt_data)
 {
     fill_and_stop();
     flip_each("", SEGMENT, "", 1400, 23, true); /* all 1400 are in use */
 }
 
-Test(store_quarantine, no_flipped_bit_of_a_state_file_is_served)
+Test(store_quarantine, a_bit_flip_in_a_state_file_never_yields_corrupt_data)
 {
     fill_and_stop();
     flip_each("", "state.0", "", 0, 5, false);
 }
 
-Test(store_quarantine, no_flipped_bit_of_the_checkpoint_is_served)
+Test(store_quarantine, a_bit_flip_in_the_checkpoint_never_yields_corrupt_data)
 {
     fill_and_stop();
     flip_each("checkpoint", "base.", "", 0, 31, true);

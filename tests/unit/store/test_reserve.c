@@ -214,7 +214,7 @@ Test(store_reserve, merge_is_postponed_or_aborted_when_disk_space_is_low)
 }
 
 /* Each file needs a descriptor, and startup reads all files at once. */
-Test(store_reserve, small_files_do_not_pile_up_without_room_for_a_merge)
+Test(store_reserve, small_files_do_not_pile_up_without_space_for_a_merge)
 {
     zxid_t zxid = ((zxid_t)1 << 32) + 1;
     zxid_t read;

@@ -80,7 +80,8 @@ Test(cli_import_parents, target_counter_continues_the_exported_sequence)
     import_parents_deinit(&parents);
 }
 
-Test(cli_import_parents, names_do_not_override_a_recorded_counter)
+Test(cli_import_parents,
+     child_names_do_not_override_an_exported_sequence_counter)
 {
     static const char *const children[] = {
         "/q/n-2147483648", "/q/2145550123", "/q/time-1766370000",

@@ -106,7 +106,7 @@ Test(tree_walk, listing_error_precedes_any_visit)
     cr_expect(finished && failures == 1 && visits == 0);
 }
 
-Test(tree_walk, stop_ends_paging)
+Test(tree_walk, stopping_the_walk_requests_no_further_pages)
 {
     const char *names[] = {"b"};
     struct walk walk = {.list_leaves = true};

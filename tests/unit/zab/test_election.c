@@ -272,7 +272,7 @@ Test(zab_election, ends_immediately_when_all_connected_voters_agree)
     finish();
 }
 
-Test(zab_election, a_quorum_waits_five_ticks_for_the_others)
+Test(zab_election, a_quorum_waits_five_ticks_for_the_remaining_votes)
 {
     setup(5, 0);
     boot();

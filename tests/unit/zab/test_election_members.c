@@ -173,7 +173,7 @@ Test(zab_election_members, demoted_candidate_counts_if_a_voter_is_outdated)
 
 /* Servers 1 and 3 are a quorum of both lists. In each case, only one list has
  * another quorum that includes the restarted server 3. */
-Test(zab_election_members, the_restart_wait_applies_to_both_lists)
+Test(zab_election_members, the_restart_wait_applies_to_old_and_new_voters)
 {
     struct member all[] = {{.id = 1, .weight = 1, .data = 1},
                            {.id = 2, .weight = 1, .data = 2},
@@ -224,7 +224,8 @@ Test(zab_election_members, the_wait_continues_between_the_attempts_of_a_leader)
 }
 
 /* A record that this server lacks has added server 9, which is now leading. */
-Test(zab_election_members, a_follower_of_an_unknown_leader_is_not_absent)
+Test(zab_election_members,
+     a_restarted_voter_follows_a_leader_missing_from_its_config)
 {
     struct member members[] = {{.id = 2, .weight = 1, .data = 2},
                                {.id = SELF, .weight = 1, .data = SELF}};
@@ -253,7 +254,8 @@ Test(zab_election_members, a_follower_of_an_unknown_leader_is_not_absent)
 
 /* The leader has received a new disk. This server has missed the record, and in
  * the second case, so has the leader's other follower. */
-Test(zab_election_members, nobody_waits_for_the_former_disk_of_the_leader)
+Test(zab_election_members,
+     a_restarted_voter_follows_a_leader_whose_disk_was_replaced)
 {
     const zxid_t records[] = {zxid_make(3, 2), zxid_make(2, 8)};
 
@@ -352,7 +354,8 @@ static void wait_for_election(void)
  * machine's vote counted for both lists, the machine could elect servers 2 and
  * 3 in turn forever, although neither can complete discovery without the
  * other. */
-Test(zab_election_members, a_vote_counts_only_for_the_list_with_its_data_id)
+Test(zab_election_members,
+     a_vote_counts_only_in_the_membership_with_its_data_id)
 {
     const uint64_t data_ids[] = {1, REPLACEMENT_DATA};
 

@@ -129,7 +129,7 @@ Test(zab_health, disk_is_declared_hung_sooner_if_another_disk_is_fast)
     finish();
 }
 
-Test(zab_health, one_slow_disk_moves_the_leader_at_most_once)
+Test(zab_health, one_slow_disk_causes_at_most_one_leader_change)
 {
     static const uint32_t times[] = {3, 5, 45, SECOND + 5, 8 * SECOND, FROZEN};
 
@@ -389,7 +389,7 @@ Test(zab_health, a_frozen_server_with_the_longest_log_abstains)
     finish();
 }
 
-Test(zab_health, a_full_leader_hands_over_only_to_a_quorum_with_space)
+Test(zab_health, a_leader_low_on_disk_hands_over_only_if_a_quorum_has_space)
 {
     unsigned old = start(3, 1), other = old % 3 + 1;
 

@@ -238,7 +238,7 @@ Test(zab_leader, a_silent_learner_is_dropped)
     fixture_finish(&f);
 }
 
-Test(zab_leader, a_synchronization_without_progress_is_dropped)
+Test(zab_leader, a_learner_whose_synchronization_stalls_is_disconnected)
 {
     struct fixture f;
     struct learner_history has;

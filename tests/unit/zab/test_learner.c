@@ -399,7 +399,7 @@ Test(zab_learner, a_rejected_learner_waits_for_the_successor)
     fixture_finish(f);
 }
 
-Test(zab_learner, the_successor_is_retried_only_once)
+Test(zab_learner, connecting_to_the_designated_leader_is_retried_only_once)
 {
     connect_to_successor_too_early();
     successor_votes(PEER_LEADING, 2);

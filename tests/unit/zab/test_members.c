@@ -413,7 +413,7 @@ Test(zab_members, the_oracle_applies_if_the_other_voter_has_another_disk)
     cr_assert(fixture_in_phase(&f, "leading"));
 }
 
-Test(zab_members, the_oracle_applies_while_a_vote_moves_to_another_disk)
+Test(zab_members, the_oracle_applies_while_a_voters_disk_is_being_replaced)
 {
     struct member old[] = {{.id = 1, .weight = 1},
                            {.id = 2, .weight = 1, .data = 21}};

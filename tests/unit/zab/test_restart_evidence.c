@@ -137,7 +137,8 @@ Test(zab_restart_wait, exit_evidence_is_invalid_once_the_voter_rejoins)
     finish();
 }
 
-Test(zab_restart_wait, exit_evidence_lasts_while_the_voter_loads_data)
+Test(zab_restart_wait,
+     a_witnessed_exit_remains_valid_while_the_voter_loads_data)
 {
     begin(3);
     stop(third);

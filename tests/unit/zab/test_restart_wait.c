@@ -388,7 +388,8 @@ Test(zab_restart_wait, a_restarted_observer_waits_for_a_ping_round)
 }
 
 /* A server that does not wait behaves like an older release. */
-Test(zab_restart_wait, a_peer_that_does_not_wait_cannot_shorten_the_wait)
+Test(zab_restart_wait,
+     a_peer_without_a_restart_wait_cannot_force_an_early_election)
 {
     for (unsigned old = 1; old <= 2; old++) {
         begin(3);

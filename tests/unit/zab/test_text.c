@@ -88,7 +88,7 @@ Test(zab_text, link_effects_are_formatted_as_text)
 }
 
 /* A payload may hold passwords: only its size is shown. */
-Test(zab_text, effects_show_no_payload)
+Test(zab_text, formatted_effects_show_only_the_size_of_a_payload)
 {
     struct zab_effect effect = {.type = ZAB_DELIVER};
     char text[64];

@@ -167,7 +167,7 @@ Test(zab_timeouts, a_new_leader_waits_longer_after_each_failure)
     cr_assert_gt(ticks_in_phase("discovery"), 60);
 }
 
-Test(zab_timeouts, undecided_rounds_get_longer)
+Test(zab_timeouts, undecided_election_rounds_get_longer_timeouts)
 {
     fixture_init_follower(&f, 0);
     fixture_link(&f, PEER_LINK_ELECTION, 2, true);
@@ -176,7 +176,7 @@ Test(zab_timeouts, undecided_rounds_get_longer)
     cr_assert_geq(ticks_in_round(), 200);
 }
 
-Test(zab_timeouts, rounds_without_a_connected_quorum_do_not_count)
+Test(zab_timeouts, election_rounds_without_a_quorum_do_not_raise_the_timeout)
 {
     fixture_init_follower(&f, 0);
     fixture_tick(&f, 500);

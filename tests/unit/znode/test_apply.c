@@ -88,7 +88,7 @@ Test(znode_apply, delete_touches_only_the_parents_pzxid_and_cversion)
     assert_event(1, ZK_EVENT_CHILDREN_CHANGED, "/");
 }
 
-Test(znode_apply, the_parents_counters_only_move_forward)
+Test(znode_apply, the_parents_sequence_counter_and_pzxid_never_decrease)
 {
     struct txn txn;
 

@@ -331,7 +331,7 @@ Test(znode_prep, pending_set_acl_applies_to_later_requests)
     cr_assert_eq(ask_one(make_set("/open", "d", 2)), ZK_OK);
 }
 
-Test(znode_prep, versions_skip_minus_one)
+Test(znode_prep, the_data_version_skips_minus_one_when_it_wraps)
 {
     struct txn txn;
 

@@ -305,7 +305,7 @@ static struct client_request random_op(struct prng *prng)
 }
 
 /* Compares a leader that commits late with one that commits immediately. */
-Test(znode_prep_keeper, results_do_not_depend_on_what_is_committed)
+Test(znode_prep_keeper, results_are_the_same_for_pending_and_committed_changes)
 {
     struct leader *prompt = leader_create();
     struct prng prng;

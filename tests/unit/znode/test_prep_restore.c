@@ -100,7 +100,8 @@ static size_t count_expired(void)
                                      1, 9, leader->world.arena, &paths);
 }
 
-Test(znode_prep_restore, every_server_must_support_the_operation)
+Test(znode_prep_restore,
+     restore_is_unimplemented_unless_every_server_supports_it)
 {
     leader->context.restore_known = false;
     cr_expect_eq(restore("/a", ZK_ZNODE_CREATE, &open_acl), ZK_UNIMPLEMENTED);
@@ -110,7 +111,7 @@ Test(znode_prep_restore, every_server_must_support_the_operation)
     cr_expect_eq(restore("", 0, NULL), ZK_BAD_ARGUMENTS);
 }
 
-Test(znode_prep_restore, temporary_entries_grant_only_create)
+Test(znode_prep_restore, temporary_acl_entries_grant_only_the_create_permission)
 {
     cr_assert_eq(restore("/new", CREATE_UNFINISHED, &closed_acl), ZK_OK);
     cr_expect_eq(permissions("/new", alice, 2), ZK_PERM_CREATE);
@@ -176,7 +177,7 @@ Test(znode_prep_restore, an_unfinished_znode_does_not_expire)
     }
 }
 
-Test(znode_prep_restore, a_subtree_acl_hides_the_counter)
+Test(znode_prep_restore, a_subtree_acl_hides_the_sequence_counter)
 {
     const struct zk_auth superuser = make_auth("super", "");
     const struct zk_acl readable = make_acl(ZK_PERM_READ, "world", "anyone");
