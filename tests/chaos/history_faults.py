@@ -1,12 +1,15 @@
 #!/usr/bin/python3
-"""The history of three real servers under faults. A state that it gives is
-what gets had returned then, or it says that it does not know; a follower has
-what its identity can read by walking the tree; who and times are right.
+"""Tests the history of three real servers under faults.
+
+A point-in-time query must return what ordinary reads returned at that time,
+or report that the state is unknown. A change feed subscriber must end up with
+the znodes that its identity can read by walking the tree. The authors and
+times of changes must be correct.
 
     history_faults.py [--rounds N] [--seed S] [--only FAULT]
 
-A round has writes, one fault amid them, and questions
-to each server. The faults come in turn, in a drawn order."""
+Each round injects one fault during a series of writes, and then queries every
+server. The rounds cycle through the faults in a random order."""
 
 import argparse
 import collections

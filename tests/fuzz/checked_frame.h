@@ -1,4 +1,4 @@
-/* For frames that begin with the checksum of their rest. */
+/* A helper for frames that begin with a checksum of their remaining bytes. */
 #ifndef CORRAL_TESTS_FUZZ_CHECKED_FRAME_H
 #define CORRAL_TESTS_FUZZ_CHECKED_FRAME_H
 
@@ -8,9 +8,10 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 
-/* What follows the first of the fuzzer's bytes (at least one), which says
- * whether the checksum is corrected. At the end of its memory, for the
- * sanitizer; to be freed by mem_free(). */
+/* Returns a copy of the input without its first byte, which must exist and
+ * selects whether the checksum is corrected. The copy ends where its allocation
+ * ends, so that the sanitizer detects overreads. The caller must free it with
+ * mem_free(). */
 static inline uint8_t *checked_frame(const uint8_t *bytes, size_t len)
 {
     uint8_t *frame = mem_alloc(len > 1 ? len - 1 : 1);

@@ -1,6 +1,6 @@
-/* What Apache's ZooKeeper writes: a transaction, a snapshot from a file or from
- * a leader, or a log, chosen by the first byte. A decoded transaction must be
- * one that we can log. */
+/* Fuzzes the decoders of Apache ZooKeeper's formats. The first byte selects a
+ * transaction, a snapshot from a file or from a leader, or a log. Corral must
+ * be able to log every transaction that is decoded. */
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/apache/log.h"
@@ -28,7 +28,7 @@ static void check_txn(struct slice bytes)
     arena_destroy(arena);
 }
 
-/* The next piece; false: there is none. */
+/* Extracts the next piece of the input. Returns false if none is left. */
 static bool next_piece(struct slice *bytes, struct slice *piece)
 {
     size_t len = bytes->len < PIECE ? bytes->len : PIECE;

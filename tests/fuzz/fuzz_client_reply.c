@@ -1,5 +1,6 @@
-/* What a client reads. The first byte chooses the operation that was asked;
- * the rest is the frame of the reply, which must come back as it was. */
+/* Fuzzes the decoder of replies. The first byte selects the operation that was
+ * requested, and the rest is the reply frame. A decoded reply must
+ * round-trip. */
 #include "base/arena.h"
 #include "base/check.h"
 #include "proto/client.h"
@@ -13,7 +14,7 @@ static const enum zk_op ops[] = {
 };
 
 #define OPS_COUNT (sizeof(ops) / sizeof(ops[0]))
-/* Choices beyond the operations. */
+/* Values of the first byte that do not select an operation. */
 #define CHOICE_HANDSHAKE 0xff
 #define CHOICE_EVENT 0xfe
 
@@ -29,7 +30,7 @@ static void check_reply(struct slice frame, enum zk_op op)
         /* The error result of a rejected multi is optional when reading. */
         CHECK(op == ZK_OP_MULTI && reply.code != ZK_OK ? size == 42
                                                        : size <= frame.len + 4);
-        /* At the end of its memory, for the sanitizer. */
+        /* Allocate the exact size, so that the sanitizer detects overruns. */
         written = arena_alloc(arena, size, 1);
         client_reply_write(&reply, written);
         CHECK(client_reply_decode(slice_make(written + 4, size - 4), op, arena,

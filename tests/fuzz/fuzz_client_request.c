@@ -1,12 +1,12 @@
-/* A frame -> a request -> bytes -> the same request. */
+/* Fuzzes the decoder of requests. A decoded request must round-trip. */
 #include "base/arena.h"
 #include "base/check.h"
 #include "proto/client.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/client_samples.h"
 
-/* What a frame may cost in memory: the shortest part of a multi has 14 bytes,
- * and the array of parts doubles as it grows. */
+/* Limits the memory used to decode a frame. The shortest operation in a multi
+ * has 14 bytes, and the array of operations doubles as it grows. */
 #define ARENA_PER_BYTE_MAX 32
 #define ARENA_MAX 4096
 

@@ -1,8 +1,8 @@
-/* A whole client against the bytes of a hostile server. The first byte of the
- * input is how it is dealt out, the rest is what the server sends, from the
- * answer to the greeting on. One request of each kind is on the wire: whatever
- * comes, each is called back once and each watch released once, and what the
- * client keeps is bounded. */
+/* Runs a complete client against a hostile server. The first byte of the input
+ * selects how the data is delivered. The rest is the server's output, starting
+ * with the connect response. One request of each kind is outstanding. For any
+ * input, each callback must run once, each watch must be released once, and the
+ * client's memory must stay bounded. */
 #include <errno.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,8 +21,8 @@
 
 #define REPLY_MAX ((uint32_t)16 << 10)
 #define CALLS_MAX 32
-/* of the first byte */
-#define PIECES 0x0f /* of so many bytes; 0: all at once */
+/* Fields of the first byte. */
+#define PIECES 0x0f /* The size of each write, or 0 for a single write. */
 #define ASK_LATE 0x10
 #define FAIL_FAST 0x20
 #define READ_ONLY 0x40
@@ -30,7 +30,7 @@
 
 struct fuzz {
     struct corral *client;
-    int server; /* its end of the connection */
+    int server; /* The server's end of the connection. */
     int calls[CALLS_MAX];
     int releases[CALLS_MAX];
     size_t calls_count, watches_count;
@@ -42,7 +42,7 @@ static void done(void *arg, const struct corral_result *result)
 
     ++*calls;
     CHECK(*calls == 1);
-    /* All of it can be read. */
+    /* Copy the result to verify that all of it is readable. */
     corral_result_free(result_copy(result));
 }
 
@@ -83,7 +83,7 @@ static struct corral_watch watch(struct fuzz *fuzz)
                                  .session_events = true};
 }
 
-/* In the order of session_ops. */
+/* Sends requests in the order of session_ops. */
 static void ask_plain(struct fuzz *fuzz)
 {
     struct corral *client = fuzz->client;
@@ -145,7 +145,7 @@ static void ask_all(struct fuzz *fuzz)
     ask_watching(fuzz);
 }
 
-/* What they become on the wire. */
+/* The opcodes with which the requests are sent. */
 static const enum zk_op session_ops[] = {
     ZK_OP_CREATE2,        ZK_OP_CREATE_TTL,
     ZK_OP_SET_DATA,       ZK_OP_GET_ACL,
@@ -159,7 +159,7 @@ static const enum zk_op session_ops[] = {
     ZK_OP_AUTH,           ZK_OP_REMOVE_WATCHES,
     ZK_OP_CREATE2,        ZK_OP_DELETE};
 
-/* Connected already: how servers are found is for other tests. */
+/* Creates a connected client. Other tests cover the selection of servers. */
 static void begin(struct fuzz *fuzz, uint8_t how)
 {
     struct corral_options options = {
@@ -194,7 +194,7 @@ static void deal(struct fuzz *fuzz, struct slice bytes, size_t piece)
         ssize_t sent = send(fuzz->server, bytes.ptr, want, MSG_NOSIGNAL);
 
         if (sent < 0 && errno != EAGAIN) {
-            return; /* the client has left */
+            return; /* The client has disconnected. */
         }
         bytes = slice_after(bytes, sent < 0 ? 0 : (size_t)sent);
         while (recv(fuzz->server, heard, sizeof(heard), 0) > 0) {
@@ -216,7 +216,7 @@ static void end(struct fuzz *fuzz, uint8_t how)
     drive_close(fuzz->client, (how & END_SESSION) == 0);
     (void)close(fuzz->server);
     while (!drive_is_closed(fuzz->client)) {
-        fuzz->client->close_until_ms = 0; /* nobody is there to wait for */
+        fuzz->client->close_until_ms = 0; /* No reply will arrive. */
         drive_step(fuzz->client, true, true);
     }
     drive_free(fuzz->client);
@@ -265,7 +265,7 @@ static void put_event(struct buf *out, enum zk_event_type type)
     client_event_write(type, 9, path, buf_extend(out, client_event_size(path)));
 }
 
-/* A session of our own making, in which all goes well, or nothing does. */
+/* Appends a valid session in which all requests succeed or all fail. */
 static void put_session(struct buf *out, bool works)
 {
     struct zk_connect_response response = {

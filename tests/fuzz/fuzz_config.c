@@ -1,5 +1,6 @@
-/* zoo.cfg. Whatever is read without an error, printed and read again, must mean
- * the same; no report may be more than one line. */
+/* Fuzzes the parser of zoo.cfg. A valid configuration must have the same
+ * meaning after it is printed and parsed again. Every diagnostic must fit on
+ * one line. */
 #include "base/buf.h"
 #include "base/check.h"
 #include "server/config/config.h"
@@ -38,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     CHECK(config.frame_size_max >= 1024);
     CHECK(config.output_mark <= config.output_max);
     config_print(&config, &first);
-    /* Unless it has a secret, which is shown only as "is set". */
+    /* Secrets do not round-trip, because they are printed as "is set". */
     if (memmem(first.data, first.len, " is set\n", 8) == NULL) {
         CHECK(config_parse(&again, "zoo.cfg", (const char *)first.data,
                            first.len, take_report, &reports) == 0);

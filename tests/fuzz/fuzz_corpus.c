@@ -1,4 +1,4 @@
-/* With libFuzzer: an empty corpus directory gets the seeds first. */
+/* Fills an empty libFuzzer corpus directory with the seeds of the target. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@ struct corpus {
     unsigned written;
 };
 
-/* libFuzzer calls this, when there is one, before it reads the corpus. */
+/* libFuzzer calls this optional hook before it reads the corpus. */
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 
 static bool is_empty_dir(const char *path)

@@ -1,6 +1,6 @@
-/* What stands on the disk: a transaction, a list of checkpoint records or a
- * piece of the log, chosen by the first byte. What is accepted must come back
- * the same after being written again. */
+/* Fuzzes the decoders of the disk formats. The first byte selects a
+ * transaction, a list of checkpoint records or a part of the log. Accepted
+ * input must round-trip. */
 #include "base/arena.h"
 #include "base/check.h"
 #include "proto/acl_expander.h"

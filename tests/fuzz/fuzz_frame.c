@@ -1,5 +1,6 @@
-/* Framing and the handshake. The first byte chooses how the bytes arrive and
- * how big a frame may be; the rest is what a fresh connection sends. */
+/* Fuzzes framing and the handshake. The first byte selects how the data arrives
+ * and the maximum frame size. The rest is the data that a new connection
+ * sends. */
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/client.h"
@@ -30,7 +31,8 @@ static void check_handshake(struct slice frame)
     buf_deinit(&out);
 }
 
-/* The answer for what has arrived must not change when more arrives. */
+/* Checks that the result for a prefix does not change when more data
+ * arrives. */
 static void check_prefixes(struct slice bytes, uint32_t size_max, size_t used,
                            size_t step)
 {

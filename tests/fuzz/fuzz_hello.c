@@ -1,6 +1,7 @@
-/* The rest of a hello's frame -> a hello -> bytes -> the same hello. A byte
- * before it chooses: 0, the CRC is taken as it is; otherwise it is made right
- * first, so that damage gets behind it. */
+/* Fuzzes the decoder of the handshake between servers. A decoded handshake must
+ * round-trip. The input is one byte followed by a frame without its length. If
+ * the first byte is 0, the CRC is left unchanged. Otherwise, the CRC is
+ * corrected, so that corrupt data reaches the decoder. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "proto/hello.h"
@@ -80,7 +81,7 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
             slice_make(i >= 6 ? random : NULL, i >= 6 ? sizeof(random) : 0);
         buf_clear(&input);
         hello_encode(&hello, &input);
-        /* The last byte of the length makes room for the choice. */
+        /* Replace the last byte of the length with the CRC selector. */
         input.data[3] = i < 6 ? 1 : 0;
         give(arg, slice_after(buf_bytes(&input), 3));
     }

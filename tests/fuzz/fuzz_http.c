@@ -1,5 +1,6 @@
-/* HTTP requests: a head that is taken has no control characters in its names
- * and values, and chunks mean the same however they are cut. */
+/* Fuzzes the parser of HTTP requests. Accepted headers must have no control
+ * characters in their names and values, and a chunked body must decode to the
+ * same data however the input is split. */
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"

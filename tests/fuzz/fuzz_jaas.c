@@ -1,5 +1,6 @@
-/* A jaas.conf. What is read without an error, written in quotes and read again
- * must be the same; an error is in a line that the file has. */
+/* Fuzzes the parser of jaas.conf. A valid file must be unchanged after it is
+ * written with quotes and parsed again. An error must refer to a line that
+ * exists in the file. */
 #include "base/buf.h"
 #include "base/check.h"
 #include "server/config/jaas.h"
@@ -18,7 +19,7 @@ static void write_quoted(struct buf *out, const char *text)
     buf_append_text(out, "\"");
 }
 
-/* Each module gets the section's braces that belong around it. */
+/* Writes all modules, enclosed in the braces of their sections. */
 static void write_all(struct buf *out, const struct jaas *jaas)
 {
     for (size_t i = 0; i < jaas->count; i++) {
@@ -48,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct jaas jaas, again;
     struct buf first = {0}, second = {0};
-    size_t lines = 1; /* at most; \r alone ends one, too */
+    size_t lines = 1; /* An upper bound. A lone \r also ends a line. */
 
     for (size_t i = 0; i < len; i++) {
         lines += bytes[i] == '\n' || bytes[i] == '\r' ? 1 : 0;

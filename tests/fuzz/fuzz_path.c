@@ -1,10 +1,11 @@
-/* Paths: valid exactly when a slow and obvious check says so, and then parent,
- * name and sequence fit together. */
+/* Compares path validation with a simple reference implementation. A valid
+ * path's parent, name and sequence number must also be consistent. */
 #include "base/check.h"
 #include "proto/path.h"
 #include "tests/fuzz/fuzz.h"
 
-/* The path as Java's UTF-16 units; false: it would have U+FFFD in it. */
+/* Reads the next character as Java would see it in UTF-16. Returns false if
+ * Java would decode it as U+FFFD. */
 static bool next_unit(struct slice *left, uint32_t *unit)
 {
     static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -74,7 +75,8 @@ static bool is_valid(struct slice path)
     return path.len == 1 || segments_are_valid(path);
 }
 
-/* A number behind it would be fine exactly when this says so. */
+/* Checks that the path is a valid prefix for a sequential znode if and only if
+ * it is valid with a sequence number appended. */
 static void check_sequential(struct slice path)
 {
     struct arena *arena = arena_create(64);

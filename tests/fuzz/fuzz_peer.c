@@ -1,6 +1,7 @@
-/* The rest of a frame between servers -> a message -> bytes -> the same
- * message. A byte before it chooses: 0, the frame's CRC is taken as it is;
- * otherwise it is made right first, so that damage gets behind it. */
+/* Fuzzes the decoder of messages between servers. A decoded message must
+ * round-trip. The input is one byte followed by a frame without its length. If
+ * the first byte is 0, the CRC is left unchanged. Otherwise, the CRC is
+ * corrected, so that corrupt data reaches the decoder. */
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/check.h"
@@ -9,8 +10,8 @@
 #include "tests/support/peer_samples.h"
 #include "tests/support/peer_text.h"
 
-/* What a frame may cost in memory: a field of two bytes takes a place in
- * protobuf-c's list of fields, and in that of the unknown ones. */
+/* Limits the memory used to decode a frame. A field of two bytes needs an entry
+ * in protobuf-c's list of fields, and another in its list of unknown fields. */
 #define ARENA_PER_BYTE_MAX 96
 #define ARENA_MAX 8192
 
@@ -76,7 +77,7 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         peer_sample(i, arena, &msg);
         buf_clear(&input);
         peer_frame(&msg, &input);
-        /* The last byte of the length makes room for the choice. */
+        /* Replace the last byte of the length with the CRC selector. */
         input.data[3] = i % 2 == 0 ? 1 : 0;
         give(arg, slice_after(buf_bytes(&input), 3));
         peer_msg_release_payloads(&msg);

@@ -1,6 +1,6 @@
-/* Without libFuzzer: runs a target over its seeds, over every short cut of
- * them and over damaged ones, the same at every run. With arguments: over
- * these files, to see again what a fuzzer found. */
+/* Runs a fuzz target without libFuzzer. The inputs are the seeds, truncated
+ * seeds and a fixed set of mutations. If files are given as arguments, they are
+ * used instead, so that you can reproduce a failure that a fuzzer found. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,7 +17,8 @@ struct replay {
     unsigned long inputs;
 };
 
-/* In memory of exactly its size, so that a sanitizer sees what is behind. */
+/* Runs the input from an allocation of its exact size, so that a sanitizer
+ * detects overreads. */
 static void run(struct replay *replay, struct slice input)
 {
     uint8_t *copy = malloc(input.len > 0 ? input.len : 1);

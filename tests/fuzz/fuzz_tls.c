@@ -1,6 +1,6 @@
-/* What strangers send to a port that speaks TLS, and files of certificates. By
- * the first byte: the rest is sent to a server, is a file, or is a certificate
- * whose names are read. */
+/* Fuzzes a TLS port and the parsers of certificate files. The first byte
+ * selects whether the rest is sent to a server, parsed as a file, or parsed as
+ * a certificate whose names are then read. */
 #include <openssl/err.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -15,9 +15,9 @@
 
 enum { TO_SERVER, AS_FILE, AS_CERTIFICATE, KINDS };
 
-#define SENT_MAX ((size_t)16 * 1024) /* a pair of sockets takes more */
+#define SENT_MAX ((size_t)16 * 1024) /* Fits in a socket buffer. */
 
-/* Made once: a key costs more than an input. */
+/* Returns a cached context, because generating a key is expensive. */
 static const struct tls_context *server(void)
 {
     static struct tls_context *context;
@@ -48,7 +48,8 @@ static void send_to_server(struct slice bytes)
     CHECK(send(fds[1], bytes.ptr, bytes.len, 0) == (ssize_t)bytes.len);
     stream = tls_stream_create(server(), fds[0], NULL);
     result = tls_handshake(stream);
-    CHECK(result == ERR_BUSY || result == ERR_CLOSED); /* nobody has a key */
+    CHECK(result == ERR_BUSY ||
+          result == ERR_CLOSED); /* No valid client key. */
     CHECK(result == ERR_BUSY || strlen(tls_error_message(stream)) > 0);
     CHECK(tls_recv(stream, got, sizeof(got)) <= 0);
     tls_stream_destroy(stream);
@@ -125,7 +126,7 @@ static void give_one(fuzz_seed_fn *give, void *arg, uint8_t kind,
     buf_deinit(&seed);
 }
 
-/* What a client sends first. */
+/* Provides a ClientHello as a seed. */
 static void give_hello(fuzz_seed_fn *give, void *arg)
 {
     struct tls_settings settings = {.peer = TLS_PEER_ANY};
