@@ -647,7 +647,7 @@ static void a_client_on_an_event_base_needs_no_thread(void)
     fake_stop(fake);
 }
 
-static void blocking_calls_are_refused_on_the_client_thread(void)
+static void corral_on_thread_is_false_on_the_callers_thread(void)
 {
     struct play play;
 
@@ -680,7 +680,7 @@ int main(void)
     a_detached_session_can_be_resumed();
     the_client_leaves_a_server_removed_from_its_host_list();
     a_client_on_an_event_base_needs_no_thread();
-    blocking_calls_are_refused_on_the_client_thread();
+    corral_on_thread_is_false_on_the_callers_thread();
     (void)printf("client states: ok\n");
     return 0;
 }

@@ -428,7 +428,7 @@ def test_simultaneous_arrivals_form_full_rounds(
 
 
 @on_each
-def test_resent_leave_does_not_break_the_next_round(address: Address, zk: KazooClient,
+def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
                                            path: str) -> None:
     with interrupted(address) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
@@ -443,7 +443,7 @@ def test_resent_leave_does_not_break_the_next_round(address: Address, zk: KazooC
 
 
 @on_each
-def test_resent_cleanup_does_not_break_the_next_round(
+def test_resent_cleanup_keeps_the_next_round(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/ready')
     with interrupted(address) as (a, proxy), agent(address) as b:

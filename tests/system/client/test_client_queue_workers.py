@@ -150,7 +150,7 @@ def test_waiting_takes_share_the_items_in_order(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_timed_out_take_does_not_affect_an_earlier_take(address: Address, zk: Kazoo,
+def test_timeout_leaves_other_takes_alone(address: Address, zk: Kazoo,
                                           path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)

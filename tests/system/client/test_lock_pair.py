@@ -22,7 +22,7 @@ EITHER_ZNODE: List[Callable[[str], str]] = [str, companion]
 
 
 @each_server_if_long
-def test_both_lock_znodes_are_created_and_deleted_atomically(s: Server) -> None:
+def test_lock_znodes_are_created_and_deleted_atomically(s: Server) -> None:
     path = s.path()
     s.zk.create(path)
     with s.agent() as a:
