@@ -6,14 +6,10 @@
  * background queue one at a time and in order, so that they never delay a sync
  * of the log. A fence operation runs after everything submitted before it and
  * before everything submitted after it. */
-#include "server/disk.h"
+#include "server/disk_internal.h"
 
 #include <errno.h>
 #include <event2/event.h>
-#include <event2/event_struct.h>
-#include <pthread.h>
-#include <semaphore.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <time.h>
@@ -25,9 +21,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
-#include "base/ring.h"
 #include "io/thread.h"
-#include "server/recent_stats.h"
 
 /* The longest time for which the disk thread postpones a background operation
  * in order to run log operations first. */
@@ -43,99 +37,8 @@
 
 /* The maximum number of appends that one result acknowledges. */
 #define APPENDS_AT_ONCE 128
-
-struct queued_op {
-    struct store_op op;
-    uint64_t order;       /* sequence number in order of submission */
-    int64_t submitted_ms; /* monotonic time of submission */
-};
-
-struct completed_op {
-    struct store_result result;
-    /* the operation's payload, which the event loop thread releases */
-    struct blob *payload;
-};
-
-struct completed_ops {
-    struct completed_op *items;
-    size_t count, capacity;
-};
-
-/* The fields of struct disk that only the event loop thread uses. */
-struct loop_part {
-    int64_t warn_ms; /* threshold for logging a slow batch; 0 disables it */
-    uint64_t slow_batches; /* number of batches logged as slow */
-    struct recent_syncs syncs;
-    size_t queued;
-    bool damaged;
-    bool space_reported;
-    struct store_space space; /* the free space that was last reported */
-    struct completed_ops collected;
-    struct store_result *passed; /* the results passed to the done callback */
-    size_t passed_capacity;
-};
-
-/* The fields of struct disk that all threads share under the mutex. */
-struct shared_part {
-    pthread_mutex_t mutex;
-    enum {
-        CHECKPOINTER_IDLE,
-        CHECKPOINTER_RUNS,
-        CHECKPOINTER_DONE,
-        CHECKPOINTER_ENDS
-    } checkpointer_state;
-    struct ring submitted; /* elements are struct queued_op */
-    struct completed_ops completed;
-    struct store_space space;
-    /* The duration of the slowest log batch since the event loop last collected
-     * results, or -1 if no batch has run. */
-    int64_t slowest_ms;
-    bool waiting; /* the disk thread is blocked on the work semaphore */
-    bool stopping;
-    bool loop_sleeps;   /* the event loop must be woken for new results */
-    bool defer_appends; /* successful appends do not wake the event loop */
-};
-
-/* The fields of struct disk that only the disk thread uses. */
-struct disk_thread_part {
-    bool checkpointer_busy; /* the result of checkpointer_op is still pending */
-    struct ring log_queue, background_queue,
-        incoming; /* elements are struct queued_op */
-    struct store_op *ops;
-    struct store_result *results;
-    size_t ops_capacity, results_capacity;
-    /* number of fence (barrier) operations in the log and background queues */
-    size_t fences;
-    uint64_t next_order;
-    int64_t space_checked_ms; /* time of the last free space check */
-    int64_t tidied_ms;        /* time of the last store_run_idle_tasks() or
-                                 store_do_maintenance() */
-};
-
-struct disk {
-    struct store *store;
-    struct event event; /* watches wake_fd, an eventfd */
-    int wake_fd;
-    /* The semaphores that wake the disk thread and the checkpointer thread.
-     * Each is posted only once per sleep of its thread. */
-    sem_t work, checkpointer_work;
-    disk_done_fn *done;
-    void *arg;
-    pthread_t thread, checkpointer;
-    struct {
-        atomic_int tid;
-        /* progress counter for the watchdog; odd while an operation runs */
-        atomic_uint_fast64_t moves;
-    } pulses[DISK_THREADS_COUNT];
-    struct loop_part loop;
-    struct shared_part shared;
-    struct disk_thread_part own;
-
-    /* The checkpointer thread owns these two fields while it runs an operation.
-     * Otherwise the disk thread owns them. */
-    struct store_op checkpointer_op;
-    struct store_result checkpointer_result;
-};
+/* The approximate number of batches that average_log_us covers. */
+#define AVERAGE_BATCHES 16
 
 static bool is_successful_append(const struct store_result *result)
 {
@@ -222,8 +125,7 @@ void disk_collect_results(struct disk *disk)
                drop_superseded_results(disk, count));
 }
 
-/* Unlocks the mutex and wakes the disk thread if it is sleeping. */
-static void unlock_and_wake_disk_thread(struct disk *disk)
+void disk_unlock_and_wake(struct disk *disk)
 {
     bool waiting = disk->shared.waiting;
 
@@ -261,7 +163,7 @@ static void *checkpointer_thread_main(void *arg)
         atomic_fetch_add(&disk->pulses[DISK_CHECKPOINT].moves, 1);
         CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
         disk->shared.checkpointer_state = CHECKPOINTER_DONE;
-        unlock_and_wake_disk_thread(disk);
+        disk_unlock_and_wake(disk);
     }
     return NULL;
 }
@@ -287,11 +189,11 @@ static void exit_if_failed(const struct disk *disk, bool failed)
     }
 }
 
-/* Passes results to the event loop thread and wakes it if necessary. log_ms is
+/* Passes results to the event loop thread and wakes it if necessary. log_us is
  * the duration of the log batch, or -1 for other operations. */
 static void post_results(struct disk *disk, const struct store_op *ops,
                          const struct store_result *results, size_t count,
-                         int64_t log_ms)
+                         int64_t log_us)
 {
     struct completed_ops *completed = &disk->shared.completed;
     uint64_t one = 1;
@@ -303,8 +205,12 @@ static void post_results(struct disk *disk, const struct store_op *ops,
         only_appends = only_appends && is_successful_append(&results[i]);
     }
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
-    if (log_ms > disk->shared.slowest_ms) {
-        disk->shared.slowest_ms = log_ms;
+    if (log_us >= 0) {
+        if (log_us / 1000 > disk->shared.slowest_ms) {
+            disk->shared.slowest_ms = log_us / 1000;
+        }
+        disk->shared.average_log_us +=
+            (log_us - disk->shared.average_log_us) / AVERAGE_BATCHES;
     }
     completed->items =
         mem_grow(completed->items, &completed->capacity,
@@ -336,11 +242,10 @@ static void finish_checkpoint_op(struct disk *disk)
                  -1);
 }
 
-/* Runs the next count operations of the queue in a single store_run() call. */
-static void run_batch(struct disk *disk, struct ring *queue, size_t count)
+void disk_run_batch(struct disk *disk, struct ring *queue, size_t count)
 {
     bool is_log = queue == &disk->own.log_queue;
-    int64_t began_ms = clock_monotonic_ms();
+    int64_t began_us = clock_monotonic_us();
 
     disk->own.ops = mem_grow(disk->own.ops, &disk->own.ops_capacity, count,
                              sizeof(*disk->own.ops));
@@ -355,7 +260,7 @@ static void run_batch(struct disk *disk, struct ring *queue, size_t count)
     store_run(disk->store, disk->own.ops, count, disk->own.results);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     post_results(disk, disk->own.ops, disk->own.results, count,
-                 is_log ? clock_monotonic_ms() - began_ms : -1);
+                 is_log ? clock_monotonic_us() - began_us : -1);
 }
 
 /* Returns the number of operations at the head of the queue that were submitted
@@ -423,7 +328,7 @@ static bool run_background_op(struct disk *disk, bool log_ran)
         start_checkpoint_op(disk);
     } else if (!log_ran || clock_monotonic_ms() - oldest->submitted_ms >=
                                BACKGROUND_WAIT_MS) {
-        run_batch(disk, &disk->own.background_queue, 1);
+        disk_run_batch(disk, &disk->own.background_queue, 1);
     }
     return true;
 }
@@ -439,7 +344,7 @@ static bool run_ready_ops(struct disk *disk)
     const struct queued_op *first;
 
     if (log_ready > 0) {
-        run_batch(disk, &disk->own.log_queue, log_ready);
+        disk_run_batch(disk, &disk->own.log_queue, log_ready);
     }
     if (slow_ready > 0) {
         return run_background_op(disk, log_ready > 0) || log_ready > 0;
@@ -452,11 +357,11 @@ static bool run_ready_ops(struct disk *disk)
     }
     disk->own.fences--;
     first = ring_first(&disk->own.log_queue);
-    run_batch(disk,
-              first != NULL && first->order == fence
-                  ? &disk->own.log_queue
-                  : &disk->own.background_queue,
-              1);
+    disk_run_batch(disk,
+                   first != NULL && first->order == fence
+                       ? &disk->own.log_queue
+                       : &disk->own.background_queue,
+                   1);
     return true;
 }
 
@@ -507,25 +412,37 @@ static bool has_pending_work(const struct disk *disk)
            (disk->shared.stopping && !disk->own.checkpointer_busy);
 }
 
-/* Waits until the disk thread has work. Returns true if both threads are still
- * idle after IDLE_MS. The caller must hold the mutex, which is released during
- * the wait. */
+/* Waits until the disk thread has work and may use the store. Returns true if
+ * the store is still idle after IDLE_MS. The caller must hold the mutex, which
+ * is released during the wait. */
 static bool wait_for_work(struct disk *disk)
 {
-    struct timespec until = clock_deadline_after(IDLE_MS);
-    bool late = false;
+    struct shared_part *shared = &disk->shared;
+    int64_t began_ms = clock_monotonic_ms();
+    int64_t left_ms = IDLE_MS;
 
-    while (!has_pending_work(disk) && !late) {
-        disk->shared.waiting = true;
-        CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
+    while (shared->inline_state != INLINE_NONE ||
+           (!has_pending_work(disk) && left_ms > 0)) {
+        struct timespec until;
+
+        if (disk_watch_inline_sync(disk)) {
+            left_ms = DISK_POLL_MS;
+        }
+        if (shared->inline_state == INLINE_NONE && has_pending_work(disk)) {
+            break;
+        }
+        until = clock_deadline_after(left_ms);
+        shared->waiting = true;
+        CHECK(pthread_mutex_unlock(&shared->mutex) == 0);
         if (portable_sem_wait_until(&disk->work, &until) != 0) {
             CHECK(errno == ETIMEDOUT || errno == EINTR);
-            late = errno == ETIMEDOUT;
         }
-        CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
+        CHECK(pthread_mutex_lock(&shared->mutex) == 0);
+        left_ms = began_ms + IDLE_MS - clock_monotonic_ms();
     }
-    disk->shared.waiting = false;
-    return !has_pending_work(disk) && !disk->own.checkpointer_busy;
+    shared->waiting = false;
+    return !has_pending_work(disk) && !disk->own.checkpointer_busy &&
+           shared->inline_began_ms < began_ms;
 }
 
 static void stop_checkpointer(struct disk *disk)
@@ -600,6 +517,7 @@ struct disk *disk_start(struct event_base *base, struct store *store,
     CHECK(event_add(&disk->event, NULL) == 0);
     disk->shared.slowest_ms = -1;
     CHECK(pthread_mutex_init(&disk->shared.mutex, NULL) == 0);
+    CHECK(pthread_cond_init(&disk->shared.returned, NULL) == 0);
     CHECK(sem_init(&disk->work, 0, 0) == 0);
     CHECK(sem_init(&disk->checkpointer_work, 0, 0) == 0);
     thread_start(&disk->thread, disk_thread_main, disk);
@@ -622,7 +540,7 @@ struct store *disk_stop_keep_store(struct disk *disk)
 
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     disk->shared.stopping = true;
-    unlock_and_wake_disk_thread(disk);
+    disk_unlock_and_wake(disk);
     CHECK(pthread_join(disk->thread, NULL) == 0);
     CHECK(pthread_join(disk->checkpointer, NULL) == 0);
     (void)event_del(&disk->event);
@@ -643,6 +561,7 @@ struct store *disk_stop_keep_store(struct disk *disk)
     mem_free(disk->own.results);
     CHECK(sem_destroy(&disk->work) == 0);
     CHECK(sem_destroy(&disk->checkpointer_work) == 0);
+    CHECK(pthread_cond_destroy(&disk->shared.returned) == 0);
     CHECK(pthread_mutex_destroy(&disk->shared.mutex) == 0);
     mem_free(disk);
     return store;
@@ -660,22 +579,27 @@ void disk_mark_corrupt(struct disk *disk)
     disk->loop.damaged = true;
 }
 
-void disk_submit(struct disk *disk, const struct store_op *ops, size_t count)
+void disk_enqueue(struct disk *disk, const struct store_op *ops, size_t count)
 {
-    int64_t now_ms;
+    int64_t now_ms = clock_monotonic_ms();
 
-    if (count == 0) {
-        return;
-    }
-    now_ms = clock_monotonic_ms();
     disk->loop.queued += count;
-    CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     for (size_t i = 0; i < count; i++) {
         struct queued_op *item = ring_push(&disk->shared.submitted);
 
         *item = (struct queued_op){.op = ops[i], .submitted_ms = now_ms};
     }
-    unlock_and_wake_disk_thread(disk);
+}
+
+void disk_submit(struct disk *disk, const struct store_op *ops, size_t count)
+{
+    if (count == 0) {
+        return;
+    }
+    disk->loop.holds_batch = false;
+    CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
+    disk_enqueue(disk, ops, count);
+    disk_unlock_and_wake(disk);
 }
 
 void disk_set_slow_threshold(struct disk *disk, int64_t ms)

@@ -32,6 +32,28 @@ void disk_mark_corrupt(struct disk *disk);
 /* Queues copies of the operations. Takes ownership of their payload references,
  * which are later released on the event loop thread. */
 void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
+
+/* Lets the disk thread run the event loop while the loop's thread is blocked in
+ * disk_sync_inline(). */
+struct disk_stand_in {
+    /* Runs one wake-up of the loop. Returns false if the loop has stopped. */
+    bool (*run)(void *arg);
+    /* Called on the thread that runs the loop from now on. */
+    void (*adopt)(void *arg);
+    void *arg;
+};
+void disk_set_stand_in(struct disk *disk, const struct disk_stand_in *stand_in);
+/* Works like disk_submit(), but holds the operations back if they are a few
+ * small appends and the disk is idle and fast. The caller must then call
+ * disk_sync_inline() before it sleeps. Requires a stand-in. */
+void disk_submit_or_hold(struct disk *disk, const struct store_op *ops,
+                         size_t count);
+/* Runs the held operations on the calling thread, which saves waking the disk
+ * thread and being woken by it. Returns false if it has run nothing. The
+ * stand-in may run during the call, so the loop must be between two wake-ups.
+ */
+bool disk_sync_inline(struct disk *disk);
+
 /* Announces that the event loop is about to sleep. Returns false if results are
  * waiting, in which case the loop must not sleep. If defer_appends is true,
  * successful appends do not wake the loop, which collects their results when it

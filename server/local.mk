@@ -21,7 +21,8 @@ server_libserver_a_SOURCES = \
 	server/process/bus_error.c server/process/bus_error.h \
 	server/certificates.c server/certificates.h \
 	server/process/crash_record.c server/process/crash_record.h \
-	server/disk.c server/disk.h \
+	server/disk.c server/disk.h server/disk_inline.c \
+	server/disk_internal.h server/loop_effects.c \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
 	server/deferred_timer.c server/deferred_timer.h \
 	server/process/ephemeral.c server/process/ephemeral.h \

@@ -22,7 +22,6 @@
 #include "server/deferred_timer.h"
 #include "server/disk.h"
 #include "server/history_thread.h"
-#include "server/log/audit.h"
 #include "server/log/event_log.h"
 #include "server/log/slow_steps.h"
 #include "server/loop_input.h"
@@ -49,6 +48,7 @@
 #define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
 #define TIME_MAX_US 5000
 #define CLOCK_CHECK_INPUTS 8 /* inputs between clock readings */
+#define INLINE_FRAMES_MAX 3  /* see reads_are_frequent() */
 #define STALL_MS_MIN 5000
 /* How long to read only from other servers, and not from clients, after a
  * suspension. If the process was suspended for more than half the leader
@@ -111,9 +111,7 @@ static void detect_suspend(struct loop *loop, int64_t now_ms)
     }
 }
 
-/* Stops timing the current section of work, and records whether this wake-up
- * has now used half or all of its time budget. */
-static void end_timed_section(struct loop *loop)
+void loop_end_timed_section(struct loop *loop)
 {
     int64_t now_us = slow_steps_next_section(&loop->steps);
 
@@ -174,6 +172,7 @@ void loop_input(struct loop *loop, struct replica_input *input)
     loop->wakeup.inputs++;
     if (input->type == REPLICA_CLIENT_FRAME) {
         loop->wakeup.frames++;
+        loop->frames_since_append++;
         loop->steps.last_op =
             input->frame.len >= 8 ? bytes_load32(input->frame.ptr + 4) : 0;
     }
@@ -184,7 +183,7 @@ void loop_input(struct loop *loop, struct replica_input *input)
     if (input->type != REPLICA_CLIENT_FRAME ||
         loop->wakeup.inputs % CLOCK_CHECK_INPUTS == 0 ||
         replica_has_work(loop->replica)) {
-        end_timed_section(loop);
+        loop_end_timed_section(loop);
     }
 }
 
@@ -353,23 +352,65 @@ static bool can_defer_effects(const struct loop *loop)
            !shutdown_has_begun(&loop->shutdown);
 }
 
-/* Reads from the clients with a new time limit, because polling thousands of
- * sockets or reading from other servers may have used up the old limit. */
-static void read_from_clients(struct loop *loop)
+static void restart_time_limit(struct loop *loop)
 {
     if (loop->wakeup.fresh) {
-        end_timed_section(loop);
+        loop_end_timed_section(loop);
     }
     read_clocks(loop);
     loop->wakeup.half_full = false;
     loop->wakeup.full = false;
-    net_client_read(loop->clients);
+}
+
+/* Returns true if most recent client frames caused no append. Such frames are
+ * reads, which an inline sync would delay. */
+static bool reads_are_frequent(const struct loop *loop)
+{
+    return loop->frames_since_append > INLINE_FRAMES_MAX;
+}
+
+/* Runs the replica's waiting work. One step can be much shorter than the time
+ * limit for reading sockets, so while sockets remain unread, the replica gets
+ * half as much time as they do. A burst would otherwise stretch a long read,
+ * and the writes that wait for the read, over dozens of long wake-ups. */
+static void continue_replica(struct loop *loop)
+{
+    struct replica_input input = {.type = REPLICA_CONTINUE};
+    bool in_burst = net_client_has_input(loop->clients);
+
+    if (in_burst) {
+        restart_time_limit(loop);
+    }
+    do {
+        loop_input(loop, &input);
+    } while (in_burst && replica_has_work(loop->replica) &&
+             !loop->wakeup.half_full && loop->failure == 0);
+}
+
+static void finish_wakeup(struct loop *loop, bool may_sync_inline)
+{
+    disk_collect_results(loop->disk);
+    if (deferred_timer_consume(&loop->deferred_timer) ||
+        replica_has_work(loop->replica)) {
+        continue_replica(loop);
+    }
+    if (loop->wakeup.fresh) {
+        loop_end_timed_section(loop);
+    }
+    if (!can_defer_effects(loop)) {
+        loop_run_effects_or_hold(loop,
+                                 may_sync_inline && !reads_are_frequent(loop));
+    }
+    deferred_timer_set(&loop->deferred_timer,
+                       replica_next_deadline_ms(loop->replica), loop->now_ms);
+    shutdown_advance(loop);
+    watchdog_note_loop_progress(loop->watchdog);
 }
 
 /* Runs one wake-up of the event loop: passes all pending inputs to the replica,
  * and then runs all resulting effects, unless fair queuing combines them with
  * the effects of the next wake-up. */
-static void run_one_wakeup(struct loop *loop)
+static void run_one_wakeup(struct loop *loop, bool may_sync_inline)
 {
     bool busy = has_work(loop);
 
@@ -385,7 +426,7 @@ static void run_one_wakeup(struct loop *loop)
         loop->steps.what = "clients_waiting";
         net_client_work(loop->clients);
         web_work(loop->web);
-        end_timed_section(loop);
+        loop_end_timed_section(loop);
     }
     busy = busy ||
            !disk_prepare_loop_sleep(
@@ -393,25 +434,50 @@ static void run_one_wakeup(struct loop *loop)
     CHECK(event_base_loop(loop->base,
                           EVLOOP_ONCE | (busy ? EVLOOP_NONBLOCK : 0)) >= 0);
     if (net_client_has_input(loop->clients)) {
-        read_from_clients(loop);
+        /* Polling thousands of sockets or reading from other servers may have
+         * used up the time limit. */
+        restart_time_limit(loop);
+        net_client_read(loop->clients);
     }
-    disk_collect_results(loop->disk);
-    if (deferred_timer_consume(&loop->deferred_timer) ||
-        replica_has_work(loop->replica)) {
-        struct replica_input input = {.type = REPLICA_CONTINUE};
+    finish_wakeup(loop, may_sync_inline);
+}
 
-        loop_input(loop, &input);
+static bool is_running(const struct loop *loop)
+{
+    return !loop->shutdown.stopping && loop->failure == 0;
+}
+
+/* Runs one wake-up on the disk thread. */
+static bool run_as_stand_in(void *arg)
+{
+    struct loop *loop = arg;
+
+    if (is_running(loop)) {
+        run_one_wakeup(loop, false);
     }
-    if (loop->wakeup.fresh) {
-        end_timed_section(loop);
+    return is_running(loop);
+}
+
+static void adopt_loop(void *arg)
+{
+    struct loop *loop = arg;
+
+    watchdog_adopt_loop(loop->watchdog);
+    crash_record_adopt_loop();
+    loop->steps.base_us = 0; /* The CPU time belongs to another thread. */
+}
+
+static void run_until_stopped(struct loop *loop)
+{
+    disk_set_stand_in(
+        loop->disk, &(struct disk_stand_in){run_as_stand_in, adopt_loop, loop});
+    while (is_running(loop)) {
+        run_one_wakeup(loop, true);
+        if (disk_sync_inline(loop->disk)) {
+            loop->wakeup = (struct wakeup){0};
+            finish_wakeup(loop, false);
+        }
     }
-    if (!can_defer_effects(loop)) {
-        loop_run_effects(loop);
-    }
-    deferred_timer_set(&loop->deferred_timer,
-                       replica_next_deadline_ms(loop->replica), loop->now_ms);
-    shutdown_advance(loop);
-    watchdog_note_loop_progress(loop->watchdog);
 }
 
 /* Returns the watchdog's timeout. It equals syncLimit, after which the other
@@ -466,13 +532,11 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
         watchdog_add_client_thread(loop->watchdog,
                                    net_client_pulse(loop->clients, i));
     }
-    while (!loop->shutdown.stopping && loop->failure == 0) {
-        run_one_wakeup(loop);
-    }
+    run_until_stopped(loop);
     while (loop_should_restart(loop) && replica_has_work(loop->replica)) {
         /* Finish the pending work, so that the restarted loop can reuse the
          * data tree. */
-        run_one_wakeup(loop);
+        run_one_wakeup(loop, false);
     }
     watchdog_stop(loop->watchdog);
     if (loop_should_restart(loop)) {
@@ -536,130 +600,6 @@ void loop_reload(struct loop *loop)
     sasl_reload(loop->sasl);
     web_reload(loop->web);
     service_status_reloaded(&loop->service_status);
-}
-
-/* ---- effects ---- */
-
-/* Starts accepting clients when the replica begins to serve, and calls the
- * ready callback the first time. The listener stays open when the leader is
- * lost, because four-letter commands must still work. The replica then holds or
- * refuses handshakes. */
-static void set_serving(struct loop *loop, bool on)
-{
-    struct inspect_server server;
-
-    /* A read-only server may not have applied the end of its log yet. */
-    inspect_server(loop->replica, &server);
-    if (on && !server.read_only) {
-        crash_record_caught_up();
-    }
-    if (loop->migrate != NULL) {
-        return; /* During a migration, ZooKeeper still serves the clients. */
-    }
-    if (on && !server.read_only) {
-        members_file_reconcile(loop->members_file, loop->replica, loop->config);
-    }
-    if (on) {
-        net_client_start_accepting(loop->clients);
-    }
-    if (on && loop->ready != NULL) {
-        portable_trim_heap(); /* release the memory used to load the tree */
-        loop->ready(loop->ready_arg, net_client_port(loop->clients),
-                    web_console_url(loop->web));
-        loop->ready = NULL;
-    }
-}
-
-/* Runs an effect on a link to another server or, during a migration, on the
- * link to ZooKeeper. */
-static void run_link_effect(struct loop *loop, struct replica_effect *e)
-{
-    if (e->type == REPLICA_SEND_PEER) {
-        if (loop->migrate != NULL) {
-            migrate_send(loop->migrate, e->link, &e->message);
-        } else {
-            net_peer_send(loop->peers, e->link, e->peers, &e->message);
-        }
-    } else if (e->type == REPLICA_CONNECT_PEER) {
-        if (loop->migrate != NULL) {
-            migrate_connect(loop->migrate, e->peers != 0);
-        } else {
-            net_peer_connect(loop->peers, e->peers, e->why);
-        }
-    } else if (loop->migrate != NULL) {
-        migrate_drop_link(loop->migrate, e->link);
-    } else {
-        net_peer_drop(loop->peers, e->link, e->peers, e->why);
-    }
-}
-
-static void run_effect(struct loop *loop, struct replica_effect *e)
-{
-    switch (e->type) {
-        case REPLICA_SEND_CLIENT:
-            net_client_send(loop->clients, e->conn_id, e->frame);
-            break;
-        case REPLICA_CLOSE_CLIENT:
-            net_client_drop(loop->clients, e->conn_id, e->why);
-            break;
-        case REPLICA_PAUSE_CLIENT: /* handled by run_urgent_effects() */
-        case REPLICA_RESUME_CLIENT:
-        case REPLICA_FATAL:
-            break;
-        case REPLICA_SEND_PEER:
-        case REPLICA_CONNECT_PEER:
-        case REPLICA_DROP_PEER:
-            run_link_effect(loop, e);
-            break;
-        case REPLICA_MEMBERS:
-            members_refresh(loop->replica, loop->config, loop->base, loop,
-                            &loop->peers);
-            members_file_write(loop->members_file, loop->replica, loop->config);
-            break;
-        case REPLICA_STORE:
-            loop->ops = mem_grow(loop->ops, &loop->ops_capacity,
-                                 loop->ops_count + 1, sizeof(*loop->ops));
-            loop->ops[loop->ops_count++] = e->store;
-            e->store.payload = NULL; /* loop->ops now owns the payload */
-            break;
-        case REPLICA_SERVING:
-            set_serving(loop, e->serving);
-            break;
-        case REPLICA_LOG:
-            event_log_write_effect(e);
-            break;
-        case REPLICA_AUDIT:
-            audit_write_record(e->frame);
-            break;
-        case REPLICA_AUTHENTICATE:
-            sasl_submit_token(loop->sasl, e->conn_id, e->token);
-            break;
-        case REPLICA_QUERY_HISTORY:
-            history_thread_submit(loop->history, e->question);
-            break;
-    }
-}
-
-/* Submits the disk operations first, so that the disk works while the sockets
- * are written. Other servers are flushed before clients, so that their disks
- * start early too. */
-void loop_run_effects(struct loop *loop)
-{
-    history_thread_advance(loop->history, loop->replica);
-    if (loop->failure != 0 ||
-        (loop->effects.count == 0 && !net_client_has_work(loop->clients))) {
-        return;
-    }
-    slow_steps_begin_section(&loop->steps, "carry_out", clock_monotonic_us());
-    loop->ops_count = 0;
-    for (size_t i = 0; i < loop->effects.count; i++) {
-        run_effect(loop, &loop->effects.items[i]);
-    }
-    disk_submit(loop->disk, loop->ops, loop->ops_count);
-    net_peer_flush(loop->peers);
-    net_client_flush(loop->clients, &loop->effects.bytes);
-    replica_effects_clear(&loop->effects);
-    end_timed_section(loop);
 }
 
 struct arena *loop_output_arena(struct loop *loop)

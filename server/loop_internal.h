@@ -1,5 +1,5 @@
-/* The state of the event loop. Only loop.c, loop_status.c and shutdown.c
- * include this header. */
+/* The state of the event loop. Only loop*.c and shutdown.c include this header.
+ */
 #ifndef CORRAL_SERVER_LOOP_INTERNAL_H
 #define CORRAL_SERVER_LOOP_INTERNAL_H
 
@@ -53,6 +53,8 @@ struct loop {
     struct replica_effects effects;
     struct store_op *ops; /* operations to submit to the disk thread */
     size_t ops_count, ops_capacity;
+    /* the client frames since operations were last submitted */
+    uint64_t frames_since_append;
 
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* the most recent clock readings */
@@ -73,5 +75,12 @@ struct loop {
     loop_ready_fn *ready; /* set to NULL once it has been called */
     void *ready_arg;
 };
+
+/* Stops timing the current section of work, and records whether this wake-up
+ * has now used half or all of its time budget. */
+void loop_end_timed_section(struct loop *loop);
+/* Works like loop_run_effects(). If may_hold_appends is true, the caller must
+ * call disk_sync_inline() before the loop sleeps. */
+void loop_run_effects_or_hold(struct loop *loop, bool may_hold_appends);
 
 #endif

@@ -81,7 +81,7 @@ static const int fatal_signals[] = {SIGABRT, SIGSEGV, SIGILL, SIGFPE};
 static struct {
     atomic_int fd; /* -1 unless the record is open */
     uint8_t *page; /* contains the marker, and is never unmapped */
-    pid_t loop_tid;
+    _Atomic pid_t loop_tid;
     struct header header;
     bool caught_up;
     atomic_bool crash_written; /* only the first cause is recorded */
@@ -148,6 +148,11 @@ void crash_record_set_hung(bool hung)
     } else if (!hung && atomic_exchange(&record.crash_written, false)) {
         write_crash(0, CRASH_NONE);
     }
+}
+
+void crash_record_adopt_loop(void)
+{
+    record.loop_tid = portable_gettid();
 }
 
 void crash_record_note_signal(int signal_number)
@@ -432,7 +437,7 @@ uint64_t *crash_record_open(const char *data_dir,
     CHECK(record.fd < 0);
     if (record.page == NULL) {
         CHECK(map_page(-1));
-        record.loop_tid = portable_gettid();
+        crash_record_adopt_loop();
         install_handlers();
     }
     if (failure == NULL) {

@@ -52,5 +52,7 @@ void crash_record_note_signal(int signal_number);
 /* Handles a SIGBUS at the given address. Returns true if the address is in the
  * mapped record, in which case the faulting store can be retried. */
 bool crash_record_recover_from_sigbus(const void *address);
+/* Records that the calling thread runs the event loop from now on. */
+void crash_record_adopt_loop(void);
 
 #endif

@@ -78,7 +78,7 @@ struct watched_client_thread {
 struct watchdog {
     struct disk *disk;
     const struct budget *loop_work;
-    int loop_tid;
+    atomic_int loop_tid;
     int64_t limit_ms;
     bool fatal;
     pthread_t thread;
@@ -346,7 +346,7 @@ struct watchdog *watchdog_start(struct disk *disk,
     CHECK(limit_ms >= CHECKS);
     watchdog->disk = disk;
     watchdog->loop_work = loop_work;
-    watchdog->loop_tid = portable_gettid();
+    watchdog_adopt_loop(watchdog);
     watchdog->limit_ms = limit_ms;
     watchdog->fatal = fatal;
     watchdog->loop_watched.name = "loop";
@@ -384,6 +384,11 @@ void watchdog_add_client_thread(struct watchdog *watchdog,
     watchdog->clients[count].pulse = pulse;
     watchdog->clients[count].watched.name = "clients";
     atomic_store(&watchdog->clients_count, count + 1);
+}
+
+void watchdog_adopt_loop(struct watchdog *watchdog)
+{
+    atomic_store(&watchdog->loop_tid, portable_gettid());
 }
 
 void watchdog_note_loop_progress(struct watchdog *watchdog)

@@ -47,6 +47,8 @@ void watchdog_stop(struct watchdog *watchdog); /* accepts NULL */
  * watchdog_stop(). */
 void watchdog_add_client_thread(struct watchdog *watchdog,
                                 const struct thread_pulse *pulse);
+/* Records that the calling thread runs the event loop from now on. */
+void watchdog_adopt_loop(struct watchdog *watchdog);
 /* Records that the event loop has completed a wake-up. */
 void watchdog_note_loop_progress(struct watchdog *watchdog); /* accepts NULL */
 /* Returns true from a stall of the checkpoint thread until that thread makes

@@ -7,7 +7,8 @@
  * barrier waits for both queues and blocks both. Idle tasks run when the disk
  * is idle. Corruption is marked after all other operations. A failed write
  * terminates the process before any other result is delivered. A deferred
- * append does not wake the event loop. */
+ * append does not wake the event loop. A slow inline sync does not block the
+ * event loop. */
 #include <event2/event.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -208,6 +209,8 @@ struct rig {
     struct store *store;
     struct disk *disk;
     size_t answers;
+    unsigned stand_in_runs, adoptions;
+    bool stand_in_stops; /* The loop stops while the stand-in runs it. */
     uint64_t log_seq, slow_seq; /* of the last result from each queue */
 };
 
@@ -537,6 +540,64 @@ static void a_failed_write_terminates_the_process(void)
     CHECK(WEXITSTATUS(status) == EXIT_FAILURE);
 }
 
+/* Runs on the disk thread while the inline sync is blocked. Submits another
+ * append, and lets the sync complete. */
+static bool stand_in(void *arg)
+{
+    struct rig *rig = arg;
+
+    if (rig->stand_in_runs++ == 0) {
+        CHECK(!disk_sync_inline(rig->disk));
+        submit(rig, STORE_APPEND, rig->log_seq + 2);
+        let_go(rig->store);
+    }
+    if (!rig->stand_in_stops) {
+        run_round(rig);
+    }
+    return !rig->stand_in_stops;
+}
+
+static void count_adoption(void *arg)
+{
+    ((struct rig *)arg)->adoptions++;
+}
+
+/* Submits the next append, and returns true if it was synced inline. */
+static bool append_lightly(struct rig *rig)
+{
+    struct store_op op = {.type = STORE_APPEND,
+                          .seq = rig->log_seq + 1,
+                          .payload = blob_copy(SLICE_LITERAL("abc"))};
+
+    disk_submit_or_hold(rig->disk, &op, 1);
+    return disk_sync_inline(rig->disk);
+}
+
+static void the_disk_thread_runs_the_loop_during_a_slow_inline_sync(bool stops)
+{
+    struct rig rig;
+
+    rig_init(&rig);
+    rig.stand_in_stops = stops;
+    disk_set_stand_in(rig.disk,
+                      &(struct disk_stand_in){stand_in, count_adoption, &rig});
+    /* An append is synced inline only after a few quick ones. */
+    for (;;) {
+        uint64_t seq = rig.log_seq + 1;
+
+        hold(rig.store);
+        if (append_lightly(&rig)) {
+            run_until(&rig, seq + 1);
+            break;
+        }
+        let_go(rig.store);
+        run_until(&rig, seq);
+    }
+    CHECK(rig.stand_in_runs > 0);
+    CHECK(rig.adoptions == 2);
+    rig_finish(&rig);
+}
+
 int main(void)
 {
     /* The fork comes before any thread. */
@@ -549,6 +610,8 @@ int main(void)
     a_barrier_orders_the_operations_of_both_queues();
     the_store_is_notified_when_the_disk_thread_is_idle();
     deferred_appends_do_not_wake_the_loop();
+    the_disk_thread_runs_the_loop_during_a_slow_inline_sync(false);
+    the_disk_thread_runs_the_loop_during_a_slow_inline_sync(true);
     stopping_completes_all_submitted_operations();
     corruption_is_marked_after_all_other_operations();
     (void)puts("disk thread: ok");

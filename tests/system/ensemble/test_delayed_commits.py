@@ -154,5 +154,31 @@ def test_reads_are_consistent_with_slow_disks() -> None:
             disks[member].heal()
 
 
+def test_reads_continue_when_a_sync_blocks_under_light_load() -> None:
+    """After a series of single writes, the leader syncs on the thread of its
+    event loop. Another thread must then take over the loop."""
+    with contextlib.ExitStack() as stack:
+        e = stack.enter_context(Ensemble())
+        disks = {}
+        for member in e.servers:
+            disks[member] = ShimDisk(SHIM, member.data_dir, power=False)
+            stack.callback(disks[member].close)
+            member.env.update(disks[member].env)
+        serve(e)
+        leader = e.leader()
+        writer = stack.enter_context(zkwire.open_session(leader.address))
+        reader = stack.enter_context(zkwire.open_session(leader.address))
+        for _ in range(5):
+            for _ in range(50):
+                last = call(writer, 'setData', path='/a')['stat']['version']
+            disks[leader].hold_syncs(True)
+            writer.send_request(writer.next_xid(), 'setData', path='/a')
+            for _ in range(100):
+                assert version(reader) in (last, last + 1)
+            disks[leader].heal()
+            reply = writer.read_reply()
+            assert reply and reply[3]['stat']['version'] == last + 1, reply
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
