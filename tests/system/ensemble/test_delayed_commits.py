@@ -168,6 +168,8 @@ def test_reads_continue_when_a_sync_blocks_under_light_load() -> None:
         leader = e.leader()
         writer = stack.enter_context(zkwire.open_session(leader.address))
         reader = stack.enter_context(zkwire.open_session(leader.address))
+        call(writer, 'create', path='/a')
+        call(reader, 'sync', path='/')
         for _ in range(5):
             for _ in range(50):
                 last = call(writer, 'setData', path='/a')['stat']['version']
