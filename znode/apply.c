@@ -284,6 +284,8 @@ static void apply_next_change(struct apply_context *context,
         struct znode *node =
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
+        result->unordered |= node->ephemeral_next != NULL &&
+                             node->ephemeral_next->czxid == node->czxid;
         prefetch_ephemerals(tree, node);
         apply_delete(context, node,
                      tree_build_znode_path(tree, node, context->arena));

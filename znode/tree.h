@@ -208,6 +208,9 @@ struct apply_result {
     /* The watch events, in the order in which clients must receive them. */
     const struct tree_event *events;
     size_t events_count;
+    /* True if a server that has reloaded its tree may order the events
+     * differently (see ephemerals_sort()). */
+    bool unordered;
     const struct apply_result *multi;
     size_t multi_count;
 };

@@ -130,6 +130,8 @@ static bool plan_events(struct replica *r, const struct resume_request *request,
         !fences_changed_since(r, replay) &&
         replay_buffer_seek(r, request->position.zxid - (within_txn ? 1 : 0),
                            &cursor) &&
+        !(within_txn &&
+          replay_buffer_is_unordered(r, cursor, request->position.zxid)) &&
         (required || replay_buffer_is_near_end(r, &cursor));
     if (replay->events) {
         replay->cursor = cursor;

@@ -204,7 +204,8 @@ void replay_buffer_append(struct replica *r, struct session *session)
         return;
     }
     record.events_size = (uint32_t)events_size;
-    record.result_size = (uint32_t)result_size;
+    record.result_size = result_size & INT32_MAX;
+    record.unordered = d->result.unordered;
     block = reserve(r, size);
     if (result_size > 0) {
         session_last_write(session)->at =
@@ -302,4 +303,17 @@ const struct replay_record *replay_buffer_read(const struct replica *r,
         }
     }
     return NULL;
+}
+
+bool replay_buffer_is_unordered(struct replica *r, struct replay_cursor cursor,
+                                zxid_t zxid)
+{
+    const struct replay_record *record;
+
+    while ((record = replay_buffer_read(r, &cursor)) != NULL &&
+           record->zxid < zxid) {
+        budget_charge_bytes(&r->budget, sizeof(*record));
+        replay_cursor_advance(&cursor, record);
+    }
+    return record == NULL || record->unordered;
 }

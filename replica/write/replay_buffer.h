@@ -22,7 +22,9 @@ struct replay_record {
     zxid_t zxid;
     uint64_t session_id; /* 0 if the record has no result. */
     struct session_write previous;
-    uint32_t events_size, result_size;
+    uint32_t events_size;
+    unsigned result_size : 31;
+    unsigned unordered : 1; /* See struct apply_result. */
 };
 
 /* An event is followed by its path. */
@@ -62,6 +64,10 @@ void replay_buffer_tick(struct replica *r);
  * Returns false if the buffer does not reach back to zxid. */
 bool replay_buffer_seek(const struct replica *r, zxid_t zxid,
                         struct replay_cursor *cursor);
+/* Returns true if other servers may order the events of this transaction
+ * differently. cursor must be the result of a search for zxid - 1. */
+bool replay_buffer_is_unordered(struct replica *r, struct replay_cursor cursor,
+                                zxid_t zxid);
 /* Returns true if only a small part of the buffer follows the cursor. */
 bool replay_buffer_is_near_end(const struct replica *r,
                                const struct replay_cursor *cursor);
