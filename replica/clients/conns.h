@@ -189,6 +189,8 @@ struct conn {
     /* True once a resume request has been accepted (resume.h), and once the
      * connection is in resume.watchers. */
     bool resumable, receives_positions;
+    /* True if an event has been sent since the last RESUME_POSITION. */
+    bool position_is_partial;
     uint8_t resume_requests; /* The number of resume requests received. */
     /* The number of leaders to which earlier connections may have sent the
      * first writes of this connection. */

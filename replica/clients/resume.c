@@ -98,8 +98,11 @@ void resume_tick(struct replica *r)
         }
         turns--;
         *(uint64_t *)ring_push(watchers) = conn_id(conn);
-        if (conn->replay == NULL && conn->zxid_sent < r->zxid_delivered &&
+        if (conn->replay == NULL && !conn_awaits_events(r, conn) &&
+            (conn->zxid_sent < r->zxid_delivered ||
+             conn->position_is_partial) &&
             conn->output < r->config.output_mark) {
+            conn->position_is_partial = false;
             send_notice(r, conn, RESUME_POSITION);
         }
     }

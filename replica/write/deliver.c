@@ -144,6 +144,7 @@ static bool send_event_to_watchers(struct replica *r,
                 packet_send(r, conn, slice_make(packet, size));
                 continue;
             }
+            conn->position_is_partial = true;
             if (indexed == NULL) {
                 indexed = packet_alloc(r, size + RESUME_EVENT_INDEX_SIZE);
                 resume_event_write(event->type, d->zxid, event->path,
