@@ -118,24 +118,35 @@ static bool fences_changed_since(const struct replica *r,
     return r->resume.zxid_fences > replay->position.zxid;
 }
 
+/* Returns true if the session could have watched every transaction after zxid.
+ * An event is checked against the ACL of its time, so a new session must not
+ * learn of the changes that an ACL has hidden since. The age of a local session
+ * is unknown. */
+static bool session_existed_at(const struct conn *conn, zxid_t zxid)
+{
+    return !conn_is_local(conn) &&
+           zxid >= session_created_at_zxid(conn->session);
+}
+
 /* Returns false if the client needs events that cannot be replayed. A client
  * with only standard watches gets a replay if that is cheap. */
-static bool plan_events(struct replica *r, const struct resume_request *request,
+static bool plan_events(struct replica *r, const struct conn *conn,
+                        const struct resume_request *request,
                         struct replay *replay)
 {
     bool required = (request->flags & RESUME_EXACT_EVENTS) != 0;
     bool within_txn = request->position.events != RESUME_ALL_EVENTS;
+    zxid_t complete = request->position.zxid - (within_txn ? 1 : 0);
     struct replay_cursor cursor;
 
     replay->position = request->position;
-    replay->events =
-        (required || (request->flags & RESUME_EVENTS) != 0) &&
-        !fences_changed_since(r, replay) &&
-        replay_buffer_seek(r, request->position.zxid - (within_txn ? 1 : 0),
-                           &cursor) &&
-        !(within_txn &&
-          replay_buffer_is_unordered(r, cursor, request->position.zxid)) &&
-        (required || replay_buffer_is_near_end(r, &cursor));
+    replay->events = (required || (request->flags & RESUME_EVENTS) != 0) &&
+                     !fences_changed_since(r, replay) &&
+                     session_existed_at(conn, complete) &&
+                     replay_buffer_seek(r, complete, &cursor) &&
+                     !(within_txn && replay_buffer_is_unordered(
+                                         r, cursor, request->position.zxid)) &&
+                     (required || replay_buffer_is_near_end(r, &cursor));
     if (replay->events) {
         replay->cursor = cursor;
         r->resume.marks[RESUME_MARK_WITHIN_TXN] += within_txn ? 1 : 0;
@@ -170,7 +181,7 @@ static enum resume_notice begin_replay(struct replica *r, struct conn *conn,
                                        const struct resume_request *request)
 {
     struct replay replay = {.cursor.zxid = r->zxid_delivered};
-    bool has_events = plan_events(r, request, &replay);
+    bool has_events = plan_events(r, conn, request, &replay);
 
     if (!plan_results(r, conn, request, &replay)) {
         r->resume.marks[RESUME_MARK_LACKS_RESULTS]++;
