@@ -57,8 +57,11 @@ void resume_free_replay(struct conn *conn)
 static void send_notice(struct replica *r, struct conn *conn,
                         enum resume_notice notice)
 {
+    /* A refusal has no zxid, because the client has not restored its watches
+     * yet and must not take the zxid as seen. */
     buf_clear(&r->scratch);
-    resume_notice_encode(notice, r->zxid_delivered, &r->scratch);
+    resume_notice_encode(notice, conn->resumable ? r->zxid_delivered : 0,
+                         &r->scratch);
     reply_send_packet(r, conn, buf_bytes(&r->scratch));
 }
 
