@@ -119,6 +119,7 @@ bool watch_remove_conn(struct watch_table *table, uint64_t conn_id, size_t max)
 
 static void add_recipient(struct watch_table *table, struct watch_conn *conn)
 {
+    table->skipped += conn->suspended ? 1 : 0;
     if (conn->fired == table->fired || conn->suspended) {
         return;
     }
@@ -140,9 +141,10 @@ static bool fire_one_shot_watches(struct watch_table *table,
 
     while (number != 0 && *max > 0) {
         uint32_t next = watch_at(table, number)->next;
+        struct watch_conn *conn = watch_at(table, number)->conn;
 
-        if (!watch_at(table, number)->conn->suspended) {
-            add_recipient(table, watch_at(table, number)->conn);
+        add_recipient(table, conn);
+        if (!conn->suspended) {
             /* This frees entry when it removes the last watch on the path. */
             watch_unlink(table, number);
             --*max;
@@ -231,7 +233,7 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
     size_t max = ONE_SHOTS_PER_CALL;
 
     table->fired += *more ? 0 : 1;
-    table->notified_count = 0;
+    table->notified_count = table->skipped = 0;
     *more = (type != ZK_EVENT_CHILDREN_CHANGED &&
              !fire_one_shot_watches(table, WATCH_DATA, path, &max)) ||
             ((type == ZK_EVENT_CHILDREN_CHANGED || type == ZK_EVENT_DELETED) &&
@@ -311,6 +313,11 @@ bool watch_fire_for_conn(struct watch_table *table, enum zk_event_type type,
 size_t watch_fired_one_shot_count(const struct watch_table *table)
 {
     return table->notified_once;
+}
+
+size_t watch_skipped_count(const struct watch_table *table)
+{
+    return table->skipped;
 }
 
 size_t watch_count(const struct watch_table *table)

@@ -60,6 +60,10 @@ bool watch_fire_for_conn(struct watch_table *table, enum zk_event_type type,
  * a one-shot watch. These connections come first in the result. */
 size_t watch_fired_one_shot_count(const struct watch_table *table);
 
+/* Returns the number of suspended watches that the last watch_fire() has
+ * visited. */
+size_t watch_skipped_count(const struct watch_table *table);
+
 /* Return watch counts that match those of ZooKeeper, which has a data table and
  * a child table. The data table holds one-shot data watches and both persistent
  * kinds. The child table holds child watches and non-recursive persistent

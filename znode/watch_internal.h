@@ -86,6 +86,7 @@ struct watch_table {
     /* The number of leading elements of `notified` that had one-shot
      * watches. */
     size_t notified_once;
+    size_t skipped; /* See watch_skipped_count(). */
 };
 
 static inline enum watch_side watch_table_for_kind(enum watch_kind kind)

@@ -31,6 +31,10 @@ struct replay {
     struct buf prefix;
     bool has_watches;
     unsigned skips;
+    /* The progress of assume_withheld_events(). The link remains valid, because
+     * a change to a subtree ACL ends the replay. */
+    struct map_link *last_fence;
+    size_t denied_subtrees;
 };
 
 void resume_init(struct replica *r)
@@ -344,24 +348,30 @@ static bool is_complete(const struct replica *r, const struct replay *replay)
 /* The previous server may have withheld events of a recursive watch because of
  * a subtree ACL, in which case the client must learn of the gap when it regains
  * access (missed_events.h). Assume so for every subtree that the client watches
- * and cannot read. Returns false if there are too many such subtrees. */
+ * and cannot read. Returns false if the budget is exhausted first. */
 static bool assume_withheld_events(struct replica *r, const struct conn *conn)
 {
     const struct map *fences = &r->fences.table->by_path;
-    size_t denied = 0;
+    struct replay *replay = conn->replay;
+    struct map_link *link = replay->last_fence == NULL
+                                ? map_first(fences)
+                                : map_next(fences, replay->last_fence);
     bool one_shot;
 
-    for (struct map_link *link = map_first(fences); link != NULL;
+    for (; link != NULL && replay->denied_subtrees <= DENIED_SUBTREES_MAX;
          link = map_next(fences, link)) {
         struct slice path = fence_path(MAP_ENTRY(link, struct fence, link));
 
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
         budget_charge(&r->budget, COST_EVENT);
+        budget_charge_path(&r->budget, path.len);
+        replay->last_fence = link;
         if (!fence_permits(r, conn, path, ZK_PERM_READ) &&
             watch_fire_for_conn(r->watches, ZK_EVENT_DATA_CHANGED, path,
                                 conn_id(conn), r->arena, &one_shot)) {
-            if (++denied > DENIED_SUBTREES_MAX) {
-                return false;
-            }
+            replay->denied_subtrees++;
             missed_events_withhold(r, conn, ZK_EVENT_DATA_CHANGED, path, false);
         }
     }
@@ -375,12 +385,6 @@ static void finish_replay(struct replica *r, struct conn *conn,
                                  .op = ZK_OP_REPLAY,
                                  .zxid = r->zxid_delivered};
 
-    if (conn->replay->events && conn->receives_positions &&
-        !assume_withheld_events(r, conn)) {
-        send_notice(r, conn, RESUME_GAP);
-        conn_close(r, conn, "the client watches too many unreadable subtrees");
-        return;
-    }
     resume_free_replay(conn);
     watch_suspend_conn(r->watches, conn_id(conn), false);
     replies_send_in_order(r, conn, &reply, frame->received_ms);
@@ -400,6 +404,15 @@ enum frame_outcome resume_replay(struct replica *r, struct conn *conn,
     }
     if (replay->has_watches && fences_changed_since(r, replay)) {
         conn_close(r, conn, "a subtree ACL changed during the replay");
+        return FRAME_HANDLED;
+    }
+    if (replay->has_watches && conn->receives_positions &&
+        !assume_withheld_events(r, conn)) {
+        return conn_wait(r, conn, WAIT_CPU);
+    }
+    if (replay->denied_subtrees > DENIED_SUBTREES_MAX) {
+        send_notice(r, conn, RESUME_GAP);
+        conn_close(r, conn, "the client watches too many unreadable subtrees");
         return FRAME_HANDLED;
     }
     while (!is_complete(r, replay)) {

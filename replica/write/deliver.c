@@ -177,7 +177,8 @@ static bool send_watch_events(struct replica *r)
                            r->delivery.arena, &d->conn_ids);
             d->conn_at = 0;
             d->fired = true;
-            budget_charge(&r->budget, COST_EVENT);
+            budget_charge(&r->budget,
+                          COST_EVENT * (1 + watch_skipped_count(r->watches)));
             budget_charge_path(&r->budget, event->path.len);
             /* Deduct extra work from the budget, because a full batch of
              * watches has fired. */

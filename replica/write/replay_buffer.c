@@ -11,6 +11,8 @@
  * copying it would delay the event loop for little benefit. */
 #define RECORD_SHARE 4
 #define NEAR_END_BLOCKS 4
+/* The most results of a session that one search visits. */
+#define LINKS_MAX 1024
 
 struct replay_block {
     /* The last zxid before the block, and the last zxid in the block. */
@@ -257,6 +259,13 @@ bool replay_buffer_is_near_end(const struct replica *r,
            NEAR_END_BLOCKS;
 }
 
+/* Moves *cursor back to zxid, unless the cursor is there already. */
+static bool seek_back(const struct replica *r, zxid_t zxid,
+                      struct replay_cursor *cursor)
+{
+    return cursor->zxid <= zxid || replay_buffer_seek(r, zxid, cursor);
+}
+
 bool replay_buffer_seek_results(struct replica *r, struct session *session,
                                 zxid_t zxid, struct replay_cursor *cursor)
 {
@@ -266,7 +275,10 @@ bool replay_buffer_seek_results(struct replica *r, struct session *session,
     if (zxid < buffer->loaded) {
         return false;
     }
-    while (write.zxid > zxid) {
+    for (unsigned links = 0; write.zxid > zxid; links++) {
+        if (links == LINKS_MAX) {
+            return seek_back(r, zxid, cursor);
+        }
         if (write.zxid <= buffer->floor) {
             return false;
         }
