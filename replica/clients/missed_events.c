@@ -310,6 +310,57 @@ void missed_events_send_before_read(struct replica *r, struct conn *conn)
     }
 }
 
+static void move_to_end(struct map *by_conn, struct backlog *backlog)
+{
+    uint64_t id = backlog->link.key.number;
+
+    map_remove(by_conn, &backlog->link);
+    map_add_number(by_conn, &backlog->link, id);
+}
+
+static bool must_reconnect(struct replica *r, const struct backlog *backlog,
+                           const struct conn *conn)
+{
+    LIST_EACH (&backlog->notes, at, after) {
+        const struct note *note = LIST_ENTRY(at, struct note, link);
+
+        budget_charge(&r->budget, 1);
+        if (note->action != RECONNECT) {
+            break;
+        }
+        if (fence_permits(r, conn, note->path, ZK_PERM_READ)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool missed_events_announce_gaps(struct replica *r)
+{
+    struct missed_events *missed = &r->missed;
+
+    if (missed->fence_changes != r->fences.table->changes) {
+        missed->fence_changes = r->fences.table->changes;
+        missed->unannounced = map_count(&missed->by_conn);
+    }
+    for (; missed->unannounced > 0; missed->unannounced--) {
+        struct backlog *backlog =
+            backlog_from_link(map_first(&missed->by_conn));
+        struct conn *conn = conn_find(r, backlog->link.key.number);
+
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
+        budget_charge(&r->budget, 1);
+        if (conn != NULL && conn->resumable &&
+            must_reconnect(r, backlog, conn)) {
+            resume_notify(r, conn, RESUME_GAP);
+        }
+        move_to_end(&missed->by_conn, backlog);
+    }
+    return true;
+}
+
 struct conn *missed_events_catch_up(struct replica *r)
 {
     struct map *by_conn = &r->missed.by_conn;
@@ -324,13 +375,11 @@ struct conn *missed_events_catch_up(struct replica *r)
     for (; left > 0 && !budget_exhausted(&r->budget); left--) {
         struct backlog *backlog = backlog_from_link(map_first(by_conn));
         struct conn *conn;
-        uint64_t id;
 
         if (backlog == NULL) {
             break;
         }
-        id = backlog->link.key.number;
-        conn = conn_find(r, id);
+        conn = conn_find(r, backlog->link.key.number);
         budget_charge(&r->budget, 1);
         if (conn != NULL && process_backlog(r, backlog, conn, true) &&
             backlog->reconnect && conn->state != CONN_DISCONNECTED) {
@@ -340,8 +389,7 @@ struct conn *missed_events_catch_up(struct replica *r)
         if (conn == NULL || list_empty(&backlog->notes)) {
             drop_backlog(r, backlog);
         } else {
-            map_remove(by_conn, &backlog->link);
-            map_add_number(by_conn, &backlog->link, id);
+            move_to_end(by_conn, backlog);
         }
     }
     return NULL;

@@ -30,6 +30,10 @@ struct missed_events {
      * checked. */
     struct map by_conn;
     size_t bytes;
+    /* The change counter of the subtree ACLs at the last announcement of gaps,
+     * and the number of backlogs that the announcement has yet to check. */
+    uint64_t fence_changes;
+    size_t unannounced;
 };
 
 void missed_events_init(struct replica *r, uint64_t hash_seed);
@@ -49,6 +53,11 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
  * function before each read, because an old event would otherwise trigger the
  * watch that the read sets. */
 void missed_events_send_before_read(struct replica *r, struct conn *conn);
+/* Sends RESUME_GAP to the clients that regain access through the transaction
+ * that has just been applied. The notice must precede every packet with that
+ * zxid, or else the client could resume on a server that knows of no gap.
+ * Returns false if the budget is exhausted first. */
+bool missed_events_announce_gaps(struct replica *r);
 /* Notifies the connections that have regained access. If one of them must be
  * closed, stops and returns that connection for the caller to close. Otherwise,
  * returns NULL. */

@@ -414,7 +414,7 @@ static bool advance_delivery(struct replica *r)
         !audit_continue_logging_multi(r, &d->audit)) {
         return false;
     }
-    if (!send_watch_events(r)) {
+    if (!missed_events_announce_gaps(r) || !send_watch_events(r)) {
         return false;
     }
     complete_delivery(r);
