@@ -15,7 +15,10 @@
  * send it again, unless a later write has a result.
  *
  * A result carries the xid of its write. A client must therefore number its
- * requests with increasing positive xids across all of its connections. */
+ * requests with increasing positive xids across all of its connections, and
+ * must ignore the results of writes for which it no longer waits. A process
+ * that takes over a session must not send a write before it knows its position,
+ * because the results of the previous process may have the same xids. */
 #ifndef CORRAL_PROTO_RESUME_H
 #define CORRAL_PROTO_RESUME_H
 

@@ -36,7 +36,7 @@ struct txn {
      * transaction. The session ID and xid would not be unique, because clients
      * may reuse xids after reconnecting. */
     uint64_t origin_id, origin_request;
-    int32_t cxid;    /* the client's xid, used only for logging */
+    int32_t cxid;    /* the client's xid */
     int64_t time_ms; /* the leader's wall-clock time at preparation */
     /* The author of the transaction: the client's address, followed by a space
      * and "scheme:name,scheme:name" if the client has authenticated.
