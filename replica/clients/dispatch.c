@@ -7,9 +7,11 @@
  * overtakes others only repeats the highest zxid already sent, because old C
  * clients record any positive zxid as seen. With a newer zxid, their next
  * setWatches would miss the changes before it. */
-static void reply_to_ping(struct replica *r, struct conn *conn)
+static void reply_to_ping(struct replica *r, struct conn *conn, int32_t xid)
 {
-    bool passes = !conn_reply_queue_is_empty(conn) || !list_empty(&conn->inbox);
+    /* A resume request also precedes the client's setWatches. */
+    bool passes = !conn_reply_queue_is_empty(conn) ||
+                  !list_empty(&conn->inbox) || xid == ZK_XID_RESUME;
     struct client_reply reply = {.xid = ZK_XID_PING,
                                  .op = ZK_OP_PING,
                                  .zxid = passes ? 0 : r->zxid_delivered};
@@ -24,7 +26,7 @@ void client_handle_ping(struct replica *r, struct conn *conn,
         confirm_handle_ping(r, conn);
     } else if (frame->header.xid != ZK_XID_RESUME ||
                !resume_handle_request(r, conn, frame)) {
-        reply_to_ping(r, conn);
+        reply_to_ping(r, conn, frame->header.xid);
     }
     count_reply(r, conn, ZK_OP_PING, ZK_XID_PING, r->now_ms);
 }
