@@ -31,6 +31,15 @@ void thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg)
     CHECK(thread_try_start(thread, run, arg));
 }
 
+void thread_accept_pending_signals(void)
+{
+    sigset_t none, before;
+
+    CHECK(sigemptyset(&none) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, &none, &before) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+}
+
 void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
                          size_t size)
 {

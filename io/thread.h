@@ -26,5 +26,8 @@ bool thread_try_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
  * calling thread processes the remaining items. */
 void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
                          size_t size);
+/* Runs the handlers of the process's pending signals on the calling thread,
+ * because the main thread cannot do so while it is waiting for a disk. */
+void thread_accept_pending_signals(void);
 
 #endif

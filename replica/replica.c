@@ -621,6 +621,12 @@ bool replica_has_work(const struct replica *r)
            !r->server.fatal;
 }
 
+bool replica_has_long_work(const struct replica *r)
+{
+    return replica_has_work(r) &&
+           (r->job.type != JOB_NONE || r->delivery.active || r->multi.active);
+}
+
 bool replica_can_defer_effects(const struct replica *r)
 {
     return r->fair_queue.batch.extended && replica_has_work(r);

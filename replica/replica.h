@@ -358,6 +358,9 @@ const struct budget *replica_budget(const struct replica *replica);
 /* Returns true if work is pending, in which case the caller should soon run a
  * REPLICA_CONTINUE step. */
 bool replica_has_work(const struct replica *replica);
+/* Returns true if that work includes a long read, a checkpoint, or a large
+ * multi or transaction, any of which can make writes wait. */
+bool replica_has_long_work(const struct replica *replica);
 /* Returns true if the caller may keep the effects for another iteration of the
  * event loop, because fair queuing has only interrupted a series of writes to
  * check for other requests. The result is valid only if the last step was a

@@ -26,10 +26,6 @@
 /* The longest time for which the disk thread postpones a background operation
  * in order to run log operations first. */
 #define BACKGROUND_WAIT_MS 50
-/* The idle time after which store_run_idle_tasks() is called. Under load, the
- * free space is checked at this interval, and whenever store_space_is_stale()
- * returns true. */
-#define IDLE_MS 100
 
 /* The smallest change in free disk space that is reported. Crossing the reserve
  * threshold is always reported. */
@@ -244,7 +240,7 @@ static void finish_checkpoint_op(struct disk *disk)
 
 void disk_run_batch(struct disk *disk, struct ring *queue, size_t count)
 {
-    bool is_log = queue == &disk->own.log_queue;
+    bool is_log = queue != &disk->own.background_queue;
     int64_t began_us = clock_monotonic_us();
 
     disk->own.ops = mem_grow(disk->own.ops, &disk->own.ops_capacity, count,
@@ -392,7 +388,7 @@ static void check_free_space(struct disk *disk, bool idle)
     disk->own.space_checked_ms = now_ms;
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     if (idle || (!disk->own.checkpointer_busy &&
-                 now_ms - disk->own.tidied_ms >= IDLE_MS)) {
+                 now_ms - disk->own.tidied_ms >= DISK_IDLE_MS)) {
         err = idle ? store_run_idle_tasks(disk->store)
                    : store_do_maintenance(disk->store);
         disk->own.tidied_ms = now_ms;
@@ -405,6 +401,12 @@ static void check_free_space(struct disk *disk, bool idle)
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
 }
 
+bool disk_space_check_is_due(const struct disk *disk)
+{
+    return clock_monotonic_ms() - disk->own.space_checked_ms >= DISK_IDLE_MS ||
+           store_space_is_stale(disk->store);
+}
+
 static bool has_pending_work(const struct disk *disk)
 {
     return disk->shared.submitted.count > 0 ||
@@ -413,13 +415,13 @@ static bool has_pending_work(const struct disk *disk)
 }
 
 /* Waits until the disk thread has work and may use the store. Returns true if
- * the store is still idle after IDLE_MS. The caller must hold the mutex, which
- * is released during the wait. */
+ * the store is still idle after DISK_IDLE_MS. The caller must hold the mutex,
+ * which is released during the wait. */
 static bool wait_for_work(struct disk *disk)
 {
     struct shared_part *shared = &disk->shared;
     int64_t began_ms = clock_monotonic_ms();
-    int64_t left_ms = IDLE_MS;
+    int64_t left_ms = DISK_IDLE_MS;
 
     while (shared->inline_state != INLINE_NONE ||
            (!has_pending_work(disk) && left_ms > 0)) {
@@ -438,11 +440,13 @@ static bool wait_for_work(struct disk *disk)
             CHECK(errno == ETIMEDOUT || errno == EINTR);
         }
         CHECK(pthread_mutex_lock(&shared->mutex) == 0);
-        left_ms = began_ms + IDLE_MS - clock_monotonic_ms();
+        if (shared->inline_began_ms > began_ms) {
+            began_ms = shared->inline_began_ms;
+        }
+        left_ms = began_ms + DISK_IDLE_MS - clock_monotonic_ms();
     }
     shared->waiting = false;
-    return !has_pending_work(disk) && !disk->own.checkpointer_busy &&
-           shared->inline_began_ms < began_ms;
+    return !has_pending_work(disk) && !disk->own.checkpointer_busy;
 }
 
 static void stop_checkpointer(struct disk *disk)
@@ -489,9 +493,7 @@ static void *disk_thread_main(void *arg)
             stop_checkpointer(disk);
             return NULL;
         }
-        if (idle ||
-            clock_monotonic_ms() - disk->own.space_checked_ms >= IDLE_MS ||
-            store_space_is_stale(disk->store)) {
+        if (idle || disk_space_check_is_due(disk)) {
             check_free_space(disk, idle);
         }
     }

@@ -36,7 +36,8 @@ void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
 /* Lets the disk thread run the event loop while the loop's thread is blocked in
  * disk_sync_inline(). */
 struct disk_stand_in {
-    /* Runs one wake-up of the loop. Returns false if the loop has stopped. */
+    /* Runs one wake-up of the loop. Returns false if the loop has stopped, and
+     * is then called periodically until the sync completes. */
     bool (*run)(void *arg);
     /* Called on the thread that runs the loop from now on. */
     void (*adopt)(void *arg);

@@ -84,7 +84,6 @@ static void take_loop_back(struct disk *disk)
 
     disk->shared.inline_state = INLINE_RETURNING;
     CHECK(write(disk->wake_fd, &one, sizeof(one)) == sizeof(one));
-    CHECK(pthread_cond_broadcast(&disk->shared.returned) == 0);
     while (disk->shared.inline_state != INLINE_NONE) {
         CHECK(pthread_cond_wait(&disk->shared.returned, &disk->shared.mutex) ==
               0);
@@ -103,7 +102,8 @@ bool disk_sync_inline(struct disk *disk)
     }
     disk->loop.holds_batch = false;
     lock(disk);
-    if (!shared->waiting || !shared->polling || shared->submitted.count == 0) {
+    if (!shared->waiting || !shared->polling || shared->submitted.count == 0 ||
+        disk_space_check_is_due(disk)) {
         disk_unlock_and_wake(disk);
         return false;
     }
@@ -131,20 +131,17 @@ static void stand_in(struct disk *disk)
     const struct disk_stand_in *loop = &disk->loop.stand_in;
     struct shared_part *shared = &disk->shared;
     atomic_int *log_tid = &disk->pulses[DISK_LOG].tid;
-    bool runs = true;
 
     shared->inline_state = INLINE_STANDING_IN;
     shared->waiting = false;
     atomic_store(log_tid, disk->loop.tid);
     loop->adopt(loop->arg);
     while (shared->inline_state == INLINE_STANDING_IN) {
-        if (runs) {
-            unlock(disk);
-            runs = loop->run(loop->arg);
-            lock(disk);
-        } else {
-            CHECK(pthread_cond_wait(&shared->returned, &shared->mutex) == 0);
+        unlock(disk);
+        if (!loop->run(loop->arg)) {
+            (void)usleep(DISK_POLL_MS * 1000);
         }
+        lock(disk);
     }
     atomic_store(log_tid, portable_gettid());
     shared->inline_state = INLINE_NONE;

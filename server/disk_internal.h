@@ -12,6 +12,10 @@
 #include "server/disk.h"
 #include "server/recent_stats.h"
 
+/* The idle time after which store_run_idle_tasks() is called. Under load, the
+ * free space is checked at this interval, and whenever store_space_is_stale()
+ * returns true. */
+#define DISK_IDLE_MS 100
 /* While the event loop may sync the log itself, the disk thread checks at this
  * interval whether it must take over the loop. */
 #define DISK_POLL_MS 10
@@ -134,6 +138,8 @@ void disk_enqueue(struct disk *disk, const struct store_op *ops, size_t count);
 void disk_unlock_and_wake(struct disk *disk);
 /* Runs a queue's next count operations in a single store_run() call. */
 void disk_run_batch(struct disk *disk, struct ring *queue, size_t count);
+/* Returns true if the disk thread must check the free space after a batch. */
+bool disk_space_check_is_due(const struct disk *disk);
 
 /* ---- disk_inline.c */
 /* Runs the event loop if the loop's thread is blocked in a slow sync. Returns

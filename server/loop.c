@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "io/thread.h"
 #include "replica/inspect.h"
 #include "server/admin/admin.h"
 #include "server/boot.h"
@@ -370,9 +371,9 @@ static bool reads_are_frequent(const struct loop *loop)
 }
 
 /* Runs the replica's waiting work. One step can be much shorter than the time
- * limit for reading sockets, so while sockets remain unread, the replica gets
- * half as much time as they do. A burst would otherwise stretch a long read,
- * and the writes that wait for the read, over dozens of long wake-ups. */
+ * limit for reading sockets, so while sockets remain unread, long-running work
+ * gets half as much time as they do. A burst would otherwise stretch that work,
+ * and the writes that wait for it, over dozens of long wake-ups. */
 static void continue_replica(struct loop *loop)
 {
     struct replica_input input = {.type = REPLICA_CONTINUE};
@@ -383,8 +384,8 @@ static void continue_replica(struct loop *loop)
     }
     do {
         loop_input(loop, &input);
-    } while (in_burst && replica_has_work(loop->replica) &&
-             !loop->wakeup.half_full && loop->failure == 0);
+    } while (in_burst && replica_has_long_work(loop->replica) &&
+             !loop->wakeup.half_full && !loop_peer_budget_exhausted(loop));
 }
 
 static void finish_wakeup(struct loop *loop, bool may_sync_inline)
@@ -452,8 +453,12 @@ static bool run_as_stand_in(void *arg)
 {
     struct loop *loop = arg;
 
+    thread_accept_pending_signals();
     if (is_running(loop)) {
         run_one_wakeup(loop, false);
+    } else {
+        /* Waiting for the disk before exiting is not a hang. */
+        watchdog_note_loop_progress(loop->watchdog);
     }
     return is_running(loop);
 }
@@ -472,7 +477,7 @@ static void run_until_stopped(struct loop *loop)
     disk_set_stand_in(
         loop->disk, &(struct disk_stand_in){run_as_stand_in, adopt_loop, loop});
     while (is_running(loop)) {
-        run_one_wakeup(loop, true);
+        run_one_wakeup(loop, loop->shutdown.started_ms == 0);
         if (disk_sync_inline(loop->disk)) {
             loop->wakeup = (struct wakeup){0};
             finish_wakeup(loop, false);

@@ -210,7 +210,7 @@ struct rig {
     struct disk *disk;
     size_t answers;
     unsigned stand_in_runs, adoptions;
-    bool stand_in_stops; /* The loop stops while the stand-in runs it. */
+    bool stand_in_stops;        /* The loop stops while the stand-in runs it. */
     uint64_t log_seq, slow_seq; /* of the last result from each queue */
 };
 
@@ -576,15 +576,19 @@ static bool append_lightly(struct rig *rig)
 static void the_disk_thread_runs_the_loop_during_a_slow_inline_sync(bool stops)
 {
     struct rig rig;
+    uint64_t slow_before;
 
     rig_init(&rig);
     rig.stand_in_stops = stops;
+    disk_set_slow_threshold(rig.disk, 1);
     disk_set_stand_in(rig.disk,
                       &(struct disk_stand_in){stand_in, count_adoption, &rig});
     /* An append is synced inline only after a few quick ones. */
     for (;;) {
         uint64_t seq = rig.log_seq + 1;
 
+        CHECK(seq < 10000);
+        slow_before = disk_slow_batches(rig.disk);
         hold(rig.store);
         if (append_lightly(&rig)) {
             run_until(&rig, seq + 1);
@@ -595,6 +599,7 @@ static void the_disk_thread_runs_the_loop_during_a_slow_inline_sync(bool stops)
     }
     CHECK(rig.stand_in_runs > 0);
     CHECK(rig.adoptions == 2);
+    CHECK(disk_slow_batches(rig.disk) > slow_before);
     rig_finish(&rig);
 }
 
