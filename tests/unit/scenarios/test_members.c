@@ -1,5 +1,7 @@
 /* Tests of membership changes. Each rule in docs/internals/zab.md#members has a
- * scenario that would break a simpler protocol. */
+ * scenario that would break a simpler protocol. A data ID is stored with a
+ * server's data, and distinguishes a machine from a replacement that has the
+ * same server ID. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -335,7 +337,7 @@ Test(members, old_machine_votes_until_its_replacement_is_recorded)
 /* The old machine restarts and takes over the link of its replacement. The
  * third voter has just failed, so no quorum could commit a change that moves
  * the vote. */
-Test(members, replacement_keeps_its_vote_while_the_quorum_depends_on_it)
+Test(members, replacement_machine_stays_a_voter_while_the_quorum_depends_on_it)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -394,7 +396,8 @@ Test(members, old_machine_votes_again_after_an_incomplete_replacement)
 }
 
 /* The fourth voter has received the change that the leader rolls back. */
-Test(members, follower_discards_a_replacement_that_the_leader_rolled_back)
+Test(members,
+     follower_discards_a_machine_replacement_that_the_leader_rolled_back)
 {
     replace_half(4);
 }

@@ -50,7 +50,7 @@ Test(observer_master,
 /* Without the transaction, a restarted leader would accept a write that server
  * 2 still holds for the session's old connection. */
 Test(observer_master,
-     single_voter_logs_a_session_move_between_unlisted_observers)
+     session_move_between_unlisted_observers_is_a_transaction_with_one_voter)
 {
     struct sim_options options;
     struct sim *sim;

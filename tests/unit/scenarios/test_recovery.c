@@ -57,7 +57,7 @@ static void crash_at_each_point(const struct sim_options *options, bool wipe,
  * the epoch during synchronization. 7, ZOOKEEPER-4785: the records are not on
  * disk yet. If that follower then wins an election, no acknowledged write may
  * be truncated. */
-Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_loses_nothing)
+Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_sync_loses_no_writes)
 {
     struct sim_options options;
 
@@ -68,7 +68,8 @@ Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_loses_nothing)
 /* 8, ZOOKEEPER-3642, and 9, ZOOKEEPER-2872: a crash during a SNAP leaves a
  * partial snapshot on disk or in memory. 70: a snapshot is acknowledged before
  * it is installed. */
-Test(scenario_8_and_9, a_crash_at_any_point_of_a_snapshot_loses_nothing)
+Test(scenario_8_and_9,
+     a_crash_at_any_point_of_a_snapshot_transfer_loses_no_writes)
 {
     struct sim_options options;
 

@@ -1,4 +1,6 @@
-/* Tests the parts of the simulator that need a running ensemble. */
+/* Tests the parts of the simulator that need a running ensemble. The fairness
+ * check requires that a light client gets prompt replies while a heavy client
+ * saturates the servers. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -55,7 +57,8 @@ static bool is_only_applying(struct sim *sim)
 
 /* The simulator does not wait for replies to the clients of a load, so only the
  * server's queued work shows that the ensemble has not settled. */
-Test(simulator, settling_waits_until_committed_transactions_are_applied)
+Test(simulator,
+     ensemble_is_not_settled_until_committed_transactions_are_applied)
 {
     struct sim *sim = start_load(1);
 

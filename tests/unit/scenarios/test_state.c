@@ -181,7 +181,8 @@ Test(scenario_61, client_never_reads_older_state_from_a_lagging_server)
 
 /* 68, CH 114401: a session request is lost when the leader fails, and the
  * client waits for its whole timeout. */
-Test(scenario_68, client_connects_promptly_after_a_leader_crash_in_a_handshake)
+Test(scenario_68,
+     client_connects_promptly_if_the_leader_crashes_during_its_handshake)
 {
     for (unsigned after = 0; after < 40; after += 2) {
         struct sim *sim = scenario_start(3, 0, 1);
@@ -268,7 +269,7 @@ Test(scenario_69, repeatedly_interrupted_snapshot_transfer_completes)
 
 /* Tests the simulated network. A server that is not reading from a closed
  * connection must learn of the close when it sends data. */
-Test(network, data_for_a_closed_connection_causes_a_reset)
+Test(network, sending_on_a_closed_connection_causes_a_reset)
 {
     struct sim *sim = scenario_start(1, 0, 1);
     struct wire *wire;

@@ -377,7 +377,8 @@ Test(server_admin, average_latency_is_formatted_as_in_java)
     }
 }
 
-Test(server_admin, cons_lists_all_connections_over_several_steps)
+Test(server_admin,
+     cons_lists_all_connections_when_its_output_is_built_incrementally)
 {
     int slices;
     char *text;
@@ -415,7 +416,8 @@ Test(server_admin, dump_groups_sessions_by_when_they_expire)
     mem_free(text);
 }
 
-Test(server_admin, wchp_and_wchc_group_watches_across_steps)
+Test(server_admin,
+     wchp_and_wchc_group_watches_even_when_output_is_built_incrementally)
 {
     int slices;
     char *text;
@@ -464,7 +466,8 @@ Test(server_admin, small_dump_does_not_delay_the_next_dump)
     cr_expect(admin_may_dump(admin_rig_loop()));
 }
 
-Test(server_admin, crst_and_srst_reset_and_confirm_their_statistics)
+Test(server_admin,
+     crst_resets_connection_statistics_and_srst_resets_server_statistics)
 {
     expect("crst", "Connection stats reset.\n");
     cr_expect(fake.resets[0] == 0 && fake.resets[1] == 1);

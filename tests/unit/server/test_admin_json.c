@@ -87,7 +87,8 @@ Test(server_admin_json, four_letter_commands_are_available_over_http)
     }
 }
 
-Test(server_admin_json, json_lists_and_maps_are_complete_across_steps)
+Test(server_admin_json,
+     json_lists_and_maps_are_complete_when_built_incrementally)
 {
     char *got;
 

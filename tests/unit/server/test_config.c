@@ -143,7 +143,7 @@ Test(server_config, supported_keys_set_their_fields)
     config_deinit(&config);
 }
 
-Test(server_config, restart_wait_can_be_zero_or_unlimited)
+Test(server_config, restart_wait_ms_accepts_zero_and_minus_one)
 {
     struct config config = {0};
 
@@ -156,7 +156,7 @@ Test(server_config, restart_wait_can_be_zero_or_unlimited)
 }
 
 /* A standalone server keeps such a file when it grows into an ensemble. */
-Test(server_config, restart_wait_is_enabled_without_init_limit)
+Test(server_config, restart_wait_ms_has_a_nonzero_default_without_init_limit)
 {
     struct config config = {0};
 
@@ -291,7 +291,8 @@ Test(server_config, invalid_value_is_reported_with_its_key_and_line)
 
 /* An unsupported key that affects security, durability or quorums prevents
  * startup only if its value enables the feature. */
-Test(server_config, unsupported_key_is_an_error_only_when_enabled)
+Test(server_config,
+     key_of_an_unsupported_feature_is_an_error_only_if_it_enables_it)
 {
     static const char *const on[] = {
         "DigestAuthenticationProvider.digestAlg=SHA-256",

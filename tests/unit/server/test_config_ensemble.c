@@ -362,7 +362,8 @@ Test(server_config_ensemble, migrate_from_accepts_zookeeper_server_lines)
 }
 
 /* The server line that specified 0.0.0.0 is removed by the rewrite. */
-Test(server_config_ensemble, rewrite_preserves_listening_on_all_addresses)
+Test(server_config_ensemble,
+     rewriting_a_wildcard_server_line_enables_quorum_listen_on_all_ips)
 {
     struct server_line own = {0};
     struct buf out = {0};

@@ -110,7 +110,8 @@ Test(server_config_existing, zookeepers_keys_are_known)
 
 /* In ZooKeeper, forceSync=false still syncs, and skipACL=true still checks
  * every ACL. */
-Test(server_config_existing, booleans_that_zookeeper_would_invert_are_rejected)
+Test(server_config_existing,
+     booleans_that_zookeeper_reads_as_their_opposite_are_rejected)
 {
     struct config config = {0};
     struct buf printed = {0};
@@ -148,7 +149,7 @@ Test(server_config_existing, superuser_may_have_any_name)
                       error);
 }
 
-Test(server_config_existing, ensemble_scheme_cannot_be_required)
+Test(server_config_existing, enforce_auth_schemes_rejects_the_ensemble_scheme)
 {
     config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n"
                                   "enforce.auth.schemes=ensemble\n",
@@ -167,7 +168,8 @@ static char *print_settings(const char *text)
     return buf_text(&printed);
 }
 
-Test(server_config_existing, values_that_select_the_default_are_accepted)
+Test(server_config_existing,
+     values_equivalent_to_the_default_leave_the_settings_unchanged)
 {
     static const char *const lines[] = {
         "initLimit=0",
@@ -208,7 +210,7 @@ Test(server_config_existing, values_that_select_the_default_are_accepted)
                       "enforce.auth.schemes (for example, sasl)\n");
 }
 
-Test(server_config_existing, tuning_values_beyond_the_range_are_accepted)
+Test(server_config_existing, extreme_tuning_values_are_accepted_or_clamped)
 {
     struct config config = {0};
     struct buf reports;
@@ -225,7 +227,8 @@ Test(server_config_existing, tuning_values_beyond_the_range_are_accepted)
         "W z:3: preAllocSize is not between 64 and 1048576; using 1048576\n");
 }
 
-Test(server_config_existing, tls_address_in_a_server_line_must_match_the_keys)
+Test(server_config_existing,
+     tls_address_in_a_server_line_must_match_the_secure_client_port_keys)
 {
     static const char wrong_port[] = "E z:3: server.1: set secureClientPort to "
                                      "the TLS client port in this line\n";

@@ -42,7 +42,8 @@ Test(server_config_tls, client_and_quorum_tls_settings_are_independent)
     config_deinit(&config);
 }
 
-Test(server_config_tls, one_key_disables_both_hostname_checks)
+Test(server_config_tls,
+     disabling_hostname_verification_skips_server_and_client_name_checks)
 {
     struct config config = {0};
 

@@ -47,7 +47,8 @@ Test(descriptors, descriptors_are_reserved_for_the_store)
     }
 }
 
-Test(descriptors, clients_get_the_descriptors_that_http_does_not_need)
+Test(descriptors,
+     client_connections_get_the_descriptors_that_http_does_not_need)
 {
     struct config config = {0};
     size_t all;

@@ -250,7 +250,7 @@ Test(server_jaas, file_without_usable_credentials_is_rejected_with_the_cause)
     take_once("Server {", "E z:1: missing } at the end of the section\n");
 }
 
-Test(server_jaas, super_password_needs_no_other_user)
+Test(server_jaas, empty_user_list_is_accepted_if_a_superuser_password_is_set)
 {
     struct config config = {.sasl.super_password = mem_copy_text("secret")};
 

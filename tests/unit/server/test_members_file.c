@@ -224,7 +224,8 @@ Test(server_members_file, files_are_written_next_to_the_symlink_target)
     expect("etc/link.cfg.bak", "");
 }
 
-Test(server_members_file, read_only_directory_is_logged_and_left_unchanged)
+Test(server_members_file,
+     read_only_directory_causes_a_log_message_and_no_file_changes)
 {
     char before[512];
 
@@ -283,7 +284,8 @@ Test(server_members_file, members_are_saved_in_data_dir_if_config_is_read_only)
     config_deinit(&config);
 }
 
-Test(server_members_file, rewrite_completes_after_a_crash_before_any_rename)
+Test(server_members_file,
+     restart_completes_a_rewrite_that_crashed_at_any_of_its_renames)
 {
     int crashes = 0, status = 0;
 

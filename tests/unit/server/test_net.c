@@ -84,7 +84,8 @@ static void append_request(struct buf *bytes, enum zk_op op, uint32_t size)
     bytes_store32(frame + 8, (uint32_t)op);
 }
 
-Test(server_net, only_a_multi_read_may_be_as_large_as_a_reply)
+Test(server_net,
+     only_multi_read_requests_may_be_as_large_as_the_reply_size_limit)
 {
     static const size_t write_sizes[] = {1, 5, 11, 1000};
     struct loop *loop = rig_new();
@@ -550,7 +551,8 @@ static struct net_memory memory_of(const struct loop *loop)
     return memory;
 }
 
-Test(server_net, the_largest_connection_is_closed_at_the_memory_limit)
+Test(server_net,
+     the_connection_using_the_most_memory_is_closed_at_the_memory_limit)
 {
     struct loop *loop = rig_new();
     int fds[20], count = 0, large;

@@ -46,7 +46,7 @@ static int count_polled_events(struct loop *loop)
     return event_base_get_num_events(loop->base, EVENT_BASE_COUNT_ADDED);
 }
 
-Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
+Test(net_fairness, ready_sockets_are_read_fairly_and_not_polled_while_they_wait)
 {
     enum { CONNS = 200 };
     struct loop *loop = rig_create();
@@ -69,7 +69,7 @@ Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
     close_all(loop, fds, CONNS);
 }
 
-Test(net_fairness, many_pings_share_a_turn_but_large_reads_do_not)
+Test(net_fairness, a_turn_serves_many_pings_but_only_one_large_read)
 {
     enum { PINGS = 3 * TURN };
     struct list pipeline, pings[PINGS], *next;
@@ -92,7 +92,7 @@ Test(net_fairness, many_pings_share_a_turn_but_large_reads_do_not)
     round_robin_deinit(&queue);
 }
 
-Test(net_fairness, buffered_frames_are_delivered_by_identity)
+Test(net_fairness, buffered_frames_are_delivered_fairly_across_identities)
 {
     enum { CONNS = 2 * TURN };
     struct loop *loop = rig_create();
@@ -116,7 +116,8 @@ Test(net_fairness, buffered_frames_are_delivered_by_identity)
     close_all(loop, fds, CONNS);
 }
 
-Test(net_fairness, a_backlog_of_replies_is_written_by_identity)
+Test(net_fairness,
+     reply_backlog_of_one_identity_does_not_delay_another_identity)
 {
     enum { CONNS = 2100 }; /* more than one flush can write */
     static int fds[CONNS];
@@ -143,7 +144,8 @@ Test(net_fairness, a_backlog_of_replies_is_written_by_identity)
     close_all(loop, fds, CONNS);
 }
 
-Test(net_fairness, subscriptions_count_as_memory_and_end_with_the_connection)
+Test(net_fairness,
+     subscriptions_count_toward_the_memory_limit_until_the_connection_closes)
 {
     struct loop *loop = rig_new();
     struct net_memory memory;

@@ -108,7 +108,7 @@ Test(net_listen, wildcard_address_listens_on_ipv4_and_ipv6)
     }
 }
 
-Test(net_listen, host_name_listens_on_exactly_its_addresses)
+Test(net_listen, server_listens_on_exactly_the_addresses_of_its_host_name)
 {
     char name[] = "two.test";
     struct loop *loop = listen_on(name);

@@ -88,7 +88,7 @@ Test(net_peer, restarted_server_is_reconnected)
     RIG_UNTIL(&rig, rig_told(three, UP, PEER_LINK_ELECTION, 1) == 2);
 }
 
-Test(net_peer, link_uses_the_older_protocol_version)
+Test(net_peer, link_uses_the_lower_of_the_two_servers_protocol_versions)
 {
     struct loop *one = rig_server(&rig, 1), *two;
 
@@ -342,7 +342,8 @@ static void send_long(struct loop *from, enum peer_link link, uint64_t to)
 
 /* An older release would also close the link, but without logging the
  * reason. */
-Test(net_peer, large_frame_closes_only_links_with_an_older_protocol)
+Test(net_peer,
+     sending_a_large_frame_closes_a_link_whose_protocol_is_too_old_for_it)
 {
     struct loop *one = serve(1), *two = rig_server(&rig, 2), *three;
 
@@ -379,7 +380,8 @@ static void propose_restore_part(struct loop *from, enum zk_op op, zxid_t zxid)
     net_peer_send(from->net, PEER_LINK_LEARNER, bit(2), &msg);
 }
 
-Test(net_peer, an_older_release_never_receives_the_end_of_a_restore)
+Test(net_peer,
+     proposing_a_restore_closes_the_link_to_a_server_of_an_older_release)
 {
     struct loop *one = serve(1), *two = rig_server(&rig, 2);
 
@@ -495,7 +497,7 @@ Test(net_peer, all_messages_are_delivered_before_the_close_is_reported)
 }
 
 /* A firewall can reset the connection of a server that keeps running. */
-Test(net_peer, a_reset_is_no_evidence_that_the_peer_has_exited)
+Test(net_peer, a_tcp_reset_is_not_reported_as_a_close_by_the_peer)
 {
     const struct linger reset = {.l_onoff = 1};
     struct loop *one = serve(1);
@@ -509,7 +511,7 @@ Test(net_peer, a_reset_is_no_evidence_that_the_peer_has_exited)
     cr_assert_not(last(one)->closed_by_peer);
 }
 
-Test(net_peer, a_running_server_resets_a_failed_election_link)
+Test(net_peer, a_failed_election_link_is_closed_with_a_tcp_reset)
 {
     static const uint8_t too_long[4] = {0x7f};
     struct loop *one = serve(1);
@@ -527,7 +529,7 @@ Test(net_peer, a_running_server_resets_a_failed_election_link)
     (void)close(fd);
 }
 
-Test(net_peer, dropping_an_election_link_is_no_evidence_of_an_exit)
+Test(net_peer, peer_does_not_mistake_a_dropped_election_link_for_a_process_exit)
 {
     struct loop *one = serve(1), *two = serve(2);
 
@@ -551,7 +553,7 @@ static void breaks_on(const void *bytes, size_t size)
     (void)close(fd);
 }
 
-Test(net_peer, a_length_over_the_limit_breaks_the_link_at_once)
+Test(net_peer, a_frame_length_over_the_limit_closes_the_link_immediately)
 {
     static const uint8_t length[4] = {0x00, 0x40, 0x00, 0x09};
 
@@ -630,7 +632,7 @@ Test(net_peer, a_long_leader_timeout_keeps_a_silent_link_open)
     (void)close(quorum);
 }
 
-Test(net_peer, the_handshake_timeout_grows_after_it_has_expired)
+Test(net_peer, a_handshake_is_retried_with_a_longer_timeout_after_timing_out)
 {
     int listener = raw_listen(rig.election_ports[0]), first, second;
     struct loop *two = serve(2);

@@ -83,7 +83,8 @@ Test(net_peer_handshake, peer_that_supports_only_newer_protocols_is_refused)
     is_refused(hello, "no common protocol version");
 }
 
-Test(net_peer_handshake, a_release_that_cannot_read_our_data_is_refused)
+Test(net_peer_handshake,
+     peer_whose_release_cannot_read_the_ensembles_data_is_refused)
 {
     struct hello hello = raw_hello(HELLO_QUORUM, 3, 2);
 
@@ -184,7 +185,7 @@ Test(net_peer_handshake,
     (void)close(fd);
 }
 
-Test(net_peer_handshake, the_wrong_port_is_refused)
+Test(net_peer_handshake, quorum_handshake_on_the_election_port_is_refused)
 {
     is_refused_on(rig.election_ports[1], raw_hello(HELLO_QUORUM, 3, 2),
                   "connection to the wrong port (check the order of the quorum "

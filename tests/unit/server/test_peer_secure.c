@@ -209,7 +209,8 @@ Test(peer_tls, adjacent_stages_of_a_rolling_tls_migration_can_connect)
     cr_assert_not(was_said("peer_refused"));
 }
 
-Test(peer_tls, a_plaintext_server_suggests_ssl_quorum)
+Test(peer_tls,
+     a_plaintext_server_refused_by_a_tls_peer_suggests_setting_ssl_quorum)
 {
     (void)serve(1, TLS_ONLY);
     (void)serve(2, PLAIN); /* dials 1 */
@@ -367,7 +368,7 @@ Test(peer_tls, a_certificate_for_another_host_is_refused)
 }
 
 /* CVE-2023-44981: the identity lacks the part that specifies the server. */
-Test(peer_tls, a_certificate_for_no_host_is_refused)
+Test(peer_tls, a_certificate_without_a_host_name_is_refused)
 {
     no_end_accepts(NULL);
 }

@@ -172,7 +172,7 @@ Test(server_sasl, super_users_are_named_in_the_configuration)
            "failed: wrong password (super)");
 }
 
-Test(server_sasl, super_password_needs_no_other_user)
+Test(server_sasl, superuser_can_authenticate_when_no_other_users_are_configured)
 {
     config.users_count = 0;
     config.super_password = "new";

@@ -163,7 +163,8 @@ Test(server_zookeeper_data, interrupted_import_is_detected)
     buf_deinit(&what);
 }
 
-Test(server_zookeeper_data, obsolete_data_is_detected_again_after_it_changes)
+Test(server_zookeeper_data,
+     zookeeper_data_marked_as_obsolete_is_detected_again_if_modified)
 {
     const struct timespec later = {.tv_sec = INT32_MAX};
     char path[128], mark[128];

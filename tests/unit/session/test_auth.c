@@ -72,7 +72,7 @@ Test(session_auth, certificate_adds_an_x509_id_and_can_grant_superuser)
     cr_assert(list.items[2].super);
 }
 
-Test(session_auth, a_certificate_may_have_two_ids)
+Test(session_auth, one_certificate_can_add_two_x509_ids)
 {
     auth_add_certificate(&list, text("CN=a" UTF8_INVALID_BYTE "CN=\\00a"),
                          text("CN=\\00a"));
@@ -169,7 +169,7 @@ Test(session_auth, addresses_become_ip_ids)
     cr_assert_eq(list.count, 3, "nobody chooses his address");
 }
 
-Test(session_auth, there_is_a_limit_of_ids_and_of_their_length)
+Test(session_auth, too_many_or_too_long_ids_fail_the_authentication)
 {
     char credentials[4098];
 

@@ -43,7 +43,7 @@ Test(session_expiry, without_a_deadline_nothing_expires)
     cr_assert_eq(expired(INT64_MAX / 2, &ids), 0);
 }
 
-Test(session_expiry, a_deadline_is_the_timeout_rounded_up)
+Test(session_expiry, session_expires_after_its_timeout_rounded_up_to_a_tick)
 {
     struct session *session = add(1, 250);
     uint64_t *ids;
@@ -102,7 +102,7 @@ Test(session_expiry, closing_sessions_are_not_listed_as_expired)
     cr_assert_eq(expired(1000, &ids), 0);
 }
 
-Test(session_expiry, touch_all_restarts_the_timeout_of_every_session)
+Test(session_expiry, touching_all_sessions_restarts_their_timeouts)
 {
     uint64_t *ids;
 
@@ -117,7 +117,7 @@ Test(session_expiry, touch_all_restarts_the_timeout_of_every_session)
     cr_assert_eq(session_deadline_ms(session_find(table, 1)), 0);
 }
 
-Test(session_expiry, extend_all_postpones_existing_deadlines)
+Test(session_expiry, extending_all_sessions_postpones_their_deadlines)
 {
     struct session *one = add(1, 100), *two = add(2, 100);
     uint64_t *ids;

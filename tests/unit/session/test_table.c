@@ -169,7 +169,8 @@ Test(session_table, encoded_sessions_load_with_the_same_digest)
     session_table_destroy(copy);
 }
 
-Test(session_table, a_removal_is_checkpointed_once_and_only_for_stored_sessions)
+Test(session_table,
+     removed_session_is_checkpointed_once_and_only_if_it_was_on_disk)
 {
     struct session_table *table = session_table_create(1, 100);
     struct buf list = {0};

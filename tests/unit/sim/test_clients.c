@@ -406,7 +406,7 @@ static void reconnect(void)
     answer_session(SESSION);
 }
 
-Test(sim_clients, detects_set_watches_that_omits_a_missed_event)
+Test(sim_clients, detects_a_set_watches_reply_that_omits_a_missed_event)
 {
     watch();
     reconnect();
@@ -414,7 +414,7 @@ Test(sim_clients, detects_set_watches_that_omits_a_missed_event)
     cr_assert(rig_found(&rig, "Watches"));
 }
 
-Test(sim_clients, accepts_set_watches_that_reports_a_missed_event)
+Test(sim_clients, accepts_a_set_watches_reply_that_follows_the_missed_event)
 {
     watch();
     reconnect();
@@ -509,7 +509,7 @@ Test(sim_clients, detects_a_quota_error_without_a_quota)
     cr_assert(rig_found(&rig, "Refused"));
 }
 
-Test(sim_clients, detects_a_ping_reply_with_a_zxid_whose_events_are_missing)
+Test(sim_clients, detects_a_ping_reply_that_overtakes_a_watch_event_of_its_zxid)
 {
     struct txn set_and_create[] = {
         {.op = ZK_OP_SET_DATA,

@@ -213,7 +213,8 @@ static bool accepts_deletes(const char *first, const char *second,
     return model_txns_equal(&outcome.txn, &txn);
 }
 
-Test(sim_model, a_recursive_delete_may_reorder_only_znodes_of_one_level)
+Test(sim_model,
+     a_recursive_delete_must_delete_each_child_once_before_its_parent)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "")));

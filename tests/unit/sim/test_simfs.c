@@ -143,7 +143,7 @@ Test(simfs, a_failed_sync_leaves_unwritten_data_in_the_cache)
     cr_assert_eq(outcomes, 0xf);
 }
 
-Test(simfs, a_stopped_process_changes_nothing)
+Test(simfs, file_changes_fail_after_the_process_is_stopped)
 {
     start(1);
     simfs_set_trap(

@@ -1,5 +1,7 @@
 /* Regression tests for storage faults that store/ and the other readers of data
- * directories must survive. */
+ * directories must survive. The end record is a file that holds the last synced
+ * zxid, so that a lost end of the log can be detected. A history chapter is a
+ * base snapshot and the log that follows it. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -194,7 +196,8 @@ static void create_segment_without_records(zxid_t lost)
     simfs_corrupt(fs, store->log.path, SIMFS_SECTOR, SIMFS_SECTOR);
 }
 
-Test(store_faults, a_segment_without_records_is_not_replaced_by_its_successor)
+Test(store_faults,
+     large_record_appended_to_an_empty_segment_survives_a_power_failure)
 {
     create_segment_without_records(E1 + 4);
     cr_assert_eq(restart(), E1 + 3);
@@ -202,7 +205,8 @@ Test(store_faults, a_segment_without_records_is_not_replaced_by_its_successor)
     cr_assert_eq(restart_after_power_failure(), E1 + 4);
 }
 
-Test(store_faults, a_segment_without_records_accepts_a_lower_zxid)
+Test(store_faults,
+     an_empty_segment_accepts_a_zxid_below_the_one_it_was_created_for)
 {
     create_segment_without_records(E2 + 1);
     cr_assert_eq(restart(), E1 + 3);
@@ -385,7 +389,8 @@ Test(store_faults, an_io_error_does_not_overwrite_quarantined_data)
     }
 }
 
-Test(store_faults, an_io_error_does_not_overwrite_data_that_was_set_aside)
+Test(store_faults,
+     an_io_error_does_not_overwrite_data_that_was_moved_aside_earlier)
 {
     bool fired = true;
 
@@ -512,7 +517,8 @@ static void create_two_chapters(uint64_t seed)
     cr_assert(chapter_has_head(DATA_DIR "/history/1"));
 }
 
-Test(store_faults, a_failed_listing_does_not_drop_a_newer_chapter)
+Test(store_faults,
+     a_failed_directory_listing_does_not_delete_a_newer_history_chapter)
 {
     bool fired = true;
 
@@ -527,7 +533,8 @@ Test(store_faults, a_failed_listing_does_not_drop_a_newer_chapter)
     cr_assert_not(chapter_has_head(DATA_DIR "/history/1"));
 }
 
-Test(store_faults, an_unreadable_chapter_does_not_keep_the_disk_full)
+Test(store_faults,
+     reclaiming_space_deletes_a_history_chapter_despite_a_read_error)
 {
     create_two_chapters(1);
     set_trap(SIMFS_EIO, SIMFS_READ, 0);
@@ -638,7 +645,8 @@ Test(store_faults, startup_recreates_a_missing_end_of_log_record)
 
 /* Stops at each system call of an operation that writes the state files. The
  * end must be known throughout, and must never lie beyond the actual end. */
-Test(store_faults, log_end_stays_valid_after_a_crash_in_a_state_file_update)
+Test(store_faults,
+     recorded_log_end_stays_valid_after_a_crash_in_a_state_file_update)
 {
     static const struct store_op ops[] = {
         {.type = STORE_EPOCHS, .epoch_accepted = 2},
@@ -665,7 +673,8 @@ Test(store_faults, log_end_stays_valid_after_a_crash_in_a_state_file_update)
 
 /* Release 0.4.0 clears log_end when it writes the state files, and leaves the
  * end record alone when it truncates the log. */
-Test(store_faults, an_older_release_invalidates_the_end_record)
+Test(store_faults,
+     the_end_record_is_ignored_after_an_older_release_writes_the_state)
 {
     struct store_fs files = {.data_dir = DATA_DIR};
     struct state state;

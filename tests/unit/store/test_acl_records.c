@@ -126,7 +126,8 @@ static uint32_t stored_format(void)
     return state.format;
 }
 
-Test(store_acl_records, only_an_acl_record_changes_the_format)
+Test(store_acl_records,
+     a_snapshot_raises_the_disk_format_only_if_it_has_an_acl_record)
 {
     struct buf list = {0};
 
@@ -143,7 +144,8 @@ Test(store_acl_records, only_an_acl_record_changes_the_format)
     expect_expanded(E1 + 9, "ann");
 }
 
-Test(store_acl_records, the_format_changes_before_the_first_record_is_stored)
+Test(store_acl_records,
+     the_disk_format_is_raised_before_the_first_acl_record_is_stored)
 {
     int status = INTERRUPTED;
 
@@ -189,7 +191,7 @@ Test(store_acl_records, a_missing_acl_record_is_corruption)
     cr_assert_not_null(strstr(bench.error, "ACL record"), "%s", bench.error);
 }
 
-Test(store_acl_records, data_that_resembles_a_reference_is_preserved)
+Test(store_acl_records, znode_data_that_resembles_an_acl_reference_is_preserved)
 {
     struct acl_expander *expander = acl_expander_create();
     struct zk_acl open = {ZK_PERM_ALL,
@@ -336,7 +338,8 @@ Test(store_acl_records, repairing_the_state_files_keeps_the_format)
     cr_assert_eq(stored_format(), 4);
 }
 
-Test(store_acl_records, a_downgrade_refuses_an_unapplied_restore)
+Test(store_acl_records,
+     a_downgrade_fails_if_the_log_has_an_unapplied_restore_transaction)
 {
     uint32_t format;
 
@@ -350,7 +353,8 @@ Test(store_acl_records, a_downgrade_refuses_an_unapplied_restore)
     cr_assert_eq(stored_format(), 4);
 }
 
-Test(store_acl_records, a_downgrade_removes_a_restore_from_the_log)
+Test(store_acl_records,
+     a_downgrade_removes_an_applied_restore_transaction_from_the_log)
 {
     for (zxid_t zxid = E1 + 4, later = 0; later < 2; later++, zxid += 2) {
         struct store_op read = {.type = STORE_READ_LOG, .zxid = zxid};
@@ -408,7 +412,8 @@ static void expect_chapters(const char *expected)
     mem_free(heads);
 }
 
-Test(store_acl_records, a_downgrade_deletes_the_history_before_a_restore)
+Test(store_acl_records,
+     a_downgrade_deletes_history_chapters_with_a_restore_transaction)
 {
     struct buf list = {0};
 

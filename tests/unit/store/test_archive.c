@@ -150,7 +150,8 @@ Test(store_archive, new_ensemble_does_not_overwrite_the_old_ensembles_archive)
     cr_expect_neq(access(kept, F_OK), 0);
 }
 
-Test(store_archive, unarchived_segments_are_kept_until_retried_or_discarded)
+Test(store_archive,
+     segments_that_fail_to_archive_are_kept_until_retried_or_discarded)
 {
     size_t waiting;
 

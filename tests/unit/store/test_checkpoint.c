@@ -108,7 +108,8 @@ Test(store_checkpoint, reader_is_isolated_from_later_checkpoints)
     cr_assert_eq(count, 100);
 }
 
-Test(store_checkpoint, a_reader_can_be_closed)
+Test(store_checkpoint,
+     a_checkpoint_reader_can_be_closed_early_and_its_id_reused)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .reader_id = 3};
     struct store_result result;

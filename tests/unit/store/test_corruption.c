@@ -175,7 +175,8 @@ Test(store_corruption, a_missing_segment_is_noticed)
 }
 
 /* The server has never stopped cleanly, and has written no checkpoint. */
-Test(store_corruption, a_missing_log_is_noticed_after_the_first_crash)
+Test(store_corruption,
+     a_missing_log_is_detected_even_without_an_earlier_clean_shutdown)
 {
     char path[512];
 

@@ -115,7 +115,7 @@ Test(store_log, prezeroing_resumes_after_heavy_load_without_overwriting_records)
     expect_log(&bench, 0, E1 + 1, zxid);
 }
 
-Test(store_log, single_large_records_still_go_into_prewritten_blocks)
+Test(store_log, large_records_appended_one_at_a_time_go_into_prezeroed_blocks)
 {
     bench.options.segment_size = 16 << 20;
     bench_open(&bench);
@@ -228,7 +228,7 @@ Test(store_log, purge_drops_whole_segments_below_the_checkpoint)
     expect_log(&bench, E1 + 25, E1 + 26, E1 + 40);
 }
 
-Test(store_log, truncation_cuts_within_a_batch)
+Test(store_log, log_can_be_truncated_in_the_middle_of_a_batch)
 {
     bench_open(&bench);
     put_range(&bench, E1 + 1, E1 + 10);

@@ -88,7 +88,7 @@ static void expect_all_znodes_after_restart(void)
     cr_assert_eq(zxid, tree.zxid);
 }
 
-Test(store_merge, new_znodes_are_written_once)
+Test(store_merge, adding_znodes_does_not_rewrite_existing_checkpoint_files)
 {
     struct store_stats before, after;
 
@@ -99,7 +99,7 @@ Test(store_merge, new_znodes_are_written_once)
     expect_all_znodes_after_restart();
 }
 
-Test(store_merge, a_growing_tree_is_merged_when_it_has_48_files)
+Test(store_merge, a_merge_begins_when_the_checkpoint_has_48_files)
 {
     add_files_of_new_znodes(47);
     cr_assert_not(merge_has_begun());

@@ -243,7 +243,7 @@ Test(store_open, a_newer_format_is_refused)
     cr_assert_not_null(strstr(bench.error, "newer version"));
 }
 
-Test(store_open, verify_changes_nothing)
+Test(store_open, verifying_a_data_directory_changes_no_files)
 {
     uint64_t before;
 
@@ -432,7 +432,8 @@ Test(store_open, data_of_another_server_is_refused)
     as_server(1);
 }
 
-Test(store_open, data_without_a_server_id_is_claimed_by_the_first_id)
+Test(store_open,
+     data_without_a_server_id_belongs_to_the_first_server_that_opens_it)
 {
     bench_open(&bench);
     epochs(&bench, 1, 1);

@@ -188,7 +188,8 @@ Test(store_quarantine, data_and_log_directories_are_quarantined_separately)
     cr_assert(has_file(&bench, "damaged.1/checkpoint/base.1"));
 }
 
-Test(store_quarantine, corruption_fails_a_standalone_or_read_only_open)
+Test(store_quarantine,
+     standalone_or_read_only_open_fails_on_corruption_without_a_quarantine)
 {
     uint64_t before;
 
@@ -427,7 +428,8 @@ Test(store_quarantine, crash_at_any_point_of_a_quarantine_loses_no_files)
     end_at_every_call(5);
 }
 
-Test(store_quarantine, crash_in_a_quarantine_without_valid_state_loses_no_files)
+Test(store_quarantine,
+     crash_while_quarantining_corrupt_state_files_loses_no_files)
 {
     fill_and_stop();
     file_flip(&bench, "state.0", 60);

@@ -241,7 +241,7 @@ static void save_key(int method, const EVP_CIPHER *cipher, bool traditional)
     (void)fclose(out);
 }
 
-Test(tls_file_contents, keys_are_read_whatever_they_are_encrypted_with)
+Test(tls_file_contents, keys_encrypted_with_aes_3des_or_des_are_parsed)
 {
     OSSL_PROVIDER *usual, *legacy;
 

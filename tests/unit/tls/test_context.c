@@ -119,7 +119,7 @@ Test(tls_context, reads_pkcs12_with_its_password)
     EVP_PKEY_free(key);
 }
 
-Test(tls_context, reads_an_encrypted_key_before_its_certificate)
+Test(tls_context, reads_a_pem_file_whose_encrypted_key_precedes_the_certificate)
 {
     struct tls_settings settings = {.server = true, .own.file = file};
     char password[] = "secret";

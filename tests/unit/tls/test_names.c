@@ -114,7 +114,7 @@ static void expect_id(const char *san, enum tls_id_type type, const char *match,
     X509_free(certificate);
 }
 
-Test(tls_names, id_is_the_only_matching_san_or_else_the_subject)
+Test(tls_names, id_is_the_subject_unless_exactly_one_san_matches)
 {
     static const char san[] =
         "DNS:a.example,DNS:b.example,URI:spiffe://corp/web,email:a@b.c";

@@ -96,7 +96,8 @@ Test(tls_stream, transfers_more_data_than_the_socket_buffer_holds)
     mem_free(got);
 }
 
-Test(tls_stream, matches_peer_names_and_has_a_unique_channel_binding)
+Test(tls_stream,
+     peer_name_is_verified_and_each_connection_has_its_own_channel_binding)
 {
     uint8_t bindings[2][TLS_BINDING_SIZE], other[TLS_BINDING_SIZE];
     int results[2];
@@ -191,7 +192,7 @@ Test(tls_stream, trailing_dot_in_the_host_name_is_ignored)
 }
 
 /* Otherwise, a caller that waits for the rest of the record would busy-loop. */
-Test(tls_stream, has_no_input_while_a_record_is_incomplete)
+Test(tls_stream, reports_no_pending_input_while_a_tls_record_is_incomplete)
 {
     static const uint8_t beginning[] = {0x16, 0x03, 0x01};
     uint8_t byte;

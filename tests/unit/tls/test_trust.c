@@ -213,7 +213,7 @@ Test(tls_trust, p384_and_p521_certificates_work_with_any_tls_settings)
     }
 }
 
-Test(tls_trust, expired_crl_rejects_a_valid_client)
+Test(tls_trust, valid_client_is_refused_if_the_crl_has_expired)
 {
     certificate_list_make(&list, &authority, NULL, true);
     accepts.revoked.file = list.file;

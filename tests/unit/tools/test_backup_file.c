@@ -54,7 +54,8 @@ static int read_all(struct slice records, struct marker_record marker,
     return status;
 }
 
-Test(cli_backup, records_are_counted_and_verified_against_the_marker)
+Test(cli_backup,
+     backup_is_rejected_unless_its_records_match_its_counts_and_zxid)
 {
     struct marker_record marker = {.zxid = 5, .znode_count = 3};
     struct backup_contents contents;

@@ -26,7 +26,7 @@ static void check_lines(struct slice bytes, const char *wanted)
     (void)fclose(file);
 }
 
-Test(cli_lines, utf8_with_and_without_a_byte_order_mark)
+Test(cli_lines, utf8_is_read_with_and_without_a_byte_order_mark)
 {
     check_lines(SLICE_LITERAL("a\nä b\n"), "a|ä b|");
     check_lines(SLICE_LITERAL("\xef\xbb\xbf"
@@ -92,7 +92,7 @@ Test(cli_lines, nul_byte_or_invalid_utf16_stops_reading_with_an_error)
     }
 }
 
-Test(cli_lines, first_line_with_invalid_utf8_is_recorded)
+Test(cli_lines, number_of_the_first_line_with_invalid_utf8_is_recorded)
 {
     FILE *file = fmemopen((void *)(uintptr_t) "a\n\xe4\nb\n", 6, "r");
     struct cli_lines lines;

@@ -114,7 +114,7 @@ Test(cli_text, durations_accept_units_and_default_to_seconds)
     cr_expect_not(cli_parse_duration("", INT_MAX, &ms));
 }
 
-Test(cli_text, durations_have_fractions_and_several_units)
+Test(cli_text, durations_accept_fractions_and_combined_units)
 {
     static const struct {
         const char *text;
@@ -338,7 +338,7 @@ Test(cli_text, invalid_base64_is_rejected)
     }
 }
 
-Test(cli_text, hex_is_read_and_dumped)
+Test(cli_text, hex_input_is_decoded_and_bytes_are_formatted_as_a_hex_dump)
 {
     struct buf out = {0};
 

@@ -5,7 +5,7 @@
 #include "base/prng.h"
 #include "tools/bench/bench.h"
 
-Test(tools_histogram, percentiles_are_within_a_percent)
+Test(tools_histogram, percentiles_are_accurate_to_one_percent)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 

@@ -473,7 +473,7 @@ Test(migrate, random_commands_and_failures_never_cause_split_brain)
 }
 
 /* The operator starts a finish without waiting for the abort to complete. */
-Test(migrate, finish_during_an_abort_wins_and_the_abort_fails)
+Test(migrate, migrate_abort_fails_if_a_concurrent_migrate_finish_overtakes_it)
 {
     begin(3);
     world.logs_fail = true;

@@ -79,7 +79,7 @@ static void read_root(struct walk *walk)
     answer((struct corral_result){.stat = &stat});
 }
 
-Test(tree_walk, deleted_root_fails_if_it_must_exist)
+Test(tree_walk, walk_fails_if_a_required_root_is_deleted)
 {
     struct walk walk = {.root_must_exist = true};
 
@@ -88,7 +88,7 @@ Test(tree_walk, deleted_root_fails_if_it_must_exist)
     cr_expect(finished && failures == 1);
 }
 
-Test(tree_walk, deleted_root_is_otherwise_skipped)
+Test(tree_walk, walk_skips_an_optional_root_that_is_deleted)
 {
     struct walk walk = {.list_leaves = true};
 
@@ -97,7 +97,7 @@ Test(tree_walk, deleted_root_is_otherwise_skipped)
     cr_expect(finished && failures == 0 && visits == 0);
 }
 
-Test(tree_walk, listing_error_precedes_any_visit)
+Test(tree_walk, walk_fails_without_visiting_the_root_if_listing_it_fails)
 {
     struct walk walk = {.list_leaves = true};
 

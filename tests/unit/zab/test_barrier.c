@@ -1,5 +1,7 @@
 /* Tests that a barrier completes after the earlier proposals and before the
- * later ones, in every interleaving of proposals, barriers and disk results. */
+ * later ones, in every interleaving of proposals, barriers and disk results. A
+ * barrier orders a reply among the proposals and confirms that the leader still
+ * has a quorum, like ReadIndex in Raft. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -82,7 +84,7 @@ static void run(unsigned kinds, unsigned stores, unsigned twice)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, is_ordered_with_proposals_in_every_interleaving)
+Test(zab_barrier, barrier_is_ordered_with_proposals_in_every_interleaving)
 {
     for (unsigned kinds = 0; kinds < 1U << INPUTS; kinds++) {
         for (unsigned stores = 0; stores < 1U << INPUTS; stores++) {
@@ -93,7 +95,7 @@ Test(zab_barrier, is_ordered_with_proposals_in_every_interleaving)
     }
 }
 
-Test(zab_barrier, completes_immediately_without_pending_proposals)
+Test(zab_barrier, barrier_completes_immediately_without_pending_proposals)
 {
     struct fixture f;
 
@@ -107,7 +109,7 @@ Test(zab_barrier, completes_immediately_without_pending_proposals)
 }
 
 /* A completion covers all lower numbers, so adjacent barriers are merged. */
-Test(zab_barrier, consecutive_barriers_complete_in_a_single_effect)
+Test(zab_barrier, consecutive_barriers_are_reported_in_a_single_completion)
 {
     struct fixture f;
 
@@ -124,7 +126,8 @@ Test(zab_barrier, consecutive_barriers_complete_in_a_single_effect)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, can_follow_each_proposal_of_a_full_window)
+Test(zab_barrier,
+     barriers_between_the_proposals_of_a_full_window_complete_in_order)
 {
     struct fixture f;
 
@@ -153,7 +156,7 @@ static void lead(struct fixture *f, unsigned voters, unsigned observers,
     fixture_lead(f, learners);
 }
 
-Test(zab_barrier, completes_when_a_quorum_answers_the_ping)
+Test(zab_barrier, barrier_completes_when_a_quorum_answers_the_ping)
 {
     struct fixture f;
 
@@ -175,7 +178,7 @@ Test(zab_barrier, completes_when_a_quorum_answers_the_ping)
 }
 
 /* A reply to a PING that predates a barrier proves nothing (raft #397). */
-Test(zab_barrier, is_not_confirmed_by_an_earlier_ping_round)
+Test(zab_barrier, barrier_is_not_confirmed_by_an_earlier_ping_round)
 {
     struct fixture f;
 
@@ -209,7 +212,7 @@ Test(zab_barrier, continuous_stream_of_barriers_does_not_starve_any)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, is_confirmed_by_the_commit_of_a_later_proposal)
+Test(zab_barrier, barrier_is_confirmed_by_the_commit_of_a_later_proposal)
 {
     struct fixture f;
     size_t commit, at;
@@ -254,7 +257,7 @@ Test(zab_barrier, pongs_and_acks_count_toward_the_same_quorum)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, waits_for_earlier_proposals_to_commit)
+Test(zab_barrier, barrier_waits_for_earlier_proposals_to_commit)
 {
     struct fixture f;
 
@@ -327,7 +330,7 @@ Test(zab_barrier, learner_is_not_pinged_before_ack_new_leader)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, is_discarded_when_leadership_ends)
+Test(zab_barrier, barrier_is_discarded_when_leadership_ends)
 {
     struct fixture f;
 
@@ -341,7 +344,7 @@ Test(zab_barrier, is_discarded_when_leadership_ends)
 }
 
 /* The server remains the leader, so pending barriers keep waiting. */
-Test(zab_barrier, survives_an_epoch_change_without_an_election)
+Test(zab_barrier, barrier_survives_an_epoch_change_without_an_election)
 {
     struct fixture f;
     struct learner_history has;
@@ -367,7 +370,8 @@ Test(zab_barrier, survives_an_epoch_change_without_an_election)
 
 /* Many PING rounds complete while the leader's disk is stalled. Each barrier
  * must keep its position among the proposals. */
-Test(zab_barrier, keeps_its_order_across_many_rounds_with_a_stalled_disk)
+Test(zab_barrier,
+     barriers_keep_their_order_across_ping_rounds_while_the_disk_stalls)
 {
     struct fixture f;
     uint64_t round = 0, last_of[3] = {0};

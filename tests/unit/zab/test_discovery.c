@@ -83,7 +83,8 @@ Test(zab_discovery, leader_waits_until_its_accepted_epoch_is_durable)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, uncounted_and_observer_ack_epochs_form_no_quorum)
+Test(zab_discovery,
+     quorum_excludes_ack_epoch_from_observers_or_flagged_as_uncounted)
 {
     struct fixture f;
     struct learner_history has;
@@ -203,7 +204,8 @@ Test(zab_discovery, leader_steps_down_if_a_follower_has_a_newer_history)
 }
 
 /* Once a quorum has promised, the leader's history takes precedence. */
-Test(zab_discovery, longer_log_is_truncated_once_the_quorum_is_reached)
+Test(zab_discovery,
+     longer_log_of_a_follower_that_joins_after_discovery_is_truncated)
 {
     struct fixture f;
     struct learner_history has;
@@ -225,7 +227,8 @@ Test(zab_discovery, longer_log_is_truncated_once_the_quorum_is_reached)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, maximum_epoch_is_fatal_locally_but_only_drops_a_peer)
+Test(zab_discovery,
+     maximum_epoch_is_fatal_in_the_leader_but_only_disconnects_a_follower)
 {
     struct fixture f;
 

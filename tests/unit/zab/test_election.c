@@ -256,7 +256,7 @@ Test(zab_election, votes_are_ordered_by_epoch_then_zxid_then_id)
     finish();
 }
 
-Test(zab_election, ends_immediately_when_all_connected_voters_agree)
+Test(zab_election, election_ends_immediately_when_all_connected_voters_agree)
 {
     setup(5, 0);
     boot();
@@ -473,7 +473,7 @@ Test(zab_election, votes_of_peers_that_have_already_decided_still_count)
 }
 
 /* Otherwise, relayed votes could elect an unreachable candidate forever. */
-Test(zab_election, only_a_connected_candidate_receives_the_vote)
+Test(zab_election, server_votes_for_a_candidate_only_while_connected_to_it)
 {
     setup(7, 0);
     boot();
@@ -586,7 +586,7 @@ Test(zab_election, empty_server_does_not_vote_if_a_peer_has_data)
     finish();
 }
 
-Test(zab_election, bootstrap_option_lets_only_an_empty_server_vote)
+Test(zab_election, bootstrap_option_grants_a_vote_only_to_a_server_without_data)
 {
     setup(3, 0);
     make_empty();
@@ -687,7 +687,7 @@ Test(zab_election, unreachable_leader_is_retried_with_bounded_backoff)
  * the best candidate. Servers 1 and 2 vote for this server, which votes for 5,
  * so no candidate has three votes. The election must still end
  * (ZOOKEEPER-3109). */
-Test(zab_election, undecided_round_is_retried_without_its_candidate)
+Test(zab_election, candidate_of_an_undecided_round_is_ignored_in_the_next_round)
 {
     unsigned waited = 0;
     uint64_t round;
@@ -716,7 +716,7 @@ Test(zab_election, undecided_round_is_retried_without_its_candidate)
     finish();
 }
 
-Test(zab_election, votes_are_exchanged_outside_the_election_phase_too)
+Test(zab_election, votes_are_also_exchanged_while_loading_or_connecting)
 {
     setup(5, 0);
     f.zab = zab_create(&f.config, &f.durable);

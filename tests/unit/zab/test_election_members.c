@@ -1,5 +1,7 @@
 /* Tests how one observer or voter handles the VOTEs of other servers while the
- * membership changes. */
+ * membership changes. A data ID distinguishes a machine from a replacement that
+ * has the same server ID. During the restart wait, an election that depends on
+ * a restarted voter waits for the absent voters. */
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
@@ -106,7 +108,8 @@ static void says(uint64_t id, uint64_t candidate, uint64_t round, uint64_t data)
 /* The candidate may need this observer's vote because of a membership record
  * that the observer lacks. After the candidate restarts, the observer's round
  * is higher, but no other server is in that round. */
-Test(zab_election_members, observer_votes_in_the_candidates_round)
+Test(zab_election_members,
+     observer_adopts_the_lower_round_of_a_restarted_candidate)
 {
     begin(false, false);
     link_to(1, true);
@@ -145,7 +148,8 @@ Test(zab_election_members, demoted_candidate_can_still_receive_a_vote)
 }
 
 /* Server 2 would otherwise alternate between this server and server 1. */
-Test(zab_election_members, demoted_candidate_counts_if_a_voter_is_outdated)
+Test(zab_election_members,
+     demoted_candidate_gets_a_vote_if_a_voter_has_an_outdated_membership)
 {
     struct member members[] = {{.id = 1, .weight = 0},
                                {.id = 2, .weight = 1, .data = 2},
@@ -198,7 +202,8 @@ Test(zab_election_members, the_restart_wait_applies_to_old_and_new_voters)
 
 /* Server 1 needs only our vote, because of a record that we have missed. It
  * gives up on each attempt long before our wait expires. */
-Test(zab_election_members, the_wait_continues_between_the_attempts_of_a_leader)
+Test(zab_election_members,
+     the_restart_wait_is_not_reset_when_the_leader_retries_its_election)
 {
     struct member members[] = {{.id = 1, .weight = 1},
                                {.id = 2, .weight = 1},
@@ -288,7 +293,8 @@ Test(zab_election_members,
 
 /* Servers 1 and 2 do not wait, as in release 0.4.0. If they took turns at being
  * elected with our vote, one of them would always be absent. */
-Test(zab_election_members, a_waiting_voter_stays_with_its_elected_candidate)
+Test(zab_election_members,
+     a_voter_keeps_its_elected_candidate_during_the_restart_wait)
 {
     struct peer_msg msg = {.type = PEER_VOTE,
                            .epoch = 3,
@@ -355,7 +361,7 @@ static void wait_for_election(void)
  * 3 in turn forever, although neither can complete discovery without the
  * other. */
 Test(zab_election_members,
-     a_vote_counts_only_in_the_membership_with_its_data_id)
+     a_vote_counts_only_toward_the_member_list_that_has_its_data_id)
 {
     const uint64_t data_ids[] = {1, REPLACEMENT_DATA};
 
@@ -411,7 +417,8 @@ static uint64_t first_vote(bool files_of_record, zxid_t peer_record)
 
 /* Checks the rule Founders. A membership record proves that the ensemble has
  * existed, so its empty voters must not start a new one. */
-Test(zab_election_members, membership_record_prevents_a_first_election)
+Test(zab_election_members,
+     empty_voters_with_a_membership_record_do_not_start_a_new_ensemble)
 {
     cr_assert_eq(first_vote(false, 0), SELF);
     cr_assert_eq(first_vote(true, 0), 0);
@@ -454,7 +461,8 @@ static bool refuses_with_configured_voters(size_t count)
     return refuses;
 }
 
-Test(zab_election_members, old_single_voter_record_does_not_block_a_resync)
+Test(zab_election_members,
+     recovering_former_single_voter_starts_only_if_configured_with_peers)
 {
     cr_assert(refuses_with_configured_voters(1));
     cr_assert_not(refuses_with_configured_voters(2));

@@ -58,7 +58,7 @@ Test(zab_follower, a_proposal_without_payload_breaks_the_link)
     fixture_finish(f);
 }
 
-Test(zab_follower, delivers_what_is_committed_and_stored)
+Test(zab_follower, follower_delivers_stored_proposals_up_to_the_committed_zxid)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);
@@ -158,7 +158,8 @@ Test(zab_follower, commits_during_sync_are_delivered_after_up_to_date)
 
 /* Early ACKs advance the leader's send window, but count toward a quorum only
  * from ACK_NEW_LEADER onward (ZOOKEEPER-4685). */
-Test(zab_follower, proposals_are_acknowledged_before_new_leader_too)
+Test(zab_follower,
+     proposals_are_acknowledged_even_before_the_new_leader_message)
 {
     fixture_init_follower(f, 0);
     run_to_sync(f, 5);
@@ -175,7 +176,8 @@ Test(zab_follower, proposals_are_acknowledged_before_new_leader_too)
     fixture_finish(f);
 }
 
-Test(zab_follower, observer_delivers_informed_transactions_once_durable)
+Test(zab_follower,
+     observer_delivers_transactions_from_inform_messages_once_durable)
 {
     fixture_init_observer(f);
     run_to_following(f, 5);

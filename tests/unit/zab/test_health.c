@@ -146,7 +146,7 @@ Test(zab_health, one_slow_disk_causes_at_most_one_leader_change)
     }
 }
 
-Test(zab_health, a_frozen_leader_hands_over_without_further_writes)
+Test(zab_health, a_leader_with_a_frozen_disk_hands_over_after_a_single_write)
 {
     unsigned old = start(3, 1);
     zxid_t zxid;
@@ -258,7 +258,8 @@ Test(zab_health, a_leader_with_a_blocked_checkpoint_thread_hands_over)
     finish();
 }
 
-Test(zab_health, the_leader_stays_if_the_faster_servers_are_no_quorum)
+Test(zab_health,
+     the_leader_stays_if_the_servers_with_faster_disks_are_not_a_quorum)
 {
     unsigned leader = start(3, 1);
 
@@ -282,7 +283,7 @@ Test(zab_health, a_leader_is_elected_although_all_disks_are_slow)
     finish();
 }
 
-Test(zab_health, transfers_back_off_if_every_leader_becomes_slow)
+Test(zab_health, leadership_transfers_back_off_if_every_leader_becomes_slow)
 {
     start(3, 1);
     for (unsigned i = 0; i < 300; i++) {
@@ -344,7 +345,8 @@ static zxid_t crash_after_proposal(unsigned leader, unsigned follower)
     return zxid;
 }
 
-Test(zab_health, longest_log_wins_despite_a_full_disk_and_hands_over)
+Test(zab_health,
+     server_with_the_longest_log_but_a_full_disk_is_elected_then_hands_over)
 {
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         unsigned old = start(5, seed), low = old % 5 + 1;
@@ -365,7 +367,8 @@ Test(zab_health, longest_log_wins_despite_a_full_disk_and_hands_over)
     }
 }
 
-Test(zab_health, a_frozen_server_with_the_longest_log_abstains)
+Test(zab_health,
+     a_server_with_a_frozen_disk_abstains_despite_having_the_longest_log)
 {
     unsigned old = start(5, 1), frozen = old % 5 + 1;
     zxid_t zxid;

@@ -36,7 +36,8 @@ Test(zab_leader, commit_requires_a_quorum_and_the_leaders_own_disk)
     fixture_finish(&f);
 }
 
-Test(zab_leader, waits_for_its_own_disk_only_when_others_have_acknowledged)
+Test(zab_leader,
+     append_results_can_be_deferred_until_the_commit_depends_on_them)
 {
     struct fixture f;
 
@@ -55,7 +56,7 @@ Test(zab_leader, waits_for_its_own_disk_only_when_others_have_acknowledged)
     fixture_finish(&f);
 }
 
-Test(zab_leader, one_send_effect_addresses_all_followers_or_observers)
+Test(zab_leader, one_send_operation_addresses_all_followers_or_all_observers)
 {
     struct fixture f;
     const struct fixture_event *event;
@@ -359,7 +360,7 @@ Test(zab_leader, sends_heartbeats_on_idle_links)
 }
 
 /* Other messages are not enough: a learner that sends no PONG gets a PING. */
-Test(zab_leader, learner_without_pongs_is_pinged_even_on_a_busy_link)
+Test(zab_leader, learner_that_sends_no_pongs_is_pinged_even_on_a_busy_link)
 {
     struct fixture f;
 

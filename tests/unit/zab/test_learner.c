@@ -83,7 +83,8 @@ Test(zab_learner, ack_epoch_is_sent_only_after_the_epoch_is_durable)
     fixture_finish(f);
 }
 
-Test(zab_learner, repeated_ack_epoch_is_uncounted_even_after_a_restart)
+Test(zab_learner,
+     second_ack_epoch_for_an_epoch_is_flagged_uncounted_even_after_a_restart)
 {
     fixture_init_follower(f, 3);
     run_to_ack_epoch(f, 5);
@@ -387,7 +388,8 @@ static void connect_to_successor_too_early(void)
     fixture_link(f, PEER_LINK_LEADER, 2, true);
 }
 
-Test(zab_learner, a_rejected_learner_waits_for_the_successor)
+Test(zab_learner,
+     a_learner_that_connects_too_early_waits_for_the_successor_to_lead)
 {
     connect_to_successor_too_early();
     fixture_link(f, PEER_LINK_LEADER, 2, false);
@@ -410,7 +412,7 @@ Test(zab_learner, connecting_to_the_designated_leader_is_retried_only_once)
     fixture_finish(f);
 }
 
-Test(zab_learner, the_wait_ends_if_the_successor_starts_an_election)
+Test(zab_learner, a_learner_stops_waiting_if_the_successor_starts_an_election)
 {
     connect_to_successor_too_early();
     fixture_link(f, PEER_LINK_LEADER, 2, false);
@@ -515,7 +517,8 @@ Test(zab_learner, does_not_join_the_successor_while_storing_a_snapshot)
 }
 
 /* This avoids reading back the data that has just been written. */
-Test(zab_learner, empty_server_builds_its_tree_directly_from_the_chunks)
+Test(zab_learner,
+     empty_server_builds_its_tree_directly_from_received_snapshot_chunks)
 {
     fixture_init_follower(f, 0);
     run_to_ack_epoch(f, 5);

@@ -66,7 +66,7 @@ Test(zab_links, failed_connection_to_the_leader_starts_an_election)
     fixture_finish(&f);
 }
 
-Test(zab_links, second_link_up_event_invalidates_the_leader_link)
+Test(zab_links, follower_starts_an_election_if_its_leader_link_opens_twice)
 {
     fixture_init_follower(&f, 3);
     run_to_following(&f, 3);

@@ -1,5 +1,6 @@
 /* Tests membership changes (docs/internals/zab.md#members). Server 1 leads in
- * epoch 4, and its history is 3.1 to 3.5. */
+ * epoch 4, and its history is 3.1 to 3.5. The oracle (oraclePath) can permit
+ * one of two voters to continue alone. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -135,7 +136,8 @@ Test(zab_members, demoted_voter_with_a_higher_epoch_forces_a_new_epoch)
 /* Suppose that {1,2,4} with observer 3 has changed to {2,3,5}. Server 3 may
  * have acknowledged a transaction that server 2 committed, and then lost its
  * disk. */
-Test(zab_members, empty_observer_gets_new_leader_only_after_a_ping_round)
+Test(zab_members,
+     empty_observer_is_sent_the_new_leader_message_only_after_a_ping_round)
 {
     struct learner_history has = {.whole = true};
     uint64_t round;
@@ -156,7 +158,8 @@ Test(zab_members, empty_observer_gets_new_leader_only_after_a_ping_round)
 
 /* Without the second voter, a record could be committed only for as long as the
  * oracle allows it. */
-Test(zab_members, empty_second_voter_syncs_without_a_membership_record)
+Test(zab_members,
+     wiped_one_of_two_voters_syncs_without_waiting_for_a_membership_record)
 {
     struct store_members record = {Z(3, 5),
                                    fixture_members(0, BIT(1) | BIT(2), 0)};
@@ -181,7 +184,8 @@ Test(zab_members, empty_second_voter_syncs_without_a_membership_record)
 }
 
 /* The leader may have withdrawn the record, and must then write another one. */
-Test(zab_members, a_server_reports_joining_until_a_record_is_committed)
+Test(zab_members,
+     a_server_reports_that_it_is_joining_until_its_membership_is_committed)
 {
     uint64_t all = BIT(1) | BIT(2) | BIT(3);
     struct store_members joint = {Z(3, 5), fixture_members(all, all, 0)};
@@ -242,7 +246,7 @@ Test(zab_members, server_with_the_wrong_data_id_is_not_a_voter)
     cr_assert_lt(zab_committed(f.zab), zxid);
 }
 
-Test(zab_members, non_member_holds_a_slot_only_while_connected)
+Test(zab_members, non_member_occupies_a_peer_slot_only_while_connected)
 {
     lead(3, 0, BIT(2));
     cr_assert_eq(zab_member_index(f.zab, 9), SIZE_MAX);
@@ -357,7 +361,8 @@ Test(zab_members, one_of_two_voters_commits_alone_if_the_oracle_allows)
     cr_assert_lt(zab_committed(f.zab), zxid);
 }
 
-Test(zab_members, a_leader_with_the_oracle_survives_dropping_a_silent_voter)
+Test(zab_members,
+     leader_permitted_by_the_oracle_keeps_leading_without_a_silent_voter)
 {
     struct learner_history has;
 
@@ -404,7 +409,7 @@ static void elect_with_other_disk(const struct members *members)
     }
 }
 
-Test(zab_members, the_oracle_applies_if_the_other_voter_has_another_disk)
+Test(zab_members, the_oracle_applies_if_the_other_voters_disk_was_replaced)
 {
     struct member now[] = {{.id = 1, .weight = 1},
                            {.id = 2, .weight = 1, .data = 21}};
@@ -463,7 +468,8 @@ static void expect_successor(uint64_t id)
     cr_assert_eq(resign->msg.resign.successor, id);
 }
 
-Test(zab_members, a_transfer_takes_precedence_over_a_pending_epoch_change)
+Test(zab_members,
+     a_leadership_transfer_takes_precedence_over_a_pending_epoch_change)
 {
     zxid_t zxid;
 
@@ -476,7 +482,7 @@ Test(zab_members, a_transfer_takes_precedence_over_a_pending_epoch_change)
     expect_successor(3);
 }
 
-Test(zab_members, a_transfer_follows_an_epoch_change_that_has_begun)
+Test(zab_members, a_leadership_transfer_waits_for_an_epoch_change_in_progress)
 {
     lead(3, 0, BIT(2) | BIT(3));
     raise_epoch();
@@ -490,7 +496,8 @@ Test(zab_members, a_transfer_follows_an_epoch_change_that_has_begun)
     expect_successor(3);
 }
 
-Test(zab_members, an_unfinished_transfer_ends_with_the_leadership)
+Test(zab_members,
+     a_pending_leadership_transfer_is_canceled_if_the_leader_steps_down)
 {
     lead(3, 0, BIT(2) | BIT(3));
     (void)fixture_propose(&f, 10);

@@ -74,7 +74,7 @@ Test(zab_net, nothing_is_lost_when_all_lose_power_at_once)
     net_finish(&net);
 }
 
-Test(zab_net, raising_the_epoch_skips_epochs_and_keeps_the_leader)
+Test(zab_net, raising_the_epoch_to_a_requested_value_keeps_the_leader)
 {
     struct net net;
     unsigned leader;

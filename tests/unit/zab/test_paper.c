@@ -60,7 +60,8 @@ static size_t l21(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_2_1_new_leader_follows_ack_epoch_and_the_history)
+Test(zab_paper,
+     step_l_2_1_new_leader_message_is_sent_after_ack_epoch_and_the_history)
 {
     faults_check_property(l21, 200);
 }

@@ -85,7 +85,7 @@ Test(zab_proposal_cache, lookup_after_an_unknown_or_last_zxid_finds_nothing)
 
 /* The first zxid of a later epoch could follow any zxid. The cache must know
  * its actual predecessor, because a wrong guess would skip writes. */
-Test(zab_proposal_cache, lookup_does_not_skip_trimmed_records_to_a_new_epoch)
+Test(zab_proposal_cache, lookup_finds_nothing_if_the_next_proposal_was_trimmed)
 {
     proposal_cache_init(&history, zxid_make(1, 0));
     fill(1, 1, 9);
@@ -159,7 +159,7 @@ Test(zab_proposal_cache, truncation_before_the_first_entry_empties_the_cache)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_proposal_cache, range_bytes_sums_the_payloads_between_two_zxids)
+Test(zab_proposal_cache, size_of_a_zxid_range_is_the_sum_of_its_payload_sizes)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);

@@ -1,4 +1,6 @@
-/* Checks when the exit of a voter is evidence that ends the restart wait. */
+/* Checks when the exit of a voter is evidence that ends the restart wait.
+ * During that wait, an election that depends on a restarted voter waits for the
+ * absent voters, because the restarted voter's disk may be outdated. */
 #include "tests/unit/zab/restart_fixture.h"
 
 Test(zab_restart_wait, exit_of_a_partitioned_voter_does_not_end_the_wait)
@@ -44,7 +46,8 @@ Test(zab_restart_wait, a_lagging_follower_does_not_end_the_wait)
 
 /* The leader has good evidence at first. It is then partitioned or paused for
  * so long that the other voters stop waiting for it. */
-Test(zab_restart_wait, exit_evidence_expires_before_peers_stop_waiting)
+Test(zab_restart_wait,
+     exit_evidence_expires_before_the_other_voters_can_elect_a_leader)
 {
     for (unsigned variant = 0; variant < 3; variant++) {
         struct zab_input late = {.type = ZAB_IN_TICK,

@@ -19,7 +19,8 @@ Test(zab_restart_wait, voter_with_a_stale_disk_waits_for_the_absent_voter)
     finish();
 }
 
-Test(zab_restart_wait, the_wait_begins_with_the_quorum_and_expires)
+Test(zab_restart_wait,
+     the_restart_wait_begins_when_a_quorum_is_present_and_then_expires)
 {
     struct wait_reason reason;
     char text[WAIT_TEXT_SIZE];
@@ -115,7 +116,8 @@ Test(zab_restart_wait, running_voter_resyncs_a_voter_with_a_stale_disk)
     finish();
 }
 
-Test(zab_restart_wait, one_absent_voter_can_replace_another_without_waiting)
+Test(zab_restart_wait,
+     leader_is_elected_without_waiting_if_one_voter_stops_as_another_returns)
 {
     begin(3);
     stop(third);
@@ -127,7 +129,8 @@ Test(zab_restart_wait, one_absent_voter_can_replace_another_without_waiting)
 }
 
 /* The restarted voter wins, and the proof needs both of its supporters. */
-Test(zab_restart_wait, two_voters_end_the_wait_of_a_restarted_candidate)
+Test(zab_restart_wait,
+     restarted_candidate_is_elected_without_waiting_by_two_running_voters)
 {
     begin(5);
     stop(1);
@@ -156,7 +159,8 @@ Test(zab_restart_wait, a_partitioned_voter_does_not_end_the_wait)
 
 /* The follower has not noticed that its leader has restarted, so it appears to
  * support a candidate that has less than the follower has. */
-Test(zab_restart_wait, a_follower_of_the_previous_process_is_not_trusted)
+Test(zab_restart_wait,
+     restarted_leader_does_not_count_a_follower_of_its_previous_process)
 {
     begin(3);
     net_cut(&net, leader, third);
@@ -371,7 +375,8 @@ Test(zab_restart_wait, a_restart_during_synchronization_causes_an_election)
 }
 
 /* A later leader may have made the observer a voter. */
-Test(zab_restart_wait, a_restarted_observer_waits_for_a_ping_round)
+Test(zab_restart_wait,
+     a_restarted_observer_serves_only_after_the_leader_confirms_its_quorum)
 {
     begin_with((struct net_options){
         .voters = 2, .observers = 1, .ticks_restart_wait = WAIT});
@@ -418,7 +423,8 @@ Test(zab_restart_wait, bootstrap_does_not_apply_to_a_voter_with_data)
     finish();
 }
 
-Test(zab_restart_wait, the_wait_expires_with_an_empty_bootstrapping_voter)
+Test(zab_restart_wait,
+     the_wait_expires_even_if_one_voter_is_empty_and_has_bootstrap_set)
 {
     begin(3);
     stop_all();
@@ -443,7 +449,8 @@ Test(zab_restart_wait, the_oracle_lets_one_of_two_voters_start)
     finish();
 }
 
-Test(zab_restart_wait, the_quorum_rules_decide_whether_to_wait)
+Test(zab_restart_wait,
+     whether_an_election_waits_depends_on_the_voters_weights_and_groups)
 {
     static const struct {
         unsigned voters;

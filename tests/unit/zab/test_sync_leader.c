@@ -273,7 +273,7 @@ Test(zab_sync_leader, oversized_proposal_is_sent_if_the_window_is_empty)
 }
 
 /* Four such chunks would take up to 256 MB for each learner. */
-Test(zab_sync_leader, chunks_with_long_records_are_sent_one_by_one)
+Test(zab_sync_leader, very_large_snapshot_chunks_are_sent_one_at_a_time)
 {
     struct fixture f;
     struct learner_history has = history(0, 0, 0);
@@ -394,7 +394,7 @@ static enum peer_msg_type first_of_small_tree(uint32_t missing_min,
     return type;
 }
 
-Test(zab_sync_leader, a_small_tree_is_sent_instead_of_a_long_log)
+Test(zab_sync_leader, a_snapshot_of_a_small_tree_is_sent_instead_of_a_long_diff)
 {
     cr_assert_eq(first_of_small_tree(4, 0, 0), PEER_SYNC_SNAP);
     cr_assert_eq(first_of_small_tree(5, 0, 0), PEER_SYNC_DIFF);
@@ -408,7 +408,8 @@ Test(zab_sync_leader, a_small_tree_is_sent_instead_of_a_long_log)
 
 /* The disk has purged more than zab knows: the learner gets a snapshot when it
  * connects again. */
-Test(zab_sync_leader, purged_diff_drops_the_learner_then_uses_a_snapshot)
+Test(zab_sync_leader,
+     learner_whose_diff_was_purged_is_disconnected_then_sent_a_snapshot)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);

@@ -44,7 +44,8 @@ Test(zab_sync_learner, diff_appends_after_the_last_local_zxid)
 }
 
 /* The log begins in epoch 5, and the tree is from the previous epoch. */
-Test(zab_sync_learner, observer_master_starts_with_an_uncommitted_log)
+Test(zab_sync_learner,
+     observer_master_starts_at_the_committed_zxid_if_the_log_is_uncommitted)
 {
     struct zab *feed;
 
@@ -249,7 +250,8 @@ Test(zab_sync_learner, proposals_wait_until_the_snapshot_is_installed)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, new_leader_after_a_snapshot_must_match_last_zxid)
+Test(zab_sync_learner,
+     new_leader_message_after_a_snapshot_must_match_the_last_zxid)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
@@ -406,7 +408,8 @@ static void receive_snapshot_older_than_checkpoint(void)
     receive_snapshot(Z(4, 2), 1);
 }
 
-Test(zab_sync_learner, older_snapshot_quarantines_a_logless_checkpoint)
+Test(zab_sync_learner,
+     older_snapshot_causes_a_quarantine_of_a_checkpoint_without_a_log)
 {
     receive_snapshot_older_than_checkpoint();
     cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
@@ -427,7 +430,8 @@ Test(zab_sync_learner, a_server_with_a_rolled_back_history_does_not_vote)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, new_leader_restores_the_vote_after_an_older_snapshot)
+Test(zab_sync_learner,
+     server_rolled_back_by_a_snapshot_votes_again_once_synchronized)
 {
     receive_snapshot_older_than_checkpoint();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 3), 4);
@@ -441,7 +445,8 @@ Test(zab_sync_learner, new_leader_restores_the_vote_after_an_older_snapshot)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, discarding_uncommitted_records_keeps_the_vote)
+Test(zab_sync_learner,
+     server_still_votes_after_a_snapshot_discards_uncommitted_records)
 {
     begin_with_log();
     receive_snapshot(Z(3, 2), 1);
@@ -453,7 +458,8 @@ Test(zab_sync_learner, discarding_uncommitted_records_keeps_the_vote)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_lagging_observer_master_rolls_back_no_checkpoint)
+Test(zab_sync_learner,
+     older_snapshot_from_a_lagging_observer_master_closes_the_link)
 {
     for (uint32_t epoch = 4; epoch <= 5; epoch++) {
         fixture_init_observer(f);
@@ -470,7 +476,8 @@ Test(zab_sync_learner, a_lagging_observer_master_rolls_back_no_checkpoint)
     }
 }
 
-Test(zab_sync_learner, bootstrap_gives_no_vote_after_a_rollback_to_no_data)
+Test(zab_sync_learner,
+     server_rolled_back_to_no_data_does_not_vote_despite_bootstrap)
 {
     fixture_init_follower(f, 0);
     fixture_crash(f);

@@ -35,7 +35,8 @@ Test(zab_sync_observer, observer_receives_only_committed_transactions)
 
 /* Otherwise, the observer could serve without the transaction that moved a
  * session that it still holds. */
-Test(zab_sync_observer, new_leader_waits_for_the_whole_initial_history)
+Test(zab_sync_observer,
+     new_leader_message_is_sent_only_after_the_whole_initial_history)
 {
     struct fixture f;
     struct learner_history same;

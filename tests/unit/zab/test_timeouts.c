@@ -94,7 +94,8 @@ Test(zab_timeouts, the_connection_timeout_doubles_until_the_server_serves)
     expect_timeout("connecting", 20);
 }
 
-Test(zab_timeouts, an_unreachable_leader_gets_no_extra_time)
+Test(zab_timeouts,
+     the_connection_timeout_does_not_grow_if_the_leader_is_unreachable)
 {
     fixture_init_follower(&f, 0);
     run_to_connect(&f);
@@ -104,7 +105,8 @@ Test(zab_timeouts, an_unreachable_leader_gets_no_extra_time)
     expect_timeout("connecting", 20);
 }
 
-Test(zab_timeouts, a_candidate_in_a_later_round_gets_no_extra_time)
+Test(zab_timeouts,
+     the_connection_timeout_is_not_extended_if_the_candidate_left_the_round)
 {
     round_trip = 10;
     fixture_init_follower(&f, 0);
@@ -114,7 +116,8 @@ Test(zab_timeouts, a_candidate_in_a_later_round_gets_no_extra_time)
     expect_timeout("connecting", 20);
 }
 
-Test(zab_timeouts, voters_in_a_later_round_get_no_extra_time)
+Test(zab_timeouts,
+     the_discovery_timeout_is_not_extended_if_the_voters_left_the_round)
 {
     round_trip = 10;
     fixture_init_leader(&f, 3, 0);
@@ -125,7 +128,7 @@ Test(zab_timeouts, voters_in_a_later_round_get_no_extra_time)
     cr_assert_leq(ticks_in_phase("discovery"), 36);
 }
 
-Test(zab_timeouts, the_first_attempt_allows_for_the_round_trip_time)
+Test(zab_timeouts, the_first_connection_timeout_scales_with_the_round_trip_time)
 {
     round_trip = 10;
     fixture_init_follower(&f, 0);

@@ -3,7 +3,7 @@
 
 #include "tests/unit/zab/fixture.h"
 
-Test(zab_single_server, golden_trace_of_a_first_start)
+Test(zab_single_server, first_start_matches_the_golden_trace)
 {
     struct fixture f;
 
@@ -94,7 +94,7 @@ Test(zab_single_server, ticks_cause_no_effects_while_loading_or_idle)
     fixture_finish(&f);
 }
 
-Test(zab_single_server, a_crash_loses_only_what_was_not_stored)
+Test(zab_single_server, a_crash_loses_only_proposals_that_were_not_yet_durable)
 {
     struct fixture f;
 

@@ -82,7 +82,7 @@ Test(znode_acl, any_matching_entry_can_grant_a_permission)
     cr_assert_not(acl_allows(acl, 2, ZK_PERM_ADMIN, &auth, 1));
 }
 
-Test(znode_acl, addresses_match_by_prefix)
+Test(znode_acl, ip_entries_match_addresses_by_network_prefix)
 {
     cr_assert(ip_allows("10.0.0.1", "10.0.0.1"));
     cr_assert_not(ip_allows("10.0.0.1", "10.0.0.2"));
@@ -120,7 +120,7 @@ Test(znode_acl, unused_auth_ids_take_no_memory_in_the_normalized_acl)
     arena_destroy(arena);
 }
 
-Test(znode_acl, invalid_lists_are_refused)
+Test(znode_acl, empty_acl_or_invalid_id_is_rejected_by_validation)
 {
     struct arena *arena = arena_create(1024);
     const struct zk_acl *fixed;
@@ -320,7 +320,7 @@ Test(znode_acl, acl_is_limited_to_1000_entries)
     arena_destroy(arena);
 }
 
-Test(znode_acl, masking_hides_hashes_and_nothing_else)
+Test(znode_acl, masking_an_acl_hides_only_the_hashes_of_digest_entries)
 {
     struct arena *arena = arena_create(1024);
     struct zk_acl acl[] = {make_acl(1, "digest", "user:hash"),

@@ -307,7 +307,7 @@ Test(znode_apply, large_multi_and_session_close_are_applied_in_steps)
     mem_free(ops);
 }
 
-Test(znode_apply, acl_ids_are_shared_and_reused)
+Test(znode_apply, equal_acls_share_one_table_id_and_freed_ids_are_reused)
 {
     uint32_t ids_max = 0;
 

@@ -212,7 +212,7 @@ static void expect_checkpoint(struct disk *disk, size_t records)
     world_finish(&loaded);
 }
 
-Test(znode_load, a_large_acl_has_one_record_while_it_is_in_use)
+Test(znode_load, a_large_acl_is_checkpointed_as_one_shared_record_until_unused)
 {
     struct disk *disk = disk_create();
 
@@ -253,7 +253,8 @@ static uint64_t large_acls_on_disk(void)
 }
 
 /* The store compares this size with its files to decide when to merge them. */
-Test(znode_load, the_size_includes_copies_of_an_acl_until_they_are_replaced)
+Test(znode_load,
+     tree_size_includes_inline_acl_copies_until_their_znodes_are_rewritten)
 {
     static const char *const paths[] = {"/a", "/b", "/c", "/d"};
     struct disk *disk = disk_create();

@@ -115,7 +115,7 @@ Test(znode_memory, memory_of_deleted_znodes_is_returned_to_the_system)
     world_finish(&world);
 }
 
-Test(znode_memory, a_watch_takes_about_100_bytes_and_its_path)
+Test(znode_memory, a_watch_uses_at_most_120_bytes_plus_its_path_length)
 {
     enum { COUNT = 200000, PATH_LEN = 16 };
     size_t before = in_use();

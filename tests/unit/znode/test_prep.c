@@ -234,7 +234,7 @@ Test(znode_prep, null_data_stays_null)
     cr_assert(data_is(&leader->world, "/n", NULL));
 }
 
-Test(znode_prep, sequence_numbers_count_every_create)
+Test(znode_prep, every_child_create_advances_the_sequence_number)
 {
     cr_assert_eq(ask_create(leader, "/s", 0), ZK_OK);
     cr_assert_eq(ask_create(leader, "/s/plain", 0), ZK_OK);
@@ -378,7 +378,7 @@ Test(znode_prep, no_read_or_unknown_op_becomes_a_txn)
                  ZK_RECONFIG_DISABLED);
 }
 
-Test(znode_prep, oversized_txn_is_rejected_without_pending_changes)
+Test(znode_prep, oversized_txn_is_rejected_and_leaves_no_pending_changes)
 {
     struct client_request parts[2];
     char *data = mem_alloc(2001);
@@ -454,7 +454,8 @@ Test(znode_prep, children_of_a_parent_are_limited)
     cr_assert_eq(ask_create(leader, "/p/d", 0), ZK_OK);
 }
 
-Test(znode_prep, children_of_a_closing_session_do_not_count_toward_the_limit)
+Test(znode_prep,
+     ephemerals_of_a_closing_session_do_not_count_toward_the_child_limit)
 {
     cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);
     leader->context.children_max = 1;

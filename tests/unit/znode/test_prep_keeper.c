@@ -144,7 +144,7 @@ Test(znode_prep_keeper, create_if_not_exists_ignores_acls_of_existing_znodes)
     cr_expect_eq(ask_op(op, "/a", 0), ZK_OK);
 }
 
-Test(znode_prep_keeper, try_remove_fails_only_without_permission)
+Test(znode_prep_keeper, try_remove_reports_no_error_except_a_missing_permission)
 {
     create_children("/a", 1);
     cr_assert_eq(ask_op(ZK_OP_TRY_REMOVE, "/b/c", -1), ZK_OK);
@@ -200,7 +200,8 @@ Test(znode_prep_keeper, a_recursive_delete_sees_changes_in_flight)
     cr_expect_null(find(&leader->world, "/a"));
 }
 
-Test(znode_prep_keeper, a_recursive_delete_does_not_count_unlistable_znodes)
+Test(znode_prep_keeper,
+     a_recursive_delete_does_not_reveal_the_size_of_an_unreadable_subtree)
 {
     create("/a");
     create_children("/a/open", 3);
@@ -218,7 +219,8 @@ Test(znode_prep_keeper, a_recursive_delete_does_not_count_unlistable_znodes)
     cr_expect_eq(remove_all("/a", 9), ZK_OK);
 }
 
-Test(znode_prep_keeper, the_server_limits_the_deletes_of_a_whole_request)
+Test(znode_prep_keeper,
+     the_recursive_delete_limit_applies_to_a_multi_as_a_whole)
 {
     struct client_request ops[] = {make_op(ZK_OP_REMOVE_RECURSIVE, "/a", -1),
                                    make_op(ZK_OP_REMOVE_RECURSIVE, "/b", -1)};
@@ -246,7 +248,7 @@ Test(znode_prep_keeper, an_oversized_recursive_delete_reports_not_empty)
     cr_expect_gt(leader->context.txn_size_max, 500);
 }
 
-Test(znode_prep_keeper, a_multi_may_be_larger_than_any_znode)
+Test(znode_prep_keeper, a_multi_may_exceed_the_size_limit_of_a_single_operation)
 {
     static const uint8_t data[1200];
     struct client_request ops[] = {make_create("/a", 0), make_create("/b", 0)};

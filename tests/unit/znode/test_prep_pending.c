@@ -220,7 +220,8 @@ Test(znode_prep_pending, close_deletes_committed_and_pending_ephemerals)
     cr_assert_null(find(&leader->world, "/a"));
 }
 
-Test(znode_prep_pending, parent_is_not_empty_until_all_owners_have_closed)
+Test(znode_prep_pending,
+     parent_can_be_deleted_once_the_sessions_of_all_its_children_are_closing)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(create_as(7, "/a/seven"), ZK_OK);
@@ -260,7 +261,8 @@ Test(znode_prep_pending, closing_session_cannot_create_ephemerals)
     cr_assert_eq(create_as(0, "/e"), ZK_SESSION_EXPIRED);
 }
 
-Test(znode_prep_pending, close_adds_no_entries_for_committed_ephemerals)
+Test(znode_prep_pending,
+     closing_a_session_adds_no_pending_changes_for_committed_ephemerals)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     for (int i = 0; i < 3000; i++) {

@@ -86,7 +86,8 @@ static void create_ephemeral(const char *path, const char *data)
     cr_assert_eq(ask_one(request), ZK_OK, "%s", path);
 }
 
-Test(znode_prep_quota, a_session_close_in_flight_releases_the_exact_usage)
+Test(znode_prep_quota,
+     a_pending_session_close_releases_exactly_the_quota_of_its_ephemerals)
 {
     make_quota("countHardLimit=5,byteHardLimit=20");
     create_ephemeral("/q/unchanged", "1");
@@ -123,7 +124,8 @@ Test(znode_prep_quota, a_container_deletion_in_flight_releases_the_usage)
     cr_expect_eq(create_many(5), 2);
 }
 
-Test(znode_prep_quota, requests_wait_for_the_close_of_a_large_session)
+Test(znode_prep_quota,
+     requests_wait_while_a_session_with_many_ephemerals_is_closing)
 {
     make_quota("countHardLimit=1001");
     for (size_t i = 0; i < 1000; i++) {
@@ -138,7 +140,8 @@ Test(znode_prep_quota, requests_wait_for_the_close_of_a_large_session)
     cr_expect_eq(create_many(1001), 1000);
 }
 
-Test(znode_prep_quota, requests_wait_for_a_close_that_follows_a_new_quota)
+Test(znode_prep_quota,
+     requests_wait_for_a_session_close_proposed_after_a_pending_quota)
 {
     make("/q", "");
     make("/zookeeper/quota/q", "");
@@ -151,7 +154,8 @@ Test(znode_prep_quota, requests_wait_for_a_close_that_follows_a_new_quota)
     cr_expect(prep_can_accept_request(leader->prep));
 }
 
-Test(znode_prep_quota, requests_wait_for_a_close_that_deletes_a_quota)
+Test(znode_prep_quota,
+     requests_wait_for_a_session_close_that_deletes_an_ephemeral_quota)
 {
     make("/zookeeper/quota/q", "");
     create_ephemeral(LIMITS, "countHardLimit=1");
@@ -256,7 +260,8 @@ Test(znode_prep_quota, requests_wait_for_a_pending_quota_change)
     cr_expect(prep_can_accept_request(leader->prep));
 }
 
-Test(znode_prep_quota, ephemeral_quota_can_vanish_under_pending_writes)
+Test(znode_prep_quota,
+     ephemeral_quota_stops_applying_when_deleted_while_writes_are_pending)
 {
     struct client_request limits = create(LIMITS, "countHardLimit=5");
 

@@ -1,5 +1,6 @@
-/* Tests the rules of restoreZnode that the simulator rarely or never reaches.
- */
+/* Tests the rules of restoreZnode that the simulator rarely or never reaches. A
+ * znode is unfinished while its children are still being restored, and has
+ * temporary ACL entries that allow their creation. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -128,7 +129,8 @@ Test(znode_prep_restore, temporary_acl_entries_grant_only_the_create_permission)
     cr_expect_eq(permissions("/old", alice, 2), 0);
 }
 
-Test(znode_prep_restore, an_anonymous_client_is_identified_by_its_address)
+Test(znode_prep_restore,
+     temporary_acl_entry_of_an_anonymous_client_uses_its_ip_address)
 {
     const struct zk_auth elsewhere = make_auth("ip", "10.0.0.2");
 
@@ -139,7 +141,7 @@ Test(znode_prep_restore, an_anonymous_client_is_identified_by_its_address)
 }
 
 /* An empty ACL would allow everything. */
-Test(znode_prep_restore, an_acl_never_becomes_empty)
+Test(znode_prep_restore, restoring_a_znode_never_leaves_its_acl_empty)
 {
     const struct zk_acl temporary =
         make_acl(ZK_PERM_UNFINISHED | ZK_PERM_CREATE, "digest", "alice:hash");
@@ -204,7 +206,8 @@ Test(znode_prep_restore, a_subtree_acl_hides_the_sequence_counter)
     cr_expect_eq(raise_counter("/a", 8), ZK_NO_AUTH);
 }
 
-Test(znode_prep_restore, an_acl_is_no_larger_than_set_acl_allows)
+Test(znode_prep_restore,
+     restored_acl_has_the_same_size_limit_as_a_set_acl_request)
 {
     static char long_id[1200];
     const struct zk_acl own = make_acl(ZK_PERM_ALL, "auth", "");

@@ -216,7 +216,8 @@ Test(znode_replay, fuzzy_snapshot_plus_log_reproduces_the_exact_tree)
 }
 
 /* ZooKeeper 3.3 did not log the parent's counter. */
-Test(znode_replay, create_without_a_parent_counter_increments_it_by_one)
+Test(znode_replay,
+     create_txn_without_the_parents_sequence_counter_increments_it_by_one)
 {
     struct world world;
     struct txn txn;

@@ -79,7 +79,8 @@ Test(znode_tree, lookup_finds_only_existing_paths)
         slice_equal_text(znode_path(find(&world, "/"), world.arena), "/"));
 }
 
-Test(znode_tree, data_and_size_accounting_stay_correct_when_resized)
+Test(znode_tree,
+     resizing_znode_data_keeps_the_data_and_the_size_accounting_correct)
 {
     static const size_t sizes[] = {0,    1,    11,   12,      13,  14,  100,
                                    1023, 1024, 1025, 1000000, 0,   200, 2000,
@@ -119,7 +120,7 @@ Test(znode_tree, data_and_size_accounting_stay_correct_when_resized)
     mem_free(bytes);
 }
 
-Test(znode_tree, walks_children_and_descendants_each_once)
+Test(znode_tree, iteration_visits_each_child_or_descendant_exactly_once)
 {
     char path[64];
     size_t children = 0;
