@@ -58,7 +58,7 @@ Test(client_error_codes, header_and_library_versions_match)
 #endif
 }
 
-Test(client_error_codes, states_and_events_have_texts)
+Test(client_error_codes, states_and_event_types_have_printable_names)
 {
     cr_assert_str_eq(corral_state_text(CORRAL_STATE_LOST), "lost");
     cr_assert_str_eq(corral_state_text((enum corral_state)77), "unknown");

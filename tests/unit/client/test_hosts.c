@@ -155,7 +155,7 @@ Test(hosts, invalid_connect_strings_are_rejected_with_a_reason)
     refused("a:1/\x01", "the chroot is not a valid znode path");
 }
 
-Test(hosts, a_name_has_at_most_255_bytes)
+Test(hosts, host_name_longer_than_255_bytes_is_rejected)
 {
     char text[300];
 

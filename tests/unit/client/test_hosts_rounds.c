@@ -1,4 +1,5 @@
-/* Tests of the order in which a client tries its servers. */
+/* Tests the order in which a client tries its servers. A round is one pass over
+ * all of their addresses. */
 #include <criterion/criterion.h>
 
 #include <arpa/inet.h>
@@ -56,7 +57,7 @@ static void end_round(struct hosts *hosts)
     }
 }
 
-Test(hosts_rounds, keep_order_tries_addresses_in_the_given_order)
+Test(hosts_rounds, keep_order_option_disables_shuffling_of_addresses)
 {
     struct hosts *hosts = made(true, 7);
 
@@ -147,7 +148,7 @@ Test(hosts_rounds, last_connected_server_is_tried_last_with_keep_order)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, previous_server_may_be_missing_from_the_next_round)
+Test(hosts_rounds, previous_server_is_not_tried_if_it_is_no_longer_in_the_list)
 {
     struct hosts *hosts = made(true, 7);
 
@@ -256,7 +257,7 @@ Test(hosts_rounds, jitter_spreads_out_reconnecting_clients)
     }
 }
 
-Test(hosts_rounds, contains_compares_only_the_address_and_port)
+Test(hosts_rounds, hosts_contains_compares_only_the_address_and_port)
 {
     struct hosts *hosts = made(false, 7);
     struct host_address inside = address(2), outside = address(9);

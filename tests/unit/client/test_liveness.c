@@ -1,4 +1,5 @@
-/* Tests which replies prove that a session with ephemeral znodes is alive. */
+/* Tests which replies prove that a session with ephemeral znodes is alive. A
+ * confirmation is a server's message that the session is still open. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
@@ -59,7 +60,7 @@ Test(liveness, confirmation_is_dated_from_when_its_ping_was_sent)
     cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), 4000);
 }
 
-Test(liveness, an_unrequested_confirmation_allows_for_a_fast_server_clock)
+Test(liveness, unrequested_confirmation_is_backdated_to_allow_for_clock_drift)
 {
     cr_assert_eq(confirm(10, false, 500), 0, "there is no reference point");
     ask(1000);
@@ -68,7 +69,7 @@ Test(liveness, an_unrequested_confirmation_allows_for_a_fast_server_clock)
     cr_assert_eq(confirm(900000, false, 9500), 9500);
 }
 
-Test(liveness, delayed_ping_does_not_replace_the_clock_reference)
+Test(liveness, slow_ping_reply_is_dated_from_an_earlier_faster_round_trip)
 {
     ask(1000);
     confirm(0, true, 1010);
@@ -97,7 +98,7 @@ Test(liveness, server_without_confirmations_is_checked_with_syncs)
     cr_assert_eq(ask(5000), ZK_OP_SYNC);
 }
 
-Test(liveness, the_server_can_only_lower_the_timeout)
+Test(liveness, confirmation_can_lower_the_session_timeout_but_not_raise_it)
 {
     receive(&(struct zk_confirmation){1, 2 * TIMEOUT_MS, false}, 1000);
     receive(&(struct zk_confirmation){1, 0, false}, 1000);
@@ -107,7 +108,7 @@ Test(liveness, the_server_can_only_lower_the_timeout)
 }
 
 /* Plays a server that is cut off from its leader, and answers all reads. */
-Test(liveness, reads_do_not_keep_the_owner_of_an_ephemeral_znode_alive)
+Test(liveness, session_with_an_ephemeral_is_lost_if_only_reads_are_answered)
 {
     struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
     struct client_request request;

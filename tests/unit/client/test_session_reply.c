@@ -43,7 +43,8 @@ static void search(struct fake *fake, struct call *call)
                  CORRAL_OK);
 }
 
-Test(client_reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
+Test(client_reply,
+     extensions_that_the_server_lacks_fail_locally_in_request_order)
 {
     const struct corral_stat stat = {0};
     const struct corral_op check = {.type = CORRAL_OP_CHECK_STAT,
@@ -373,7 +374,8 @@ Test(client_reply, unexpected_events_and_ping_replies_are_ignored)
 }
 
 /* One request has been sent, and the other is still in the inbox. */
-Test(client_reply, close_fails_pending_requests_with_closing)
+Test(client_reply,
+     pending_requests_fail_with_a_closing_error_when_the_client_closes)
 {
     struct fake fake;
     struct call on_wire = {.count = 0}, in_inbox = {.count = 0};

@@ -493,7 +493,7 @@ static void call_and_dawdle(void *arg, const struct corral_result *result)
 
 /* One step starts a round of lookups and runs a slow callback. The lookups
  * finish before the step does, and nothing would signal their result again. */
-Test(client_timing, lookup_that_finishes_during_a_callback_wakes_the_client)
+Test(client_timing, dns_lookup_that_finishes_during_a_callback_wakes_the_client)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -550,7 +550,8 @@ Test(client_timing, request_waits_for_a_connection_for_one_session_timeout)
     fake_finish(&fake);
 }
 
-Test(client_timing, fail_fast_request_fails_with_the_connection_attempt)
+Test(client_timing,
+     fail_fast_option_fails_a_request_when_the_connection_attempt_fails)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -692,7 +693,7 @@ static void keep_reason(void *arg, const struct corral_result *result)
 }
 
 /* Corral's servers report their limit, whereas Apache's disconnect. */
-Test(client_timing, a_request_over_the_servers_limit_has_a_reason)
+Test(client_timing, errors_caused_by_a_server_size_limit_name_that_limit)
 {
     struct fake fake;
     static const char data[1100000];

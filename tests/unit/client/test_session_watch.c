@@ -101,7 +101,7 @@ static void get_fails(int32_t code)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, is_not_set_by_a_request_that_failed)
+Test(watch, failed_get_data_sets_no_watch)
 {
     get_fails(ZK_NO_NODE);
     get_fails(ZK_NO_AUTH);
@@ -147,7 +147,7 @@ Test(watch, watch_is_released_if_its_request_fails_with_connection_loss)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, watch_of_an_invalid_call_is_not_released)
+Test(watch, call_with_bad_arguments_does_not_run_the_watchs_release_callback)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -282,7 +282,7 @@ Test(watch, persistent_watches_are_restored_with_set_watches2)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, no_watch_reset_releases_watches_on_disconnect)
+Test(watch, watches_are_released_on_disconnect_with_the_no_watch_reset_option)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};

@@ -170,7 +170,8 @@ Test(change_feed_subscriber,
 
 /* The earlier server may have omitted events because of an ACL change that this
  * server has not applied yet, even though this server has reached the id. */
-Test(change_feed_subscriber, a_server_catches_up_before_a_cursor_is_used)
+Test(change_feed_subscriber,
+     subscriber_sends_a_sync_before_resuming_from_a_cursor)
 {
     struct fixture fixture;
 

@@ -36,7 +36,7 @@ static void check_order(void *arg)
     fired++;
 }
 
-Test(timers, fire_by_deadline_and_then_in_starting_order)
+Test(timers, timers_fire_in_deadline_order_and_ties_fire_in_start_order)
 {
     struct prng prng;
     size_t stopped = 0;

@@ -201,7 +201,7 @@ Test(watches, watches_with_different_callbacks_or_arguments_are_distinct)
     watches_destroy(watches);
 }
 
-Test(watches, watcher_of_several_kinds_fires_once_and_is_released_per_kind)
+Test(watches, watcher_with_several_kinds_of_watch_is_called_once_per_event)
 {
     struct watches *watches = made();
 
@@ -269,7 +269,7 @@ Test(watches, only_watches_that_opted_in_receive_session_events)
     watches_destroy(watches);
 }
 
-Test(watches, merged_duplicate_can_enable_session_events)
+Test(watches, adding_a_watch_again_can_enable_its_session_events)
 {
     struct watches *watches = made();
     struct corral_watch asks = watch(a);

@@ -85,7 +85,7 @@ static void take(struct watches *watches, int kind, char *name)
                    name == NULL ? NULL : &one, CORRAL_STATE_CONNECTED, "/seen");
 }
 
-Test(watches_remove, has_matching_filters_by_kind_path_and_watcher)
+Test(watches_remove, watch_lookup_matches_on_kind_path_and_watcher)
 {
     struct watches *watches = made();
 
@@ -102,7 +102,7 @@ Test(watches_remove, has_matching_filters_by_kind_path_and_watcher)
     watches_destroy(watches);
 }
 
-Test(watches_remove, others_remain_reports_watches_that_would_be_left)
+Test(watches_remove, table_reports_whether_a_removal_would_leave_other_watches)
 {
     struct watches *watches = made();
 
@@ -147,7 +147,8 @@ Test(watches_remove, removing_data_watches_includes_exists_watches)
     watches_destroy(watches);
 }
 
-Test(watches_remove, removing_any_kind_removes_all_watches_of_the_path)
+Test(watches_remove,
+     removal_with_watcher_type_any_removes_all_watches_of_the_path)
 {
     struct watches *watches = made();
 

@@ -50,7 +50,7 @@ Test(container_images, volumes_select_the_image_if_variables_are_ambiguous)
     expect_dir(all, IMAGE_OFFICIAL, IMAGE_BITNAMI, BITNAMI);
 }
 
-Test(container_images, volume_is_ignored_if_its_image_could_not_start)
+Test(container_images, confluent_volume_is_ignored_without_confluent_variables)
 {
     expect_dir("ZOO_MY_ID=1", IMAGE_CONFLUENT, IMAGE_NONE, OFFICIAL);
 }

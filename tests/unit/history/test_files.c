@@ -1,4 +1,5 @@
-/* Tests history chapters and their limits, corrupt files, and redaction. */
+/* Tests history chapters and their limits, corrupt files, and redaction. A
+ * chapter consists of a base snapshot and the log segments that follow it. */
 #include <glob.h>
 #include <linux/capability.h>
 #include <stdio.h>
@@ -54,7 +55,7 @@ Test(history_files, finished_segments_can_be_indexed_in_advance)
     expect_text(state_of("/a", 1), "/a=first");
 }
 
-Test(history_files, snapshot_sync_keeps_the_old_log_as_far_as_it_was_applied)
+Test(history_files, snapshot_sync_keeps_only_the_applied_part_of_the_old_log)
 {
     change("create /a 1");
     change("set /a 2");
@@ -344,7 +345,8 @@ Test(history_files, missing_log_segment_is_reported_as_a_gap)
     cr_expect(logged("event=history_gap"));
 }
 
-Test(history_files, previous_chapter_replaces_one_whose_snapshot_is_missing)
+Test(history_files,
+     chapter_with_a_missing_snapshot_is_merged_into_the_previous_chapter)
 {
     change("create /a 1");
     begin_chapter();
@@ -374,7 +376,7 @@ Test(history_files, a_chapter_begins_when_a_segment_cannot_be_kept)
                  buf_text(&past.text));
 }
 
-Test(history_files, a_chapter_begins_after_a_release_that_kept_no_segments)
+Test(history_files, running_a_release_that_keeps_no_log_segments_leaves_a_gap)
 {
     atomic_store(&store_chapters(past.store)->on, false);
     lose_segments();
@@ -551,7 +553,8 @@ Test(history_files, unreadable_log_from_before_a_snapshot_sync_is_kept)
     expect_text(state_of("/a", 3), "unknown");
 }
 
-Test(history_files, a_value_that_cannot_be_read_is_not_reported_as_lost)
+Test(history_files,
+     value_in_a_temporarily_unreadable_segment_is_not_reported_as_lost)
 {
     retain_first_value();
     settle();
@@ -655,7 +658,8 @@ Test(history_files, redactions_apply_once_their_file_is_readable_again)
     expect_text(state_of("/key", 1), "/key forgotten");
 }
 
-Test(history_files, redaction_for_another_ensemble_or_at_start_is_rejected)
+Test(history_files,
+     redaction_with_a_wrong_ensemble_id_or_the_start_keyword_is_rejected)
 {
     struct zk_history_request request = about(ZK_HISTORY_FORGET, "/a", 1);
 
@@ -693,7 +697,8 @@ static size_t redactions_file_size(void)
     return (size_t)st.st_size;
 }
 
-Test(history_files, redactions_are_unlimited_and_are_removed_when_not_needed)
+Test(history_files,
+     thousands_of_redactions_are_accepted_and_pruned_once_obsolete)
 {
     change("create /erased hunter2; create /s; create /s/live hunter3; "
            "create /b");

@@ -113,7 +113,8 @@ Test(history_on_demand, the_number_of_path_indexes_is_limited)
     expect_text(files("history/*/index*"), "history/1/index");
 }
 
-Test(history_on_demand, a_path_index_is_reopened_and_is_deleted_at_exit)
+Test(history_on_demand,
+     a_path_index_is_reused_by_later_queries_and_deleted_at_exit)
 {
     change("create /a 1");
     change("create /b 1");
@@ -147,7 +148,7 @@ Test(history_on_demand, newer_changes_do_not_wait_for_an_older_chapter)
     expect_text(history_last_progress(past.history).text, "");
 }
 
-Test(history_on_demand, the_progress_counts_the_operations_of_multis)
+Test(history_on_demand, indexing_progress_counts_each_operation_of_a_multi)
 {
     change("create /a");
     change("create /b");
@@ -163,7 +164,8 @@ Test(history_on_demand, the_progress_counts_the_operations_of_multis)
                 "indexing history chapter 2 of 2 (20%)");
 }
 
-Test(history_on_demand, a_partial_page_has_no_entry_whose_author_is_pending)
+Test(history_on_demand,
+     entries_are_withheld_until_their_author_has_been_indexed)
 {
     past.administers = true;
     past.who = "host";
@@ -233,7 +235,8 @@ Test(history_on_demand, indexing_for_the_first_query_deletes_no_history)
     cr_expect_eq(status().chapters[0].first, before.chapters[0].first);
 }
 
-Test(history_on_demand, long_paths_do_not_reserve_too_much_space)
+Test(history_on_demand,
+     index_space_reserved_for_long_paths_does_not_evict_history)
 {
     char path[202];
 
@@ -291,14 +294,16 @@ static const char *continue_with_other_index(bool begin_with_full_index)
     return ask_all(request);
 }
 
-Test(history_on_demand, a_cursor_inside_a_multi_is_valid_in_both_indexes)
+Test(history_on_demand,
+     a_cursor_inside_a_multi_works_in_the_path_and_full_indexes)
 {
     change("create /b; set /b 1; create /a 1; set /a 2; set /a 3");
     expect_text(continue_with_other_index(false), "set /a=2@1, created /a=1@1");
     expect_text(continue_with_other_index(true), "set /a=2@1, created /a=1@1");
 }
 
-Test(history_on_demand, a_cursor_after_an_expiry_is_valid_in_both_indexes)
+Test(history_on_demand,
+     a_cursor_after_a_session_expiry_works_in_the_path_and_full_indexes)
 {
     change("ephemeral /0");
     change("ephemeral /a 1");

@@ -240,7 +240,8 @@ static void change_under_wrong_clock(int64_t offset_ms)
     past.time_ms -= offset_ms;
 }
 
-Test(history_query, a_corrected_clock_does_not_affect_other_times)
+Test(history_query,
+     times_before_and_after_a_temporary_clock_jump_resolve_correctly)
 {
     change("create /a 1010");
     change_under_wrong_clock(900);
@@ -305,7 +306,8 @@ Test(history_query, since_filter_uses_the_first_occurrence_of_the_time)
     expect_text(ask(request), "set /a@3, set /a@2");
 }
 
-Test(history_query, time_resolves_if_the_history_starts_in_a_clock_jump)
+Test(history_query,
+     query_by_time_works_if_the_history_starts_during_a_clock_jump)
 {
     past.options.days_max = 4;
     past_reopen(NULL);
@@ -354,7 +356,8 @@ Test(history_query, log_can_be_filtered_by_zxid_time_and_deletion)
     expect_text(ask(request), "deleted /a@2");
 }
 
-Test(history_query, session_author_applies_only_within_its_zxid_window)
+Test(history_query,
+     changes_inherit_their_sessions_author_only_within_a_range_of_zxids)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);

@@ -94,7 +94,8 @@ Test(history_access, children_of_an_unreadable_znode_are_hidden_from_the_log)
     expect_text(log_of("/p/name"), "set /p/name=2@3, created /p/name=1@1");
 }
 
-Test(history_access, a_page_cannot_start_below_an_unreadable_znode)
+Test(history_access,
+     a_page_cursor_does_not_expose_children_of_an_unreadable_znode)
 {
     struct zk_history_request request = about(ZK_HISTORY_STATE, "/", 1);
 

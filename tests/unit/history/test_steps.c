@@ -195,7 +195,8 @@ Test(history_steps, state_query_checks_each_ancestors_subtree_acl_once)
     buf_deinit(&path);
 }
 
-Test(history_steps, a_subtree_acl_applies_after_a_path_with_the_same_prefix)
+Test(history_steps,
+     a_subtree_acl_is_enforced_after_visiting_a_similarly_named_sibling)
 {
     change("create /t; create /t/a; create /t/a/x; create /t/ab open");
     change("create /t/abc secret; create " FENCES_PATH);
@@ -204,7 +205,8 @@ Test(history_steps, a_subtree_acl_applies_after_a_path_with_the_same_prefix)
                 "/t, /t/a, /t/a/x, /t/ab=open, /t/abc closed");
 }
 
-Test(history_steps, a_session_with_long_paths_is_indexed_in_pieces)
+Test(history_steps,
+     session_close_with_very_long_ephemeral_paths_is_fully_indexed)
 {
     enum { COUNT = 60, NAME_LEN = 100000 };
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", COUNT);

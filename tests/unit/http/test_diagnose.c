@@ -245,7 +245,8 @@ Test(server_diagnosis, slow_disk_and_frequent_elections_cause_warnings)
 
 /* Packaged servers are being joined into an ensemble, and one already has
  * data. */
-Test(server_diagnosis, only_the_server_with_data_is_advised_to_use_new_ensemble)
+Test(server_diagnosis,
+     new_ensemble_option_is_recommended_only_for_the_server_with_data)
 {
     static const char lost[] =
         "waits\ttoo many voters have lost their data: "

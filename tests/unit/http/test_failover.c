@@ -55,7 +55,8 @@ Test(fault_tolerance, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
     }
 }
 
-Test(fault_tolerance, the_leader_counts_voters_that_did_not_reply)
+Test(fault_tolerance,
+     voters_that_did_not_reply_count_as_up_if_the_leader_sees_them)
 {
     struct failover verdict = ASSESS(LEADER_OF_3, NULL, NULL);
 
@@ -111,7 +112,8 @@ Test(fault_tolerance, missing_link_to_a_stopped_voter_is_not_a_problem)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(fault_tolerance, missing_links_of_older_servers_are_inferred_from_a_count)
+Test(fault_tolerance,
+     missing_links_are_inferred_from_members_absent_on_older_releases)
 {
     const char *replies[] = {"members_absent\t0\n", "members_absent\t1\n",
                              "members_absent\t1\n"};

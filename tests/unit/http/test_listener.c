@@ -207,7 +207,7 @@ Test(http_listener, keep_alive_and_pipelined_requests_are_answered_in_order)
     cr_expect_str_eq(strstr(answer, "\r\n\r\n"), "\r\n\r\n");
 }
 
-Test(http_listener, new_requests_do_not_wait_for_the_work_of_others)
+Test(http_listener, new_request_is_answered_while_a_long_request_is_in_progress)
 {
     int busy = talk_connect(http), fd;
 
@@ -369,7 +369,8 @@ Test(http_listener, large_stream_is_delivered_completely_with_backpressure)
     cr_expect_eq(body[strlen(body) - 1], 'a' + 199 % 26);
 }
 
-Test(http_listener, stop_disconnects_unanswered_requests)
+Test(http_listener,
+     stopping_the_listener_closes_connections_with_unanswered_requests)
 {
     int fd = talk_connect(http);
 
@@ -381,7 +382,7 @@ Test(http_listener, stop_disconnects_unanswered_requests)
     cr_expect_str_eq(talk_read_all(fd), "");
 }
 
-Test(http_listener, open_reports_that_the_address_is_in_use)
+Test(http_listener, opening_a_listener_reports_that_the_address_is_in_use)
 {
     struct http_settings settings = {.address = "127.0.0.1",
                                      .port = http_port(http)};
@@ -393,8 +394,8 @@ Test(http_listener, open_reports_that_the_address_is_in_use)
     buf_deinit(&why);
 }
 
-Test(http_limits, oldest_idle_connection_is_evicted, .fini = teardown,
-     .timeout = 60)
+Test(http_limits, oldest_idle_connection_is_evicted_at_the_connection_limit,
+     .fini = teardown, .timeout = 60)
 {
     int idle[2], fd;
 
@@ -412,8 +413,8 @@ Test(http_limits, oldest_idle_connection_is_evicted, .fini = teardown,
 }
 
 /* A new client arrives while the only connection is waiting for its handler. */
-Test(http_limits, answered_connection_is_evicted, .fini = teardown,
-     .timeout = 60)
+Test(http_limits, busy_connection_is_evicted_only_after_its_response_is_sent,
+     .fini = teardown, .timeout = 60)
 {
     int busy, fd;
 
@@ -443,8 +444,9 @@ static void expect_closed(int fd)
               errno);
 }
 
-Test(http_limits, incomplete_request_is_evicted, .fini = teardown,
-     .timeout = 60)
+Test(http_limits,
+     connection_with_an_incomplete_request_is_evicted_for_a_new_client,
+     .fini = teardown, .timeout = 60)
 {
     static const char *const parts[] = {"GET / HTTP/1.1\r\nHo",
                                         "PUT / HTTP/1.1\r\n" HOST
@@ -460,8 +462,8 @@ Test(http_limits, incomplete_request_is_evicted, .fini = teardown,
     }
 }
 
-Test(http_limits, streams_get_half_of_the_slots, .fini = teardown,
-     .timeout = 60)
+Test(http_limits, streams_are_limited_to_half_of_the_connection_limit,
+     .fini = teardown, .timeout = 60)
 {
     int fds[3];
 

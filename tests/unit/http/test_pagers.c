@@ -16,7 +16,7 @@ Test(history_pager, later_pages_must_come_from_the_same_ensemble)
     cr_expect_null(pager.options.next);
 }
 
-Test(history_pager, znode_outside_the_subtree_ends_the_query)
+Test(history_pager, page_with_a_znode_outside_the_queried_subtree_is_an_error)
 {
     const struct corral_entry entries[] = {{.path = "/app/a"},
                                            {.path = "/apple"}};

@@ -129,7 +129,7 @@ Test(blocking_io, times_out_if_the_peer_is_silent)
         ERR_BUSY);
 }
 
-Test(blocking_io, can_be_cancelled)
+Test(blocking_io, blocking_operation_can_be_cancelled)
 {
     struct wait_limit limit = {.timeout_ms = -1, .stop_fd = eventfd(1, 0)};
     uint8_t byte;

@@ -23,7 +23,7 @@ static bool has_option(int fd, int level, int name)
     return value != 0;
 }
 
-Test(socket, has_only_the_requested_options)
+Test(socket, new_socket_has_only_the_requested_options)
 {
     for (unsigned options = 0; options <= (SOCKET_NO_DELAY | SOCKET_KEEP_ALIVE);
          options++) {
@@ -64,7 +64,7 @@ Test(socket, a_wildcard_listener_accepts_ipv4)
     (void)close(listener);
 }
 
-Test(socket, ipv6_only_follows_the_option)
+Test(socket, listener_is_ipv6_only_exactly_when_requested)
 {
     /* Linux forces IPV6_V6ONLY on for a specific address such as ::1. */
     const struct sockaddr_in6 any = {.sin6_family = AF_INET6};

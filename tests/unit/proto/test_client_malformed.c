@@ -278,7 +278,8 @@ Test(proto_client_malformed, reads_in_a_multi_keep_their_watch_flags)
     cr_assert(request.multi.ops[1].path_watch.watch);
 }
 
-Test(proto_client_malformed, a_failed_read_is_decoded_in_both_encodings)
+Test(proto_client_malformed,
+     multi_read_error_is_decoded_under_the_read_or_the_error_opcode)
 {
     struct client_reply reply;
     struct slice frame =
@@ -333,7 +334,8 @@ Test(proto_client_malformed, the_operations_of_a_multi_read_are_limited)
     }
 }
 
-Test(proto_client_malformed, a_long_multi_is_decoded_with_little_spare_memory)
+Test(proto_client_malformed,
+     decoding_a_long_multi_has_less_than_50_percent_memory_overhead)
 {
     const size_t count = 33000;
     struct client_request request;

@@ -10,7 +10,7 @@ Test(proto_client_op, every_operation_is_found_by_its_number)
     }
 }
 
-Test(proto_client_op, no_other_number_is_an_operation)
+Test(proto_client_op, lookup_of_an_undefined_opcode_finds_nothing)
 {
     static const int32_t unknown[] = {INT32_MIN, -100,    -13,      -9, -2,
                                       10,        23,      24,       99, 108,

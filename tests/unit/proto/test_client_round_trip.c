@@ -93,7 +93,7 @@ Test(proto_client_round_trip, samples_cover_every_client_operation)
     }
 }
 
-Test(proto_client_round_trip, only_a_multi_has_a_body_after_an_error)
+Test(proto_client_round_trip, error_replies_have_no_body_except_for_a_multi)
 {
     for (size_t i = 0; i < client_sample_replies_count; i++) {
         struct client_reply reply = client_sample_replies[i];

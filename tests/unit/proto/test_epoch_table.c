@@ -42,7 +42,7 @@ Test(proto_epoch_table, a_zxid_is_reported_as_lost_only_if_the_table_proves_it)
     cr_expect_not(excludes(7, 1, 77));
 }
 
-Test(proto_epoch_table, tag_lookup_finds_only_zxids_that_the_table_covers)
+Test(proto_epoch_table, epoch_tag_is_found_only_for_zxids_that_the_table_covers)
 {
     struct slice entries = epoch_table_bytes(&table);
 
@@ -93,7 +93,7 @@ Test(proto_epoch_table, a_full_table_evicts_its_oldest_epoch)
     cr_expect(excludes(6, 3, 0));
 }
 
-Test(proto_epoch_table, entries_of_another_checkpoint_are_ignored)
+Test(proto_epoch_table, table_saved_at_a_different_zxid_loads_as_empty)
 {
     struct slice entries = epoch_table_bytes(&table);
     struct epoch_table loaded;

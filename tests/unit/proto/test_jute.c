@@ -22,7 +22,7 @@ Test(proto_jute, numbers_are_big_endian_and_signed)
     cr_assert_eq(reader.left.len, 0);
 }
 
-Test(proto_jute, null_is_not_empty)
+Test(proto_jute, null_and_empty_buffers_are_distinct)
 {
     struct jute_reader reader;
     struct slice null, empty;

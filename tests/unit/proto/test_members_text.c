@@ -112,7 +112,7 @@ Test(proto_members_text, servers_with_the_same_host_and_port_conflict)
         members_address_conflicts(&any, &(struct member_list){&any_too, 1}));
 }
 
-Test(proto_members_text, lists_stay_sorted)
+Test(proto_members_text, member_list_stays_sorted_by_server_id)
 {
     struct member two = member_of("2=b:1:2"), one = member_of("1=a:1:2");
     struct member moved = member_of("2=c:1:2");
@@ -158,7 +158,8 @@ Test(proto_members_text, wildcard_host_is_replaced_with_a_reachable_host)
     expect_host("", 1, "a", "");
 }
 
-Test(proto_members_text, local_address_is_unreachable_in_a_multi_host_config)
+Test(proto_members_text,
+     local_address_is_reported_as_unreachable_in_a_multi_host_config)
 {
     static const struct {
         const char *text;

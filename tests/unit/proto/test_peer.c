@@ -107,7 +107,7 @@ Test(proto_peer, every_message_type_round_trips)
 #undef X
 }
 
-Test(proto_peer, payloads_outlive_the_frame)
+Test(proto_peer, decoded_payloads_do_not_reference_the_frame_buffer)
 {
     struct peer_msg msg, again;
 
@@ -474,7 +474,7 @@ Test(proto_peer, payload_count_must_suit_the_message_type)
                  ERR_MALFORMED);
 }
 
-Test(proto_peer, payloads_must_be_in_the_frame)
+Test(proto_peer, payload_size_beyond_the_frame_is_malformed)
 {
     /* The header declares a missing payload of 1 or 2^32 - 1 bytes. */
     cr_assert_eq(decode_head(SLICE_LITERAL(HEAD("\x0d") "\x22\x01\x01")),
@@ -505,7 +505,7 @@ static int decode_lists(uint8_t type, uint8_t len)
     return decode();
 }
 
-Test(proto_peer, reclaim_or_status_with_a_partial_entry_is_malformed)
+Test(proto_peer, reclaim_and_status_messages_with_a_partial_entry_are_malformed)
 {
     for (uint8_t len = 0; len <= 100; len++) {
         cr_assert_eq(decode_lists(PEER_RECLAIM, len),
@@ -540,7 +540,7 @@ Test(proto_peer, status_entry_size_depends_on_the_owned_flag)
 }
 
 /* The limit is needed because the receiver looks up all entries in one step. */
-Test(proto_peer, reclaim_or_status_with_too_many_entries_is_rejected)
+Test(proto_peer, reclaim_and_status_messages_with_too_many_entries_are_rejected)
 {
     static const struct {
         struct peer_msg msg;
@@ -587,7 +587,7 @@ Test(proto_peer, reclaim_or_status_with_too_many_entries_is_rejected)
     }
 }
 
-Test(proto_peer, refusal_validates_the_multi_op_index_and_count)
+Test(proto_peer, refusal_message_with_a_bad_multi_op_index_or_count_is_rejected)
 {
     struct peer_msg msg = {.type = PEER_REFUSED};
 

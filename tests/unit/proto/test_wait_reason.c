@@ -67,7 +67,7 @@ Test(wait_reason, messages_of_older_releases_round_trip)
 }
 
 /* Tools treat the first "server." in a reply to hlth as the membership. */
-Test(wait_reason, messages_do_not_resemble_membership_lines)
+Test(wait_reason, wait_messages_cannot_be_mistaken_for_server_config_lines)
 {
     for (size_t i = 0; i < ARRAY_SIZE(released); i++) {
         struct wait_reason reason;

@@ -26,7 +26,7 @@ static bool is_own(const char *line, const char *program)
     return ends_with(line, end) && line[0] != '@';
 }
 
-Test(process_identity, names_the_process_and_its_program)
+Test(process_identity, description_identifies_the_process_and_its_program)
 {
     char *own = recipe_describe_process(NULL);
     char *other = recipe_describe_process("/opt/jobs/nightly.sh");

@@ -30,7 +30,8 @@ Test(partition_plan, all_partitions_are_assigned_evenly)
 }
 
 /* A joining member ranks last, whereas a leaving member can have any rank. */
-Test(partition_plan, quotas_never_grow_on_a_join_or_shrink_on_a_leave)
+Test(partition_plan,
+     no_members_partition_count_grows_on_a_join_or_shrinks_on_a_leave)
 {
     for (size_t shares = 1; shares <= SHARES; shares++) {
         for (size_t members = 2; members <= MEMBERS; members++) {

@@ -62,7 +62,7 @@ Test(queue_set, matches_a_model_through_random_changes)
     queue_set_clear(&set);
 }
 
-Test(queue_set, sorts_a_listing_and_skips_other_names)
+Test(queue_set, adding_a_child_list_sorts_queue_entries_and_skips_other_znodes)
 {
     static const char *const names[] = {"entry-100-0000000002", "other",
                                         "entry-050-0000000003", "entry",

@@ -215,7 +215,7 @@ Test(replica_activity, last_hour_has_one_data_point_per_ten_seconds)
 }
 
 /* A pause produces one long data point, which is dropped an hour later. */
-Test(replica_activity, process_pause_is_reported_as_one_long_period)
+Test(replica_activity, process_pause_is_reported_as_one_long_data_point)
 {
     const char *json;
 

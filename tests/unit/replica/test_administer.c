@@ -116,7 +116,8 @@ Test(replica_administer, root_acl_that_anyone_can_change_grants_no_rights)
     }
 }
 
-Test(replica_administer, migration_is_open_unless_admins_are_configured)
+Test(replica_administer,
+     any_client_may_run_a_migration_unless_admins_are_configured)
 {
     serve();
     cr_expect_eq(ask("ip", "", true), ZK_OK);
@@ -127,7 +128,8 @@ Test(replica_administer, migration_is_open_unless_admins_are_configured)
     cr_expect_eq(ask("ip", "", true), ZK_NO_AUTH);
 }
 
-Test(replica_administer, operators_of_other_servers_have_admin_rights)
+Test(replica_administer,
+     operator_credentials_of_another_member_grant_admin_rights)
 {
     struct inspect_credentials who = {.scheme = SLICE_LITERAL("digest"),
                                       .auth = SLICE_LITERAL("super:test")};
@@ -289,12 +291,14 @@ static void end_unapplied_session(bool forwarded)
     peers_finish(&peers);
 }
 
-Test(replica_administer, a_committed_session_can_be_ended_on_the_leader)
+Test(replica_administer,
+     committed_but_unapplied_session_can_be_closed_on_the_leader)
 {
     end_unapplied_session(false);
 }
 
-Test(replica_administer, a_committed_session_can_be_ended_through_a_learner)
+Test(replica_administer,
+     committed_but_unapplied_session_can_be_closed_through_a_learner)
 {
     end_unapplied_session(true);
 }
@@ -330,7 +334,8 @@ static bool unknown_session_waits(const char *administrators, int32_t code)
     return waited;
 }
 
-Test(replica_administer, only_an_administrator_waits_for_an_unknown_session)
+Test(replica_administer,
+     closing_an_unknown_session_waits_for_commits_only_for_an_admin)
 {
     cr_expect(unknown_session_waits("ip:10.0.0.1\n", ZK_NO_NODE));
     cr_expect_not(unknown_session_waits("ip:10.0.0.2\n", ZK_NO_AUTH));
@@ -387,12 +392,14 @@ static void check_wait_is_bounded(bool resume)
     peers_finish(&peers);
 }
 
-Test(replica_administer, ending_an_unknown_session_ignores_later_commits)
+Test(replica_administer,
+     closing_an_unknown_session_does_not_wait_for_later_commits)
 {
     check_wait_is_bounded(false);
 }
 
-Test(replica_administer, resuming_an_unknown_session_ignores_later_commits)
+Test(replica_administer,
+     resuming_an_unknown_session_does_not_wait_for_later_commits)
 {
     check_wait_is_bounded(true);
 }

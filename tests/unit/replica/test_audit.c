@@ -88,7 +88,7 @@ Test(replica_audit, write_with_an_unknown_result_is_logged_as_invoked)
     expect(WHO "operation=delete\tznode=/a\tresult=invoked\n");
 }
 
-Test(replica_audit, members_request_is_logged_as_reconfig)
+Test(replica_audit, membership_change_request_is_logged_as_reconfig)
 {
     struct client_request request = {.op = ZK_OP_MEMBERS};
 
@@ -159,7 +159,7 @@ Test(replica_audit, closing_a_session_logs_its_deleted_ephemerals)
            "znode=/e\tresult=success\n");
 }
 
-Test(replica_audit, a_restored_znode_has_one_line_for_each_effect)
+Test(replica_audit, restoring_a_znode_logs_an_acl_change_on_a_separate_line)
 {
     struct zk_create_ttl_request create = request_create("/a", "", 0).create;
     struct client_request request = {

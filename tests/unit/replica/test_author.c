@@ -97,7 +97,8 @@ Test(replica_author, author_is_recorded_once_per_zxid_window)
     expect(HERE "|-");
 }
 
-Test(replica_author, author_is_recorded_on_the_first_actual_change)
+Test(replica_author,
+     failed_writes_and_check_only_multis_do_not_record_the_author)
 {
     struct client_request check = request_delete("/", -1);
 

@@ -146,7 +146,8 @@ static void send_large_multi(void)
 
 /* Other inputs are handled between the steps, so a crash there must not be
  * attributed to the transaction. */
-Test(replica_budget, applying_zxid_is_cleared_between_steps)
+Test(replica_budget,
+     no_zxid_is_marked_as_being_applied_between_the_steps_of_a_multi)
 {
     static zxid_t applying = 1;
     int interruptions = 0;
@@ -211,7 +212,8 @@ Test(replica_budget, a_multi_may_check_one_large_acl_many_times)
                 ZK_OK);
 }
 
-Test(replica_budget, a_multi_may_not_rewrite_many_large_acls)
+Test(replica_budget,
+     a_multi_that_changes_many_znodes_with_large_acls_is_rejected)
 {
     lead();
     authenticate_often();
@@ -375,7 +377,7 @@ Test(replica_budget, a_large_multi_is_audited_over_several_steps)
         memmem(rig->audit.data, rig->audit.len, "znode=/n9999\t", 13));
 }
 
-Test(replica_budget, forwarded_ids_count_toward_the_limit_of_a_follower)
+Test(replica_budget, auth_ids_count_toward_a_followers_limit_on_forwarded_bytes)
 {
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 1);
@@ -388,7 +390,8 @@ Test(replica_budget, forwarded_ids_count_toward_the_limit_of_a_follower)
                  WAITS_BYTES_MAX + MB);
 }
 
-Test(replica_budget, rejected_rule_changes_are_not_rate_limited)
+Test(replica_budget,
+     rejected_subtree_acl_changes_do_not_count_toward_the_rate_limit)
 {
     lead();
     for (int i = 0; i < 10; i++) {

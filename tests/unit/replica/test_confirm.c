@@ -135,7 +135,7 @@ Test(replica_session_confirmation,
 }
 
 Test(replica_session_confirmation,
-     no_ping_round_if_the_requester_completes_a_quorum)
+     leader_confirms_at_once_if_it_forms_a_quorum_with_the_requester)
 {
     uint64_t session, number;
 
@@ -147,7 +147,7 @@ Test(replica_session_confirmation,
 }
 
 Test(replica_session_confirmation,
-     only_the_owner_of_an_open_session_is_confirmed)
+     leader_confirms_only_an_open_session_on_its_current_connection)
 {
     uint64_t session;
 
@@ -218,7 +218,7 @@ Test(replica_session_confirmation, an_unanswered_confirmation_request_is_resent)
 }
 
 Test(replica_session_confirmation,
-     no_confirmation_is_requested_from_an_older_leader)
+     no_confirmation_is_requested_if_the_leader_runs_an_older_release)
 {
     struct test_client *client;
 
@@ -264,7 +264,7 @@ static int64_t closed_after_ms(int32_t timeout_ms)
 }
 
 Test(replica_session_confirmation,
-     leader_silence_drops_clients_within_a_third_of_timeout)
+     leaderless_server_drops_a_client_within_a_third_of_its_timeout)
 {
     int64_t ms = closed_after_ms(4000);
 
@@ -272,7 +272,7 @@ Test(replica_session_confirmation,
 }
 
 Test(replica_session_confirmation,
-     long_session_disconnects_after_four_leader_timeouts)
+     client_with_a_long_timeout_is_dropped_after_four_leader_timeouts)
 {
     int64_t ms = closed_after_ms(30000);
 

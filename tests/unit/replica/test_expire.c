@@ -257,7 +257,8 @@ Test(replica_expire, session_does_not_expire_while_its_resume_is_pending)
 
 /* A client that reads long replies over a slow network is alive. A client whose
  * input the server has not read may be alive too. */
-Test(replica_expire, drained_output_or_unread_input_keeps_a_session_alive)
+Test(replica_expire,
+     session_stays_alive_while_its_client_reads_or_has_input_waiting)
 {
     struct test_client *client = rig_connect(&rig);
 

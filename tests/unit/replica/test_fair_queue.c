@@ -299,7 +299,8 @@ Test(replica_fair_queue, global_request_limit_does_not_pause_a_quiet_connection)
     cr_assert(!quiet->paused);
 }
 
-Test(replica_fair_queue, answered_connection_resumes_despite_the_global_limit)
+Test(replica_fair_queue,
+     connection_with_no_pending_requests_is_unpaused_at_the_global_limit)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -316,7 +317,7 @@ Test(replica_fair_queue, answered_connection_resumes_despite_the_global_limit)
     cr_assert(!quiet->paused);
 }
 
-Test(replica_fair_queue, a_closed_connection_is_not_resumed)
+Test(replica_fair_queue, a_paused_connection_is_not_unpaused_when_it_closes)
 {
     rig->config.outstanding_max = 10;
     serve();
@@ -568,7 +569,7 @@ Test(replica_fair_queue, a_second_writer_lowers_the_limit_on_writes_in_flight)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
 }
 
-Test(replica_fair_queue, a_reader_that_closes_a_session_is_not_a_writer)
+Test(replica_fair_queue, close_session_does_not_make_a_reader_count_as_a_writer)
 {
     serve();
     begin_reading();

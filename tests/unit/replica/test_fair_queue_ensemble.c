@@ -61,7 +61,8 @@ Test(replica_fair_queue_ensemble, two_remote_identities_enable_fair_queuing)
     cr_assert(!peers.last[PEER_DIGEST].digest.sole_writer);
 }
 
-Test(replica_fair_queue_ensemble, leader_proposes_a_sole_writers_load_in_steps)
+Test(replica_fair_queue_ensemble,
+     leader_proposes_a_burst_from_the_only_writer_in_several_steps)
 {
     uint64_t session;
 
@@ -119,7 +120,8 @@ Test(replica_fair_queue_ensemble,
     cr_assert_eq(peers.last[PEER_STATUS].status.writer, 0);
 }
 
-Test(replica_fair_queue_ensemble, a_learner_allows_a_sole_writer_many_writes)
+Test(replica_fair_queue_ensemble,
+     a_learner_raises_the_in_flight_limit_for_the_only_writer)
 {
     follow();
     receive_digest(true);
@@ -149,7 +151,8 @@ static zxid_t commit_many(int count)
     return last;
 }
 
-Test(replica_fair_queue_ensemble, learner_applies_a_sole_writers_load_in_steps)
+Test(replica_fair_queue_ensemble,
+     learner_applies_a_burst_from_the_only_writer_in_several_steps)
 {
     zxid_t first, last;
 
@@ -196,7 +199,8 @@ Test(replica_fair_queue_ensemble, learner_throttles_writes_if_the_leader_asks)
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
 }
 
-Test(replica_fair_queue_ensemble, an_identity_gets_half_of_a_learners_limit)
+Test(replica_fair_queue_ensemble,
+     one_identity_may_use_only_half_of_a_learners_outstanding_limit)
 {
     rig->config.outstanding_max = 20;
     follow();

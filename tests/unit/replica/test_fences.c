@@ -333,7 +333,8 @@ Test(replica_subtree_acls, subtree_acls_are_enforced_despite_skip_acl)
     cr_expect_eq(code(outsider, request_delete(SHOP, -1)), ZK_NO_AUTH);
 }
 
-Test(replica_subtree_acls, root_acl_grants_no_admin_rights_with_a_subtree_acl)
+Test(replica_subtree_acls,
+     root_acl_grants_no_admin_rights_once_a_subtree_acl_exists)
 {
     struct zk_acl own = entry(ZK_PERM_ALL, "auth", "");
     struct client_request close_root = {
@@ -347,7 +348,8 @@ Test(replica_subtree_acls, root_acl_grants_no_admin_rights_with_a_subtree_acl)
     cr_expect_eq(create(outsider, "/zookeeper/quota/x"), ZK_NO_AUTH);
 }
 
-Test(replica_subtree_acls, subtree_acls_are_unavailable_with_an_older_server)
+Test(replica_subtree_acls,
+     subtree_acls_are_unavailable_while_a_server_runs_an_older_release)
 {
     peers.version = PEER_VERSION_FENCES - 1;
     peers_lead(&peers);
@@ -356,7 +358,8 @@ Test(replica_subtree_acls, subtree_acls_are_unavailable_with_an_older_server)
                  ZK_UNIMPLEMENTED);
 }
 
-Test(replica_subtree_acls, older_server_cannot_join_once_a_subtree_acl_exists)
+Test(replica_subtree_acls,
+     server_of_an_older_release_cannot_join_once_a_subtree_acl_exists)
 {
     struct zk_acl acl = entry(ZK_PERM_ALL, "digest", BOB);
 

@@ -213,7 +213,7 @@ Test(replica_find, skips_a_subtree_that_becomes_unreadable_between_pages)
 
 /* Each page searches only part of the data, and the search text straddles the
  * boundary between two parts. */
-Test(replica_find, searches_large_data_in_parts)
+Test(replica_find, text_search_in_a_large_znode_continues_across_pages)
 {
     enum { SIZE = 100000 };
     struct client_request request = request_find("/n");

@@ -90,7 +90,7 @@ Test(replica_first_children, invalid_requests_are_rejected)
     expect_first(1, 0);
 }
 
-Test(replica_first_children, the_reply_size_limits_the_names)
+Test(replica_first_children, child_list_is_truncated_at_the_reply_size_limit)
 {
     /* The header, the stat and two counts take 92 bytes, and a name takes 9. */
     enum { FITTING = (4096 - 92) / 9 };

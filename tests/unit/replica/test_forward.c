@@ -85,7 +85,7 @@ Test(replica_forward, a_malformed_write_is_rejected_without_forwarding)
     peers_expect_order(&peers, "");
 }
 
-Test(replica_forward, write_too_large_for_an_old_leader_is_not_forwarded)
+Test(replica_forward, write_too_large_for_the_leaders_release_is_not_forwarded)
 {
     static char data[PEER_FRAME_SIZE_OLD + 1];
 
@@ -96,7 +96,8 @@ Test(replica_forward, write_too_large_for_an_old_leader_is_not_forwarded)
 }
 
 /* Request IDs are unique only within the server that assigned them. */
-Test(replica_forward, same_request_id_from_another_server_is_not_matched)
+Test(replica_forward,
+     commit_with_another_servers_request_id_answers_no_local_request)
 {
     struct txn txn;
 
@@ -203,7 +204,8 @@ Test(replica_forward, an_invalid_rejection_closes_the_leader_link)
     }
 }
 
-Test(replica_forward, a_learner_message_from_the_leader_closes_the_link)
+Test(replica_forward,
+     follower_closes_the_link_if_the_leader_sends_a_learner_only_message)
 {
     peers_say(&peers, 3, &(struct peer_msg){.type = PEER_SYNC_REQUEST});
     cr_assert_not(peers.peer[3].up);
@@ -252,7 +254,8 @@ Test(replica_forward, a_sync_waits_until_the_leaders_zxid_is_applied)
     rig_expect(client, "1 sync z3 /\n2 exists z3 v0 c0\n");
 }
 
-Test(replica_forward, a_sync_reply_to_a_write_closes_the_leader_link)
+Test(replica_forward,
+     follower_closes_the_link_if_a_write_is_answered_with_a_sync_reply)
 {
     rig_send(rig, client, request_delete("/x", -1));
     peers_sync_reply(&peers, asked(), z(1));
@@ -260,7 +263,7 @@ Test(replica_forward, a_sync_reply_to_a_write_closes_the_leader_link)
 }
 
 /* The leader can reject a sync, and orders that rejection like any other. */
-Test(replica_forward, a_sync_can_be_refused)
+Test(replica_forward, leaders_rejection_of_a_sync_is_returned_to_the_client)
 {
     rig_send(rig, client, request_path(ZK_OP_SYNC, "/"));
     peers_refuse(&peers,
@@ -339,7 +342,8 @@ Test(replica_forward, close_session_is_forwarded_and_later_writes_are_not)
     cr_assert(client->closed);
 }
 
-Test(replica_forward, check_stat_is_not_forwarded_to_an_older_leader)
+Test(replica_forward,
+     check_stat_is_not_forwarded_if_the_leader_runs_an_older_release)
 {
     const struct client_request part = {.op = ZK_OP_CHECK_STAT,
                                         .check_stat.path = SLICE_LITERAL("/")};

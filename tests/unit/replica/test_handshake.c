@@ -138,7 +138,8 @@ Test(replica_handshake, passwords_are_zookeeper_compatible_if_configured)
     cr_assert_arr_eq(client->password, password, 16);
 }
 
-Test(replica_handshake, derived_passwords_do_not_repeat_after_a_total_loss)
+Test(replica_handshake,
+     zookeeper_style_password_is_invalid_after_all_data_is_lost)
 {
     uint64_t ids[2];
     uint8_t passwords[2][16];

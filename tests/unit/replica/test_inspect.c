@@ -155,7 +155,8 @@ Test(replica_inspect, watches_are_listed_by_connection_and_by_path)
     }
 }
 
-Test(replica_inspect, digest_history_keeps_every_128th_zxid_up_to_1024)
+Test(replica_inspect,
+     digest_history_keeps_1024_digests_at_intervals_of_128_zxids)
 {
     const struct inspect_digest *digests;
 
@@ -181,7 +182,8 @@ Test(replica_inspect, digest_history_keeps_every_128th_zxid_up_to_1024)
                  1023 * 128);
 }
 
-Test(replica_inspect, outstanding_counts_unanswered_requests)
+Test(replica_inspect,
+     outstanding_statistic_is_the_number_of_unanswered_requests)
 {
     rig_send(&rig, client, request_set("/", "", -1));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/", false));

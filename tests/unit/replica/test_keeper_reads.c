@@ -1,4 +1,5 @@
-/* Tests filteredList, listWithData and the extensions of multiRead. */
+/* Tests the read operations that Corral shares with ClickHouse Keeper:
+ * filteredList, listWithData and the extensions of multiRead. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -74,7 +75,8 @@ static void expect_reply_contains(const char *text)
     buf_clear(&reader->text);
 }
 
-Test(replica_keeper_reads, a_filter_selects_children)
+Test(replica_keeper_reads,
+     list_filter_selects_all_ephemeral_or_non_ephemeral_children)
 {
     rig_ask(&rig, writer, request_create("/p/a", "", ZK_PERSISTENT));
     rig_ask(&rig, writer, request_create("/p/e", "", ZK_EPHEMERAL));
@@ -178,7 +180,8 @@ Test(replica_keeper_reads, lists_with_empty_results_count_toward_the_work_limit)
 
 /* Moves the point at which the server starts to measure through every field of
  * the reply, including the header of a list that is then denied. */
-Test(replica_keeper_reads, reply_is_the_same_if_its_size_is_measured_first)
+Test(replica_keeper_reads,
+     measuring_a_reply_before_building_it_does_not_change_its_content)
 {
     struct client_request ops[] = {
         request_watch(ZK_OP_GET_DATA, "/p", true),
@@ -339,7 +342,8 @@ Test(replica_keeper_reads, lists_of_names_in_a_multi_read_have_a_work_limit)
     rig_expect_log(&rig, "request_too_expensive");
 }
 
-Test(replica_keeper_reads, keeper_mode_changes_errors_and_enables_watches)
+Test(replica_keeper_reads,
+     multi_read_sets_watches_and_uses_keeper_errors_only_in_keeper_mode)
 {
     struct client_request ops[] = {
         request_watch(ZK_OP_EXISTS, "/new", true),

@@ -1,5 +1,5 @@
-/* Tests Keeper's write features in an ensemble with several protocol versions.
- */
+/* Tests ClickHouse Keeper's write operations in an ensemble whose servers run
+ * different releases of Corral. */
 #include <criterion/criterion.h>
 
 #include "proto/keeper.h"
@@ -60,7 +60,8 @@ static bool is_forwarded(uint32_t version, struct client_request request)
     return false;
 }
 
-Test(replica_keeper_versions, an_older_leader_receives_no_keeper_write)
+Test(replica_keeper_versions,
+     clickhouse_keeper_writes_are_not_sent_to_an_older_release_leader)
 {
     for (int op = ZK_OP_CHECK_NOT_EXISTS; op <= ZK_OP_TRY_REMOVE; op++) {
         struct client_request request;
@@ -78,7 +79,8 @@ Test(replica_keeper_versions, an_older_leader_receives_no_keeper_write)
     }
 }
 
-Test(replica_keeper_versions, an_older_leader_receives_no_multi_above_its_limit)
+Test(replica_keeper_versions,
+     multi_above_the_limit_of_the_leaders_release_is_not_forwarded)
 {
     struct client_request multi =
         request_multi(ZK_OP_MULTI, ops, ZK_MULTI_PARTS_MAX);
@@ -89,7 +91,8 @@ Test(replica_keeper_versions, an_older_leader_receives_no_multi_above_its_limit)
     cr_assert(is_forwarded(PEER_VERSION_KEEPER, multi));
 }
 
-Test(replica_keeper_versions, a_rejection_is_bounded_by_the_request_size)
+Test(replica_keeper_versions,
+     rejection_with_too_many_results_for_its_multi_closes_the_link)
 {
     struct peer_msg msg = {.type = PEER_REFUSED,
                            .refused = {.code = ZK_NO_NODE, .parts_count = 100}};
@@ -125,7 +128,8 @@ static void reconnect_follower(uint32_t version)
     rig_settle(rig);
 }
 
-Test(replica_keeper_versions, the_leader_reports_the_oldest_version)
+Test(replica_keeper_versions,
+     the_leader_tells_learners_the_oldest_protocol_version_in_use)
 {
     peers_lead(&peers);
     expect_flags(rig_connect(rig), ALL_FEATURES);
@@ -154,7 +158,7 @@ Test(replica_keeper_versions,
 }
 
 Test(replica_keeper_versions,
-     an_older_leader_closes_a_connection_with_a_write_in_flight)
+     client_is_dropped_if_the_new_leader_cannot_run_its_pending_write)
 {
     struct test_client *keeper, *plain;
 

@@ -1,4 +1,5 @@
-/* Tests the replies, watch events and audit lines of Keeper's writes. */
+/* Tests the replies, watch events and audit lines of the write operations that
+ * Corral shares with ClickHouse Keeper, such as createIfNotExists. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -44,7 +45,8 @@ static void ask(enum zk_op op, const char *path)
     rig_ask(&rig, client, make_op(op, path));
 }
 
-Test(replica_keeper_writes, standalone_operations_have_plain_replies)
+Test(replica_keeper_writes,
+     operations_outside_a_multi_return_only_a_path_or_a_result_code)
 {
     ask(ZK_OP_CREATE_IF_NOT_EXISTS, "/a");
     ask(ZK_OP_CREATE_IF_NOT_EXISTS, "/c");
@@ -64,7 +66,8 @@ Test(replica_keeper_writes, standalone_operations_have_plain_replies)
     "session=0x100000100000001\tuser=127.0.0.1\tip=127.0.0." \
     "1\toperation=" fields "\tresult=success\n"
 
-Test(replica_keeper_writes, multi_has_a_result_per_op_and_audits_changes)
+Test(replica_keeper_writes,
+     multi_returns_a_result_per_op_and_audits_only_ops_with_an_effect)
 {
     struct client_request ops[] = {make_op(ZK_OP_CREATE_IF_NOT_EXISTS, "/a"),
                                    make_op(ZK_OP_CREATE_IF_NOT_EXISTS, "/c"),
@@ -104,7 +107,8 @@ Test(replica_keeper_writes, a_failed_multi_has_one_result_for_each_operation)
                "3 multi z3 [error 0][error -101][error -2]\n4 delete z4\n");
 }
 
-Test(replica_keeper_writes, a_full_disk_rejects_only_an_actual_create)
+Test(replica_keeper_writes,
+     create_if_not_exists_fails_on_a_full_disk_only_for_a_new_znode)
 {
     struct replica_input space = {.type = REPLICA_DISK_SPACE};
 
@@ -118,7 +122,8 @@ Test(replica_keeper_writes, a_full_disk_rejects_only_an_actual_create)
                        "5 removeRecursive z5\n");
 }
 
-Test(replica_keeper_writes, an_exhausted_quota_rejects_only_an_actual_create)
+Test(replica_keeper_writes,
+     create_if_not_exists_fails_at_the_quota_only_for_a_new_znode)
 {
     rig_make(&rig, client, "/zookeeper/quota/a", "");
     rig_make(&rig, client, "/zookeeper/quota/a/zookeeper_limits",
@@ -187,7 +192,8 @@ Test(replica_keeper_writes, pipelined_recursive_deletes_let_other_writers_pass)
     rig_expect(other, "2 delete z7\n");
 }
 
-Test(replica_keeper_writes, recursive_deletes_are_limited_without_fair_queuing)
+Test(replica_keeper_writes,
+     recursive_deletes_in_flight_are_limited_even_without_fair_queuing)
 {
     for (int i = 0; i < 50; i++) {
         rig_send(&rig, client, make_op(ZK_OP_REMOVE_RECURSIVE, "/missing"));

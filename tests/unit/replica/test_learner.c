@@ -89,13 +89,14 @@ static void create_long(uint32_t version, const char *answer)
 }
 
 /* Older learners would repeatedly disconnect from the leader. */
-Test(replica_learner, a_long_txn_is_refused_while_a_learner_cannot_read_it)
+Test(replica_learner,
+     a_large_txn_is_rejected_if_a_learners_release_cannot_decode_it)
 {
     create_long(PEER_VERSION_LONG - 1, "1 create z1 -5\n");
     peers_expect_order(&peers, "");
 }
 
-Test(replica_learner, a_long_txn_is_proposed_when_all_can_read_it)
+Test(replica_learner, a_large_txn_is_proposed_if_every_learner_can_decode_it)
 {
     create_long(PEER_VERSION_LONG, "1 create z2 /a\n");
     peers_expect_order(&peers, "12 propose z2 x1\n12 commit z2\n");
@@ -242,7 +243,8 @@ Test(replica_learner, an_invalid_forwarded_request_closes_the_link)
     }
 }
 
-Test(replica_learner, a_leader_message_from_a_learner_closes_the_link)
+Test(replica_learner,
+     leader_closes_the_link_if_a_learner_sends_a_leader_only_message)
 {
     peers_say(&peers, 2, &(struct peer_msg){.type = PEER_DIGEST});
     cr_assert_not(peers.peer[2].up);

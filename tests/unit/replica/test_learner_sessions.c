@@ -108,7 +108,8 @@ Test(replica_learner_sessions, a_rejected_resume_is_reported_as_expired)
 }
 
 /* A leader that sends the wrong kind of reply cannot be trusted. */
-Test(replica_learner_sessions, a_revalidate_reply_to_a_write_starts_an_election)
+Test(replica_learner_sessions,
+     learner_starts_an_election_if_a_write_gets_the_wrong_reply_type)
 {
     struct test_client *client;
 
@@ -122,7 +123,8 @@ Test(replica_learner_sessions, a_revalidate_reply_to_a_write_starts_an_election)
     cr_assert_eq(rig_view(rig).outstanding, 1); /* The write is retained. */
 }
 
-Test(replica_learner_sessions, a_short_password_is_revalidated_as_session_zero)
+Test(replica_learner_sessions,
+     resume_with_a_short_password_is_forwarded_with_session_id_zero)
 {
     static const uint8_t hello[] = {
         [14] = 0x27, [15] = 0x10, [16] = 1, [23] = 1, [27] = 4, [31] = 0};
@@ -269,7 +271,7 @@ Test(replica_learner_sessions, active_sessions_are_reported_once_per_100_ms)
 /* The attachment lets the leader distinguish the connection from an older
  * connection of the same session. */
 Test(replica_learner_sessions,
-     status_identifies_the_connection_to_a_newer_leader)
+     status_message_includes_connection_ids_if_the_leader_supports_them)
 {
     struct test_client *client;
     uint32_t attachment;

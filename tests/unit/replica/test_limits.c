@@ -314,7 +314,8 @@ Test(replica_limits, a_nearly_full_disk_rejects_data_but_allows_deletes)
                        "8 create z6 /b\n");
 }
 
-Test(replica_limits, a_full_tree_returns_quota_exceeded_if_configured)
+Test(replica_limits,
+     create_at_the_memory_limit_returns_quota_exceeded_if_configured)
 {
     struct client_request create = request_create("/a", "", ZK_PERSISTENT);
     struct test_client *client;
@@ -387,7 +388,8 @@ Test(replica_limits, acls_count_toward_the_memory_limit)
     cr_assert(set_root_acl(client, 200));
 }
 
-Test(replica_limits, exempt_writes_are_rejected_far_above_the_memory_limit)
+Test(replica_limits,
+     writes_exempt_from_the_memory_limit_are_rejected_far_above_it)
 {
     static char data[600000];
     struct test_client *client;

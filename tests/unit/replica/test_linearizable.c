@@ -119,7 +119,7 @@ Test(replica_linearizable, a_standalone_server_reads_without_a_quorum)
 /* A local session closes without the leader, so its closeSession does not prove
  * that this server is up to date. */
 Test(replica_linearizable,
-     closing_a_local_session_does_not_confirm_earlier_reads)
+     reads_before_a_local_session_close_still_wait_for_the_leader)
 {
     struct test_client *client;
 

@@ -220,7 +220,8 @@ Test(replica_local_sessions,
     cr_assert_eq(rig_view(rig).local_sessions, 0);
 }
 
-Test(replica_local_sessions, sessions_are_global_under_an_older_leader)
+Test(replica_local_sessions,
+     sessions_are_global_if_the_leader_runs_an_older_release)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);

@@ -310,7 +310,7 @@ Test(replica_long_work, writes_wait_only_for_a_child_listing_that_has_restarted)
                       "8 create z60009 /q/b\n");
 }
 
-Test(replica_long_work, lists_of_10000_and_10001_children_are_consistent)
+Test(replica_long_work, lists_of_10000_and_10001_children_have_the_same_order)
 {
     char *all;
 

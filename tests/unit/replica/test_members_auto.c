@@ -1,5 +1,7 @@
-/* Tests the membership changes that a leader makes without a request. Server 1
- * is the leader, and server N has the data ID N1. */
+/* Tests the membership changes that a leader makes without a request. A
+ * membership record is a transaction that lists the servers and their data IDs.
+ * A data ID distinguishes a machine from a replacement with the same server ID.
+ * Server 1 is the leader, and server N has the data ID N1. */
 #include <criterion/criterion.h>
 
 #include "base/arena.h"
@@ -214,7 +216,8 @@ static void expect_standalone_start(void)
     cr_expect_eq(record_zxid(), 0);
 }
 
-Test(replica_members_auto, standalone_server_ignores_a_record_in_its_log)
+Test(replica_members_auto,
+     standalone_server_ignores_a_membership_record_in_its_log)
 {
     lead(PEER_VERSION_MAX);
     cr_assert_lt(fake_disk_durable(peers.rig.disk)->zxid_checkpoint,
@@ -222,7 +225,8 @@ Test(replica_members_auto, standalone_server_ignores_a_record_in_its_log)
     expect_standalone_start();
 }
 
-Test(replica_members_auto, standalone_server_ignores_a_record_in_its_checkpoint)
+Test(replica_members_auto,
+     standalone_server_ignores_a_membership_record_in_its_checkpoint)
 {
     lead(PEER_VERSION_MAX);
     write_checkpoint();
@@ -241,7 +245,8 @@ Test(replica_members_auto, leadership_transfer_writes_no_membership_record)
 }
 
 /* Clients recognize a dynamic membership by this version. */
-Test(replica_members_auto, leadership_transfer_keeps_the_data_version_minus_1)
+Test(replica_members_auto,
+     leadership_transfer_leaves_the_config_znode_at_version_minus_1)
 {
     struct zk_stat stat;
 
@@ -394,7 +399,8 @@ Test(replica_members_auto, standalone_server_ignores_a_joint_record)
 }
 
 /* With joinEnsemble, the file may list only some of the members. */
-Test(replica_members_auto, zoo_cfg_edit_is_ignored_with_join_ensemble)
+Test(replica_members_auto,
+     zoo_cfg_edit_is_ignored_if_the_join_ensemble_option_is_set)
 {
     zxid_t first;
 
@@ -469,7 +475,7 @@ Test(replica_members_auto,
     expect_record_before_vote(false);
 }
 
-Test(replica_members_auto, joining_voter_leaves_the_membership_static)
+Test(replica_members_auto, membership_stays_static_when_a_voter_joins)
 {
     lead(PEER_VERSION_MAX);
     empty_second_server(true);
@@ -583,7 +589,8 @@ Test(replica_members_auto,
     cr_expect_eq(record_zxid(), 0);
 }
 
-Test(replica_members_auto, surplus_observers_do_not_block_a_replacement)
+Test(replica_members_auto,
+     voter_can_be_replaced_with_more_observers_than_a_record_can_list)
 {
     lead(PEER_VERSION_MAX);
     add_too_many_observers();

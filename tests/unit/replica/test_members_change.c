@@ -85,7 +85,7 @@ static int change(int action, const char *servers)
         .op = ZK_OP_MEMBERS, .members = {action, given(servers), ANY}});
 }
 
-Test(replica_members_change, reconfig_must_be_enabled)
+Test(replica_members_change, reconfig_is_rejected_unless_enabled)
 {
     rig.config.reconfig = false;
     serve();
@@ -370,7 +370,8 @@ static void add(struct peers *peers, const char *server)
 
 /* The first change requires all members, so the replacement must be
  * connected. */
-Test(replica_members_change, replace_fails_until_the_new_machine_connects)
+Test(replica_members_change,
+     replacing_a_server_fails_until_the_new_machine_connects)
 {
     struct peers peers;
 
@@ -405,7 +406,8 @@ Test(replica_members_change, the_first_change_can_remove_a_dead_server)
 
 /* A removed server may still have the session's old connection, and may be
  * added again before it has closed that connection. */
-Test(replica_members_change, last_remaining_server_still_logs_session_moves)
+Test(replica_members_change,
+     resume_is_still_a_transaction_after_shrinking_to_one_server)
 {
     rig.config.standalone_enabled = true;
     serve();
@@ -447,7 +449,8 @@ Test(replica_members_change, a_failed_addition_restores_standalone_mode)
 }
 
 /* The election link to the previous machine can outlive that machine. */
-Test(replica_members_change, a_promotion_ignores_the_previous_machines_vote)
+Test(replica_members_change,
+     promoted_observer_does_not_get_the_data_id_of_its_previous_machine)
 {
     struct peer_msg vote;
     struct peers peers;
@@ -632,7 +635,8 @@ Test(replica_members_change, a_joining_machine_triggers_a_membership_record)
     peers_finish(&peers);
 }
 
-Test(replica_members_change, a_request_may_name_the_mzxid_as_the_version)
+Test(replica_members_change,
+     reconfig_accepts_the_config_znodes_mzxid_as_the_expected_version)
 {
     /* The first transaction publishes the text, whose version is 1.0. */
     const int64_t published = (int64_t)zxid_make(1, 1);
@@ -646,7 +650,8 @@ Test(replica_members_change, a_request_may_name_the_mzxid_as_the_version)
     cr_expect_eq(reconfig(NULL, "2", NULL, published), ZK_BAD_VERSION);
 }
 
-Test(replica_members_change, must_stay_alone_allows_observers_but_no_voters)
+Test(replica_members_change,
+     server_that_must_be_the_only_voter_can_add_only_observers)
 {
     static const char *const lists[] = {
         "server.1=a:1:2;3,server.2=b:1:2;3",

@@ -126,7 +126,8 @@ static void ask_older_leader(struct client_request request, const char *answer)
     cr_assert_eq(peers.last[PEER_REFUSED].observer, 0);
 }
 
-Test(replica_observer_master, an_older_leader_is_not_asked_to_end_a_session)
+Test(replica_observer_master,
+     end_session_request_is_not_relayed_to_an_older_release_leader)
 {
     ask_older_leader(
         (struct client_request){.op = ZK_OP_END_SESSION, .session = {0x78}},
@@ -134,7 +135,7 @@ Test(replica_observer_master, an_older_leader_is_not_asked_to_end_a_session)
 }
 
 Test(replica_observer_master,
-     an_older_leader_is_reported_and_gets_no_keeper_write)
+     clickhouse_keeper_writes_are_not_relayed_to_an_older_release_leader)
 {
     struct client_request request = request_delete("/x", -1);
 
@@ -156,14 +157,14 @@ static const struct client_request check_stat = {
     .op = ZK_OP_CHECK_STAT, .check_stat.path = {(const uint8_t *)"/x", 2}};
 
 Test(replica_observer_master,
-     an_observers_check_stat_is_not_sent_to_an_older_leader)
+     check_stat_request_is_not_relayed_to_an_older_release_leader)
 {
     ask_older_leader(request_multi(ZK_OP_MULTI, &check_stat, 1),
                      "4 refused z1 -6\n");
 }
 
 Test(replica_observer_master,
-     an_oversized_request_is_not_sent_to_an_older_leader)
+     an_oversized_request_is_not_relayed_to_an_older_release_leader)
 {
     char *data = MEM_ARRAY(char, PEER_FRAME_SIZE_OLD + 1);
 
@@ -192,7 +193,7 @@ Test(replica_observer_master, a_leader_does_not_act_as_an_observer_master)
 }
 
 Test(replica_observer_master,
-     a_follower_of_an_older_leader_is_no_observer_master)
+     follower_serves_no_observers_if_the_leader_runs_an_older_release)
 {
     peers.version = PEER_VERSION_MEMBERS - 1;
     peers_follow(&peers, 3);
@@ -242,7 +243,8 @@ Test(replica_observer_master,
 
 /* The observer has moved from a direct link to follower 2, and may have resent
  * request 51 there. */
-Test(replica_observer_master, a_delayed_request_on_a_direct_link_is_ignored)
+Test(replica_observer_master,
+     leader_ignores_a_late_direct_request_once_the_observer_uses_a_master)
 {
     struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
 
@@ -294,7 +296,7 @@ static void check_receivers(struct rig *from,
 
 /* Dropping the link of a non-member observer releases the observer's index. */
 Test(replica_observer_master,
-     nothing_is_sent_to_an_observer_without_a_member_index)
+     nothing_is_sent_to_a_non_member_observer_after_its_link_is_dropped)
 {
     peers_finish(&peers);
     peers_init(&peers, 1, 3, 0);

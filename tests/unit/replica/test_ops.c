@@ -218,7 +218,7 @@ Test(replica_ops, a_ping_is_answered_at_once)
 }
 
 /* As in ZooKeeper, reconfigEnabled is false by default. */
-Test(replica_ops, reconfig_is_disabled)
+Test(replica_ops, reconfig_is_disabled_by_default)
 {
     rig_ask(&rig, client, request_plain(ZK_OP_RECONFIG));
     rig_expect(client, "1 reconfig z1 -123\n");
@@ -290,13 +290,13 @@ Test(replica_ops, a_null_path_of_a_read_is_malformed)
                        "5 getACL z1 -5\n");
 }
 
-Test(replica_ops, exists_with_a_nul_is_a_bad_argument)
+Test(replica_ops, exists_on_a_path_with_a_nul_byte_returns_bad_arguments)
 {
     rig_raw(&rig, client, 3, SLICE_LITERAL("\0\0\0\3/\0b\0"));
     rig_expect(client, "1 exists z1 -8\n");
 }
 
-Test(replica_ops, acl_guards_reads_and_get_acl_hides_hashes)
+Test(replica_ops, reads_need_read_permission_and_get_acl_masks_password_hashes)
 {
     static const struct zk_acl secret[] = {
         {ZK_PERM_READ,

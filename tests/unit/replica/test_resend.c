@@ -1,5 +1,7 @@
 /* Tests that requests in flight survive a leader change (replica/write/resend.h
- * and lost_replies.c). Each test plays the part of the leaders. */
+ * and lost_replies.c). Before a server resends requests, it sends a barrier,
+ * whose completion proves that the originals can no longer be applied. Each
+ * test plays the part of the leaders. */
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
@@ -247,7 +249,8 @@ Test(replica_resend, nothing_is_resent_before_the_barrier_completes)
 /* Schedule b: the leader rejects the first create, another client creates the
  * missing parent, and the second create is committed by the next leader. The
  * first create would succeed if it were resent. */
-Test(replica_resend, a_lost_error_reply_before_a_commit_closes_the_connection)
+Test(replica_resend,
+     connection_closes_if_an_error_reply_is_lost_and_a_later_write_commits)
 {
     struct txn parent = rig_txn_create("/p"), second;
 
@@ -442,7 +445,8 @@ Test(replica_resend, a_write_is_not_applied_after_its_session_has_moved)
 
 /* ---- Lost replies that can be reconstructed */
 
-Test(replica_resend, lost_replies_are_reconstructed_before_the_later_commit)
+Test(replica_resend,
+     lost_replies_are_reconstructed_from_the_state_before_a_later_write)
 {
     const struct client_request ops[] = {request_set("/", "", -1),
                                          request_delete("/a", -1)};
@@ -515,7 +519,8 @@ Test(replica_resend, a_reconstructed_reply_does_not_bypass_an_acl)
 }
 
 /* An observer master rejects what an older leader does not support. */
-Test(replica_resend, an_early_rejection_by_an_observer_master_is_no_lost_reply)
+Test(replica_resend,
+     early_rejection_by_an_observer_master_is_not_taken_for_a_lost_reply)
 {
     struct txn first;
 
@@ -576,7 +581,8 @@ Test(replica_resend, a_former_leader_resends_within_the_outstanding_limit)
     cr_assert_eq(writes_sent(), 3);
 }
 
-Test(replica_resend, an_older_leader_gets_only_requests_that_it_supports)
+Test(replica_resend,
+     only_requests_that_the_new_leaders_release_supports_are_resent)
 {
     const struct client_request check_stat = {
         .op = ZK_OP_CHECK_STAT, .check_stat.path = SLICE_LITERAL("/")};
@@ -738,13 +744,15 @@ static void expect_release_after(int64_t limit_ms)
     cr_assert_str_eq(client->why, "no contact with a leader");
 }
 
-Test(replica_resend, isolated_follower_disconnects_clients_despite_backoff)
+Test(replica_resend,
+     election_backoff_does_not_delay_an_isolated_follower_dropping_clients)
 {
     begin_with_grown_timeouts(false);
     expect_release_after(2800);
 }
 
-Test(replica_resend, isolated_leader_disconnects_clients_despite_backoff)
+Test(replica_resend,
+     election_backoff_does_not_delay_an_isolated_leader_dropping_clients)
 {
     begin_with_grown_timeouts(true);
     expect_release_after(700 + 2800);

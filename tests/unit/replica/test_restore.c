@@ -297,7 +297,8 @@ Test(replica_restore, a_record_may_be_split_across_requests)
     cr_assert_eq(rig_view(&rig).znodes, 7);
 }
 
-Test(replica_restore, second_restore_is_rejected_until_the_first_is_gone)
+Test(replica_restore,
+     second_restore_is_rejected_until_the_first_client_disconnects)
 {
     struct test_client *other = rig_connect(&rig);
     struct test_client *first = client;
@@ -432,7 +433,7 @@ static void report_free_space(uint64_t bytes)
     rig_step(&rig, &input);
 }
 
-Test(replica_restore, a_backup_that_does_not_fit_is_rejected)
+Test(replica_restore, a_restore_without_enough_disk_space_is_rejected)
 {
     put("/new", 1, 0);
     report_free_space(2 * records.len);
@@ -467,7 +468,8 @@ static const char *upload_small_backup(void)
     return answer(restore(ZK_RESTORE_RECORDS));
 }
 
-Test(replica_restore, the_leader_needs_memory_for_both_trees_and_the_records)
+Test(replica_restore,
+     restore_fails_unless_both_trees_and_the_backup_fit_in_leader_memory)
 {
     struct replica_config *config = &rig.replica->config;
 
@@ -480,7 +482,8 @@ Test(replica_restore, the_leader_needs_memory_for_both_trees_and_the_records)
     cr_assert_str_eq(upload_small_backup(), "");
 }
 
-Test(replica_restore, a_smaller_voter_needs_memory_for_a_tree_and_the_records)
+Test(replica_restore,
+     restore_fails_if_it_exceeds_the_lower_memory_limit_of_another_voter)
 {
     rig_make(&rig, client, long_path(), "");
     rig.replica->space.limit = 13000;
@@ -534,7 +537,7 @@ static void lead_three_servers(uint32_t version)
     rig_ask(&peers.rig, client, restore(ZK_RESTORE_BEGIN));
 }
 
-Test(replica_restore, an_older_server_prevents_a_restore)
+Test(replica_restore, a_server_of_an_older_release_prevents_a_restore)
 {
     lead_three_servers(PEER_VERSION_LOGGED_RESTORE - 1);
     cr_assert_not_null(strstr(buf_text(&client->text), " -6\n"));

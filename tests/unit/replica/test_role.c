@@ -49,7 +49,7 @@ Test(replica_role, a_follower_serves_clients)
     cr_assert_eq(rig_view(rig).sessions, 1);
 }
 
-Test(replica_role, an_observer_serves)
+Test(replica_role, an_observer_serves_clients)
 {
     peers_finish(&peers);
     peers_init(&peers, 4, 3, 1);
@@ -60,7 +60,8 @@ Test(replica_role, an_observer_serves)
 
 /* Connections stay open during the change of leader, whereas ZooKeeper closes
  * them all. See docs/internals/decisions.md#change-of-leader. */
-Test(replica_role, open_sessions_are_reported_first_to_a_new_leader)
+Test(replica_role,
+     follower_reports_its_sessions_to_a_new_leader_before_any_request)
 {
     struct test_client *one, *two;
 
@@ -354,7 +355,8 @@ static void note_epoch_table(struct rig *from,
     deliver_to_peers(from, effect);
 }
 
-Test(replica_role, the_epoch_table_in_new_epoch_includes_unapplied_commits)
+Test(replica_role,
+     epoch_table_sent_to_a_joining_learner_includes_unapplied_commits)
 {
     enum { SETS = 2000 };
     static struct client_request sets[SETS];

@@ -44,7 +44,8 @@ Test(replica_request_samples, all_requests_are_kept_up_to_the_sample_limit)
     cr_expect_eq(requests_at("/b"), 3);
 }
 
-Test(replica_request_samples, early_and_late_requests_have_equal_weight)
+Test(replica_request_samples,
+     sampling_is_not_biased_toward_early_or_late_requests)
 {
     offer("/early", 70000);
     offer("/late", 30000);

@@ -218,7 +218,8 @@ static zxid_t forwarded_between_multis(bool large)
 }
 
 /* The multi costs more than all 20 writes. */
-Test(replica_scheduler, forwarded_writes_get_as_much_work_as_a_large_multi)
+Test(replica_scheduler,
+     many_small_forwarded_writes_run_between_two_large_multis)
 {
     cr_expect_eq(forwarded_between_multis(false), 20);
 }
@@ -547,7 +548,8 @@ Test(replica_scheduler, long_reads_of_many_writers_do_not_block_others)
     cr_assert_geq(waiting_after_a_write(list("/p"), 1), 6);
 }
 
-Test(replica_scheduler, many_shorter_lists_before_a_write_do_not_block_others)
+Test(replica_scheduler,
+     write_queued_behind_many_short_lists_does_not_block_other_clients)
 {
     char path[32];
 

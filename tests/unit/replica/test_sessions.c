@@ -1,5 +1,6 @@
-/* Tests of how the leader opens, resumes, moves, reclaims and extends the
- * sessions of all servers. */
+/* Tests how the leader opens, resumes, moves, reclaims and extends the sessions
+ * of all servers. A learner reclaims sessions by telling a new leader that
+ * their clients are still connected to the learner. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -202,7 +203,8 @@ Test(replica_sessions, session_moved_is_sent_before_the_resume_reply)
 
 /* The first machine may return under the next leader and still have the old
  * connection. */
-Test(replica_sessions, resume_on_a_replacement_machine_is_a_transaction)
+Test(replica_sessions,
+     resume_on_a_new_machine_with_the_same_server_id_commits_a_txn)
 {
     uint64_t id;
     zxid_t before;
@@ -218,7 +220,8 @@ Test(replica_sessions, resume_on_a_replacement_machine_is_a_transaction)
     cr_assert_eq(rig_view(rig).zxid, before + 1);
 }
 
-Test(replica_sessions, resume_on_a_learner_closes_the_connection_to_the_leader)
+Test(replica_sessions,
+     resume_on_a_learner_closes_the_clients_old_connection_on_the_leader)
 {
     struct test_client *client;
 
@@ -416,7 +419,8 @@ static uint64_t last_committed_session(void)
     return id;
 }
 
-Test(replica_sessions, the_last_committed_session_can_be_reclaimed)
+Test(replica_sessions,
+     the_last_committed_session_can_be_reclaimed_before_it_is_applied)
 {
     uint64_t id = last_committed_session();
 
@@ -425,7 +429,8 @@ Test(replica_sessions, the_last_committed_session_can_be_reclaimed)
     cr_assert_eq(session_of(id).timeout_ms, 12000);
 }
 
-Test(replica_sessions, the_last_committed_session_can_be_resumed)
+Test(replica_sessions,
+     the_last_committed_session_can_be_resumed_before_it_is_applied)
 {
     uint64_t id = last_committed_session();
 
@@ -607,7 +612,8 @@ static void say_memory_limit(uint64_t from, uint64_t limit)
     peers_pass(&peers, 20);
 }
 
-Test(replica_sessions, the_memory_limit_of_a_connected_voter_applies)
+Test(replica_sessions,
+     leader_enforces_the_lowest_memory_limit_of_the_connected_voters)
 {
     struct test_client *client;
 

@@ -289,7 +289,8 @@ Test(scenario_oracle, the_oracles_choice_leads_if_the_other_voter_lost_its_data)
     scenario_finish(sim);
 }
 
-Test(scenario_oracle, the_oracles_choice_leads_if_the_other_fails_in_discovery)
+Test(scenario_oracle,
+     voter_chosen_by_the_oracle_leads_if_its_peer_crashes_in_discovery)
 {
     struct sim_options options;
     struct sim *sim;
