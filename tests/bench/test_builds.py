@@ -17,7 +17,7 @@ class Compare(unittest.TestCase):
             self.assertEqual(' '.join(calls), wanted)
             self.assertEqual(list(results), ['a', 'b'])
 
-    def test_the_ratio_pairs_the_runs_of_each_round(self) -> None:
+    def test_the_ratio_is_the_median_of_the_per_round_ratios(self) -> None:
         values = {'a': [1, 2, 10], 'b': [3, 2, 30]}
         results = benchlib.compare(values, lambda v, n: values[v][n], 3)
         self.assertEqual(results.medians(), [2, 3])

@@ -30,19 +30,22 @@ class Page(unittest.TestCase):
             self.assertEqual(path.read_text('utf-8'), text,
                              'run tests/bench/report.py --render')
 
-    def test_every_section_has_one_block(self) -> None:
+    def test_every_report_section_has_one_results_block_in_the_docs(
+            self) -> None:
         names = [name for path in report.PAGES for name in
                  page.block_names((ROOT / path).read_text('utf-8'))]
         self.assertCountEqual(names,
                               [*sections.SECTIONS, 'machine', 'headline'])
 
-    def test_only_blocks_with_results_are_replaced(self) -> None:
+    def test_a_results_block_is_replaced_only_if_it_has_new_results(
+            self) -> None:
         text = ('a\n<!-- results: x -->\nold\n<!-- end -->\n'
                 'b\n<!-- results: y -->\nold\n<!-- end -->\n')
         self.assertEqual(page.replace_blocks(text, {'x': r'\1'}),
                          text.replace('old\n', '\n\\1\n\n', 1))
 
-    def test_a_section_states_medians_build_and_machine(self) -> None:
+    def test_a_report_section_shows_the_medians_versions_and_machine(
+            self) -> None:
         record = {'date': '2030-01-02', 'options': '', 'machine': {'CPU': 'A'},
                   'versions': {'Corral': '1 (abc)', 'ZooKeeper': '3.9.3'},
                   'results': {'Creates': {
@@ -70,13 +73,14 @@ class Page(unittest.TestCase):
 
 
 class Measurements(unittest.TestCase):
-    def test_the_warm_up_lasts_until_every_load_is_compiled(self) -> None:
+    def test_the_warm_up_lasts_until_jit_compilation_has_finished(
+            self) -> None:
         service = mock.Mock(pids=[1])
         service.measure.side_effect = runs('jit_share', 0, 0, 0.4, 0, 0, 0)
         services.ZooKeeper.warm_up(service, 3600)
         self.assertEqual(service.measure.call_count, 6)
 
-    def test_only_a_failed_run_of_a_rival_is_repeated(self) -> None:
+    def test_a_failed_run_is_retried_for_etcd_but_not_for_corral(self) -> None:
         def fail_once(product: str) -> Any:
             return bench.rounds('', [product], mock.Mock(
                 side_effect=[SystemExit('failed'), {'cpu_us': 1}]), 1)
@@ -89,11 +93,12 @@ class Measurements(unittest.TestCase):
 
 
 class Targets(unittest.TestCase):
-    def test_the_median_of_the_paired_ratios_decides(self) -> None:
+    def test_a_target_is_checked_against_the_median_per_round_ratio(
+            self) -> None:
         self.assertFalse(targets.Row('', [1, 2, 4], [9, 2, 4], 1.1).missed())
         self.assertTrue(targets.Row('', [1, 2, 4], [2, 4, 1], 1.1).missed())
 
-    def test_peak_memory_is_judged_by_the_difference(self) -> None:
+    def test_the_peak_memory_target_limits_the_increase_in_bytes(self) -> None:
         for peak_mb, missed in (25, False), (27, True):
             samples: Any = {'Locks': {
                 'disabled': [{'cpu_us': 1, 'peak_bytes': 10e6}],

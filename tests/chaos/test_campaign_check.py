@@ -137,7 +137,7 @@ def test_group_member_must_learn_of_its_removal_before_watchers_do() -> None:
         equal(departure_findings(event(100, 0, excuse)), 0, excuse)
 
 
-def test_a_lagging_watcher_may_see_an_earlier_departure() -> None:
+def test_a_lagging_watcher_may_see_a_member_leave_after_it_rejoined() -> None:
     rejoin = history(event(100, 0, 'leave'), event(200, 0, 'join', data='b'),
                      event(210, 0, 'standing', code=OK))
     equal(departure_findings(rejoin), 0)

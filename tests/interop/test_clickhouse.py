@@ -75,7 +75,7 @@ def test_keeper_map_tables_and_transactions_work() -> None:
         check_transactions(house)
 
 
-def test_large_table_needs_few_requests() -> None:
+def test_a_large_keeper_map_table_needs_fewer_than_200_requests() -> None:
     with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         check_map(house, 70000)
         requests = int(server.metrics()['zk_packets_received'])
@@ -130,7 +130,7 @@ def test_compression_falls_back_to_the_plain_protocol() -> None:
         equal(server.metrics()['zk_global_sessions'], '1')
 
 
-def test_unsupported_handshake_names_the_setting() -> None:
+def test_unsupported_handshake_logs_which_setting_to_disable() -> None:
     named_tests.require_long()  # The client retries for about half a minute.
     for setting in 'use_xid_64', 'pass_opentelemetry_tracing_context':
         settings = {'use_xid_64': 'true', setting: 'true'}

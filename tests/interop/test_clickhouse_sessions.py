@@ -75,7 +75,7 @@ def test_a_table_can_have_an_unreadable_ancestor() -> None:
             equal(house.query('SELECT count() FROM map'), '3')
 
 
-def test_live_migration_enables_transactions() -> None:
+def test_clickhouse_transactions_work_after_a_live_migration() -> None:
     named_tests.require_long()
     if not apache_server.available():
         raise named_tests.Skip('the zookeeper package is not installed')

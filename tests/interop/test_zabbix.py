@@ -70,7 +70,8 @@ def test_standalone_server_reports_the_zabbix_metrics() -> None:
         assert monitor(server)['connection_drop_count'] == 0
 
 
-def test_moved_session_is_counted_as_dropped_and_revalidated() -> None:
+def test_a_moved_session_counts_as_a_connection_drop_and_a_revalidation(
+) -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
         wait_for(lambda: len(ensemble.followers()) == 2, 'two followers')

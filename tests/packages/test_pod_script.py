@@ -86,7 +86,7 @@ def test_invalid_environment_variable_is_named_in_the_error() -> None:
             assert result.returncode == 2 and message in result.stderr, result
 
 
-def test_start_hook_of_older_manifests_does_not_wait() -> None:
+def test_start_hook_of_older_manifests_returns_immediately() -> None:
     """A pod gets its DNS name only after the hook has finished."""
     with new_pod() as pod:
         assert pod.run(SCRIPT, 'join').returncode == 0
@@ -122,7 +122,7 @@ def test_refused_recovery_does_not_prevent_later_starts() -> None:
         assert 'new-ensemble' not in os.listdir(pod.data)
 
 
-def test_recovery_options_reach_the_server() -> None:
+def test_new_ensemble_command_passes_its_options_to_the_server() -> None:
     with new_pod() as pod:
         pod.start()
         assert pod.run(SCRIPT, 'new-ensemble', '--yes').returncode == 2

@@ -77,7 +77,7 @@ def compile_with_musl(build: str, file: str) -> None:
         file, cwd=source())
 
 
-def test_the_library_takes_a_lock_with_musl_and_all_sources_compile() -> None:
+def test_all_sources_compile_and_the_lock_example_runs_with_musl() -> None:
     with configured('--disable-server', '--without-sasl',
                     *toolchains.musl()) as build:
         run('make', JOBS, 'examples/lock', 'proto/peer.pb-c.h',

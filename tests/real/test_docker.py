@@ -531,7 +531,7 @@ def test_password_file_with_utf16_and_crlf_is_accepted() -> None:
         assert cli.returncode == 0, cli
 
 
-def test_mounted_config_overrides_variables_of_another_image() -> None:
+def test_mounted_zoo_cfg_works_although_bitnami_variables_are_set() -> None:
     with single(environment={'ALLOW_ANONYMOUS_LOGIN': 'yes'}) as server:
         server.mount_file('/conf/zoo.cfg', b'\xef\xbb\xbfclientPort=2999\r\n'
                           b'dataDir=/var/lib/zookeeper')
@@ -547,7 +547,7 @@ def test_admin_server_listens_with_and_without_ipv6() -> None:
             assert result.returncode == 0, result
 
 
-def test_times_use_the_zone_in_tz() -> None:
+def test_times_are_parsed_in_the_time_zone_of_the_tz_variable() -> None:
     """The C library silently uses UTC if a zone has no file."""
     with single() as server:
         server.up().wait_healthy()
@@ -584,7 +584,7 @@ def test_documented_operator_login_can_revert_a_deletion() -> None:
             assert kazoo.get('/app/color')[0] == b'red', result
 
 
-def test_image_script_names_the_missing_program() -> None:
+def test_image_build_script_reports_a_missing_corrald_binary() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-empty-') as empty:
         result = attempt(os.path.join(SOURCE, 'tools/container/image.py'),
                          '--build', empty)

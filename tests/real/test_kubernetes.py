@@ -275,7 +275,7 @@ def test_single_pod_can_be_reset_and_restored_after_volume_loss() -> None:
         assert read(corral, '/lost', 2) == ''
 
 
-def test_stopped_pods_remain_members() -> None:
+def test_stopped_pods_remain_members_of_the_ensemble() -> None:
     """All pods are stopped one at a time, and the last one loses its volume.
     In between, a pod without a quorum is not ready."""
     with installation() as corral:

@@ -49,7 +49,7 @@ class TableTest(unittest.TestCase):
         self.assertEqual(set(sources.find('tests/unit/**/test_*.c')) - run,
                          set())
 
-    def test_names_are_unique_and_files_exist(self) -> None:
+    def test_job_names_are_unique_and_their_test_files_exist(self) -> None:
         table = jobs.Table(7, long=True).jobs
         self.assertEqual(len({job.name for job in table}), len(table))
         for job in table:
@@ -79,7 +79,7 @@ class TableTest(unittest.TestCase):
                      'unit-store', 'server-history_faults'):
             self.assertFalse(table[name].retry, name)
 
-    def test_the_timings_can_be_read(self) -> None:
+    def test_a_job_gets_its_timing_from_the_timings_file(self) -> None:
         self.assertEqual(selected('unit-zab')['unit-zab'].timing,
                          read_timings(TIMINGS)['unit-zab'])
 
@@ -90,7 +90,8 @@ class SelectionTest(unittest.TestCase):
             selected(*names)
         return str(caught.exception)
 
-    def test_the_default_run_omits_only_the_slow_list(self) -> None:
+    def test_the_default_run_omits_only_slow_long_and_coverage_jobs(
+            self) -> None:
         default = selected()
         for job in jobs.Table(7, long=False).jobs:
             slow = any(fnmatch.fnmatch(job.name, name) for name in jobs.SLOW)
@@ -115,7 +116,7 @@ class SelectionTest(unittest.TestCase):
         self.assertTrue(selected()['sim-seeds'].background)
         self.assertFalse(selected('sim')['sim-seeds'].background)
 
-    def test_a_job_that_two_names_select_runs_once(self) -> None:
+    def test_a_job_that_matches_two_patterns_runs_only_once(self) -> None:
         table = jobs.Table(7, long=False)
         self.assertEqual(select(table, ['powercut-*', 'powercut-kills']),
                          select(table, ['powercut-*']))
@@ -189,7 +190,8 @@ class CommandLineTest(unittest.TestCase):
                 main.parse_arguments(['--seed', seed])
             self.assertIn('invalid seed', output.getvalue())
 
-    def test_the_seed_follows_the_commit_or_else_the_version(self) -> None:
+    def test_the_seed_comes_from_the_git_commit_or_else_the_version(
+            self) -> None:
         root = self.enterContext(tempfile.TemporaryDirectory())
         options = main.parse_arguments([])
         with open(os.path.join(root, 'configure.ac'), 'w') as file:
@@ -214,7 +216,8 @@ class AdmissionTest(unittest.TestCase):
             running.append(shell_job('job', **fields))
         return len(running)
 
-    def test_jobs_are_admitted_by_their_cpu_use(self) -> None:
+    def test_the_number_of_parallel_jobs_depends_on_their_cpu_use(
+            self) -> None:
         self.assertEqual(self.count_that_fit(timing=Timing(100, 1)), 6)
         self.assertEqual(self.count_that_fit(timing=Timing(100, 200)), 2)
         self.assertEqual(self.count_that_fit(background=True), 2)

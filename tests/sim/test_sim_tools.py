@@ -107,7 +107,8 @@ class CorpusTest(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertIn('FAILED: ' + SMALL, output)
 
-    def test_the_selection_prefers_rare_states_within_the_budget(self) -> None:
+    def test_corpus_selection_prefers_runs_that_reach_rare_states(
+            self) -> None:
         candidates = [corpus.Candidate('common', {'a'}, 1),
                       corpus.Candidate('rare', {'a', 'b'}, 2),
                       corpus.Candidate('expensive', {'c'}, 4)]
@@ -160,7 +161,8 @@ class CorpusTest(unittest.TestCase):
         self.assertEqual(self.refresh_with(corpus.Result(1, '', {}, 0)),
                          (1, []))
 
-    def test_a_refresh_records_what_a_shortened_run_reaches(self) -> None:
+    def test_a_corpus_refresh_records_the_states_that_a_shortened_run_reaches(
+            self) -> None:
         self.assertEqual(
             self.refresh_with(corpus.Result(0, '', {'a': 0}, 0)),
             (0, [corpus.Entry('--seed 1 --seconds 2', ['a']),
@@ -203,7 +205,7 @@ class CoverageTest(unittest.TestCase):
                   '}\n')
         self.assertEqual(coverage_report.check_lines(source), {2, 3})
 
-    def test_every_function_that_is_not_entered_needs_a_reason(self) -> None:
+    def test_every_uncovered_function_needs_a_listed_reason(self) -> None:
         files = {'zab/a.c': coverage_report.FileCoverage(
             functions={'entered': True, 'listed': False, 'missed': False})}
         listed = coverage_report.parse_reasons(

@@ -41,7 +41,7 @@ def read(path: str) -> bytes:
         return file.read()
 
 
-def test_output_follows_symbolic_links() -> None:
+def test_an_output_file_is_written_through_symbolic_links() -> None:
     for words in WRITERS:
         directory = tempfile.mkdtemp(dir='.')
         link, target = directory + '/link', directory + '/volume/file'
@@ -56,7 +56,7 @@ def test_output_follows_symbolic_links() -> None:
         equal(os.listdir(directory + '/volume'), ['file'])
 
 
-def test_output_does_not_follow_a_link_of_another_user() -> None:
+def test_an_output_path_that_is_another_users_symlink_is_rejected() -> None:
     if os.geteuid() != 0:
         raise named_tests.Skip('only root can give a link to another user')
     before = read('saved')
@@ -66,7 +66,7 @@ def test_output_does_not_follow_a_link_of_another_user() -> None:
     equal((os.readlink('planted'), read('saved')), ('saved', before))
 
 
-def test_output_streams_into_a_pipe() -> None:
+def test_the_output_file_can_be_a_named_pipe() -> None:
     os.mkfifo('pipe')
     for words in WRITERS:
         reader = os.open('pipe', os.O_RDONLY | os.O_NONBLOCK)
@@ -76,7 +76,7 @@ def test_output_streams_into_a_pipe() -> None:
         assert stat.S_ISFIFO(os.lstat('pipe').st_mode)
 
 
-def test_output_does_not_stream_into_a_pipe_of_another_user() -> None:
+def test_an_output_path_that_is_another_users_pipe_is_rejected() -> None:
     if os.geteuid() != 0:
         raise named_tests.Skip('only root can give a pipe to another user')
     os.mkfifo('trap')
@@ -87,7 +87,7 @@ def test_output_does_not_stream_into_a_pipe_of_another_user() -> None:
     os.close(reader)
 
 
-def test_output_appends_to_an_inherited_descriptor() -> None:
+def test_an_export_to_redirected_stdout_keeps_the_earlier_output() -> None:
     os.symlink('/proc/self/fd/1', 'stdout')
     with open('collected', 'w') as file:
         file.write('earlier\n')
@@ -97,7 +97,7 @@ def test_output_appends_to_an_inherited_descriptor() -> None:
     equal(read('collected').decode(), 'earlier\n' + cli('export', '/app'))
 
 
-def test_output_keeps_a_private_file_private() -> None:
+def test_overwriting_an_output_file_keeps_its_private_mode() -> None:
     os.close(os.open('private', os.O_CREAT, 0o600))
     cli('export', '/app', 'private')
     equal(stat.S_IMODE(os.stat('private').st_mode), 0o600)
@@ -109,7 +109,7 @@ def test_a_backup_is_not_replaced_by_its_own_export() -> None:
     root('backup', 'verify', 'only')
 
 
-def test_a_server_address_does_not_replace_piped_data() -> None:
+def test_a_server_address_as_data_is_rejected_if_stdin_has_data() -> None:
     for words in (('set', '/app', '-s', 'prod:2181'),
                   ('set', '/app', '-s', 'a:2181,[::1]:2182/chroot'),
                   ('create', '/new', '-ps', '10.0.0.1:2181')):
@@ -138,7 +138,7 @@ def test_a_server_address_as_data_gets_a_warning() -> None:
         equal((status, err), (0, b''))
 
 
-def test_a_terminal_asks_before_storing_a_server_address() -> None:
+def test_storing_a_server_address_needs_confirmation_on_a_terminal() -> None:
     for address, answer, status, data in (('prod:2181', 'no', 1, 'data'),
                                           ('prod', '', 1, 'data'),
                                           ('prod', 'yes', 0, 'prod')):
@@ -149,7 +149,7 @@ def test_a_terminal_asks_before_storing_a_server_address() -> None:
         equal((terminal.end(), cli('get', '/app')), (status, data))
 
 
-def test_create_reports_ignored_input() -> None:
+def test_the_create_command_warns_if_it_ignores_data_on_stdin() -> None:
     status, _, err = cli.result('create', '/piped', stdin=b'ignored')
     equal((status, b'use - as DATA' in err), (0, True))
     equal(cli('get', '/piped'), '')
@@ -179,7 +179,8 @@ def test_hash_like_acl_secret_is_treated_as_a_password_on_corral() -> None:
         equal(stored_id(root, path), hashed(login))
 
 
-def test_apache_stores_a_sha256_hash_as_given() -> None:
+def test_hash_like_acl_secret_is_rejected_on_zookeeper_unless_declared_a_hash(
+) -> None:
     apache_server.require()
     with apache_server.ApacheServer(properties=[
             'zookeeper.DigestAuthenticationProvider.digestAlg=SHA-256'

@@ -218,7 +218,7 @@ def test_an_interrupted_undo_or_revert_is_safe_and_can_be_repeated() -> None:
         wait_for(lambda: not exists(conn, '/q/app/box'), 'the container to go')
 
 
-def test_repeated_revert_completes_a_parent_whose_children_all_exist() -> None:
+def test_repeating_a_failed_revert_finishes_restoring_the_parent() -> None:
     with served(SMALL) as (conn, cli):
         create(conn, '/q')
         create(conn, '/q/box', CONTAINER, data=b'x' * 12000)
@@ -266,7 +266,8 @@ def test_revert_keeps_a_znode_that_was_created_concurrently() -> None:
         equal(counter(conn, '/q/c'), 8)
 
 
-def test_revert_lists_a_deleted_znode_whose_name_was_reused() -> None:
+def test_revert_reports_but_keeps_a_new_znode_that_reuses_a_deleted_name(
+) -> None:
     with served('') as (conn, cli):
         for data, count in (b'old', 2), (b'new', 1):
             cli.result('deleteall', '/q')

@@ -403,7 +403,8 @@ def test_import_reports_an_unknown_outcome_after_connection_loss() -> None:
         proxy.close()
 
 
-def test_100000_znodes_are_imported_exported_and_deleted_in_time() -> None:
+def test_importing_exporting_and_deleting_100000_znodes_takes_under_2_minutes(
+) -> None:
     with corral() as server, tempfile.TemporaryDirectory() as directory:
         cli = Cli(server.hosts)
         path = os.path.join(directory, 'nodes')

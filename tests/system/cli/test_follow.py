@@ -259,7 +259,7 @@ def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
                   [('deleted', '/s/a')])
 
 
-def test_additional_credentials_are_accepted_in_any_position() -> None:
+def test_a_cursor_stays_valid_if_credentials_are_added_or_reordered() -> None:
     def logins(users: str) -> List[str]:
         return [word for user in users
                 for word in ('-a', 'digest:%s:secret' % user)]

@@ -602,7 +602,7 @@ def test_a_change_after_the_preview_aborts_the_whole_revert() -> None:
 # ---- ensembles -------------------------------------------------------------
 
 
-def test_history_queries_and_redaction_reach_the_other_servers() -> None:
+def test_history_commands_use_other_servers_if_one_has_no_history() -> None:
     with NamedPorts(config='tickTime=200\n').running() as ensemble:
         leader, (new, other) = ensemble.leader(), ensemble.followers()
         with bob(leader.hosts) as zk:

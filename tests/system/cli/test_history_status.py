@@ -93,7 +93,8 @@ def test_paused_or_disabled_history_is_reported_but_still_healthy() -> None:
               [(None, None, 'paused'), (None, None, 'off')])
 
 
-def test_server_synced_by_snapshot_knows_authors_of_older_sessions() -> None:
+def test_a_server_synced_by_snapshot_records_the_users_of_existing_sessions(
+) -> None:
     with Ensemble(3, config=CONFIG).running() as ensemble:
         leader = ensemble.leader()
         new = next(one for one in ensemble.servers if one is not leader)

@@ -69,7 +69,7 @@ def test_options_override_the_environment_and_the_file() -> None:
     equal(cli('-s', second, 'get', '/name'), 'second')
 
 
-def test_timeout_and_tls_are_applied() -> None:
+def test_timeout_and_tls_settings_in_the_file_take_effect() -> None:
     configure('servers = %s\ntimeout = 0.2\ntls = on\n' % first)
     assert 'within 200 ms' in error('ls', '/', status=7)
     equal(cli('-t', '30s', 'get', '/name', env={'CORRAL_TLS': 'off'}), 'first')
@@ -86,7 +86,7 @@ def test_environment_variables_select_the_configuration_file() -> None:
     assert 'No such file' in error('ls', CORRAL_CONFIG=home + '/missing')
 
 
-def test_files_from_windows_are_read() -> None:
+def test_files_with_a_bom_utf16_or_crlf_line_endings_are_accepted() -> None:
     for encoding in ('utf-8-sig', 'utf-16'):
         configure('servers = %s \r\n\r\n  # Note\r\nauth-file\t= alice' %
                   first, encoding)
@@ -111,7 +111,7 @@ def test_credentials_are_not_sent_to_other_servers() -> None:
     equal(users(), [])
 
 
-def test_proxies_and_migrations_do_not_use_the_credentials() -> None:
+def test_guard_web_and_migrate_ignore_the_credentials_in_the_file() -> None:
     whoami = 'guard', '--', CORRAL, 'whoami'
     assert 'alice' not in cli(*whoami)
     assert 'bob' in cli('--auth', 'digest:bob:x', *whoami)

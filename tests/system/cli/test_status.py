@@ -65,7 +65,7 @@ def test_status_succeeds_when_client_ports_differ_between_hosts() -> None:
         check_rolling_restart(ensemble)
 
 
-def test_an_observer_reports_members_with_unknown_ports() -> None:
+def test_status_gives_the_same_verdict_through_voters_and_observers() -> None:
     with Ensemble(observers=1, config=SMALL) as ensemble:
         ensemble.servers[0].host = '127.0.0.2'
         ensemble.start().wait_serving()
@@ -204,7 +204,8 @@ def test_disconnected_followers_degrade_the_status() -> None:
         assert 'cannot tolerate a failure' in text, text
 
 
-def test_members_can_be_reached_at_other_addresses() -> None:
+def test_status_uses_the_given_addresses_if_configured_ones_are_wrong(
+) -> None:
     with Misaddressed() as ensemble:
         ensemble.start().wait_serving()
         unused = {member.port: ensemble.ports.take()
@@ -257,7 +258,7 @@ def test_a_server_without_a_quorum_reports_the_reason() -> None:
                  Cli(alone.hosts).result('--json', 'status')[1], 'the reason')
 
 
-def test_apache_without_a_quorum_logs_no_length_error() -> None:
+def test_status_causes_no_len_error_on_a_zookeeper_without_a_quorum() -> None:
     apache_server.require()
     with Ensemble(kind='apache', config=SMALL) as ensemble:
         alone = ensemble.servers[0]

@@ -97,7 +97,7 @@ def test_compound_durations_and_decimal_zxids_are_accepted() -> None:
         cli('lock', '--wait', duration, '/lock', '--', 'true')
 
 
-def test_a_redaction_is_confirmed_only_on_a_terminal() -> None:
+def test_redaction_asks_for_confirmation_only_on_a_terminal() -> None:
     def is_redacted(answer: str, *words: str) -> bool:
         zxid = cli.json('set', '/secret', 'hunter2')[0]['stat']['mzxid']
         cli('set', '/secret', 'other')
@@ -125,7 +125,8 @@ def test_a_redaction_is_confirmed_only_on_a_terminal() -> None:
     cli('log', '--yes', '/secret', status=2)
 
 
-def test_the_shell_asks_again_after_ctrl_d_and_ignores_a_resize() -> None:
+def test_a_shell_confirmation_is_canceled_by_ctrl_d_but_not_by_a_resize(
+) -> None:
     cli('create', '/asked')
     terminal = Terminal(cli, home=server.directory)
     terminal.see('> ')

@@ -187,7 +187,7 @@ class StandaloneFirst(Ensemble):
         return str(super().server_lines()) if self.joined else ''
 
 
-def test_formerly_standalone_servers_report_why_they_wait() -> None:
+def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
     for ensemble in ensembles(2, StandaloneFirst):
         one, two = ensemble.start().wait_serving().servers
         for member in one, two:

@@ -125,8 +125,8 @@ def test_waiter_passes_if_barrier_is_recreated(
 
 
 @on_each
-def test_waiter_passes_on_a_creation_event(address: Address, zk: KazooClient,
-                                           path: str) -> None:
+def test_waiter_passes_the_barrier_if_it_sees_only_the_recreation(
+        address: Address, zk: KazooClient, path: str) -> None:
     """An ACL hides the deletion, and a second wait renews the server's watch,
     so the first event that the waiter receives is a creation."""
     zk.create(path)
@@ -141,8 +141,8 @@ def test_waiter_passes_on_a_creation_event(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_waiter_repeats_a_lost_sync(address: Address, zk: KazooClient,
-                                    path: str) -> None:
+def test_waiter_resends_a_lost_sync_before_it_passes_the_barrier(
+        address: Address, zk: KazooClient, path: str) -> None:
     """Without a sync, the next server could show an earlier round."""
     with interrupted(address) as (a, proxy):
         proxy.lose(SYNCS, deliver=False)
@@ -171,7 +171,7 @@ def test_interrupted_removal_keeps_a_recreated_barrier(
 
 
 @on_each
-def test_interrupted_set_does_not_restore_a_barrier(
+def test_interrupted_barrier_creation_does_not_undo_a_later_removal(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     with interrupted(address) as (a, proxy):
@@ -185,7 +185,7 @@ def test_interrupted_set_does_not_restore_a_barrier(
 
 
 @on_each
-def test_raise_and_lift_survive_a_lost_message(
+def test_barrier_creation_and_removal_survive_a_lost_message(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
     for deliver in False, True:
@@ -367,8 +367,8 @@ def all_succeed(calls: Iterable[Call]) -> None:
 
 
 @on_each
-def test_stale_round_admits_no_new_members(address: Address, zk: KazooClient,
-                                           path: str) -> None:
+def test_new_members_wait_until_the_members_of_a_crashed_round_are_gone(
+        address: Address, zk: KazooClient, path: str) -> None:
     """The znodes of the crashed members exist until their sessions expire."""
     stale = [path + '/' + digit * 32 for digit in '0f']
     for name in stale:
@@ -428,8 +428,8 @@ def test_simultaneous_arrivals_form_full_rounds(
 
 
 @on_each
-def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
-                                           path: str) -> None:
+def test_a_resent_leave_does_not_delete_the_ready_znode_of_the_next_round(
+        address: Address, zk: KazooClient, path: str) -> None:
     with interrupted(address) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
         a.ok('enter', da, -1)
@@ -443,7 +443,7 @@ def test_resent_leave_keeps_the_next_round(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_resent_cleanup_keeps_the_next_round(
+def test_a_resent_cleanup_does_not_delete_the_znodes_of_the_next_round(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.ensure_path(path + '/ready')
     with interrupted(address) as (a, proxy), agent(address) as b:

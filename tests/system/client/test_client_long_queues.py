@@ -2,7 +2,9 @@
 """Tests of long queues in the C client: the requests, notifications and bytes
 that a take costs, and the order of the items when the consumer's sorted view
 of the queue misses events. A consumer keeps such a view only if the server
-lacks firstChildren, so the proxy hides that operation in most cases."""
+lacks firstChildren, so the proxy hides that operation in most cases.
+
+A "take" is a call that waits for the next item and locks that item."""
 
 import collections
 import contextlib
@@ -183,7 +185,7 @@ def test_put_and_take_cost_is_independent_of_queue_length(
 
 
 @on_each
-def test_one_take_or_short_queue_adds_no_watch(
+def test_no_persistent_watch_is_added_for_a_single_take_or_a_short_queue(
         address: Address, zk: Kazoo, path: str) -> None:
     for length, takes in (LONG, 1), (20, 20):
         queue = '%s/%d' % (path, length)
@@ -216,7 +218,7 @@ def test_consumer_in_a_chroot_sees_changes_by_kazoo(
 
 
 @on_each
-def test_item_put_while_disconnected_comes_first(
+def test_an_urgent_item_added_during_a_disconnection_is_taken_first(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
@@ -293,7 +295,7 @@ def test_consumer_detects_a_recreated_queue(
 
 
 @on_each
-def test_consumer_that_stops_taking_unsubscribes(
+def test_a_consumer_removes_its_watch_when_it_stops_taking_items(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
@@ -324,7 +326,7 @@ def test_take_ignores_a_listing_sent_before_the_call(
 
 
 @on_each
-def test_watches_of_the_application_keep_working(
+def test_a_consumer_does_not_replace_the_applications_own_watches(
         address: Address, zk: Kazoo, path: str) -> None:
     """Before ZooKeeper 3.9, a recursive watch replaces the session's other
     watches on the same path."""
@@ -342,7 +344,7 @@ def test_watches_of_the_application_keep_working(
 
 
 @on_each
-def test_large_group_keeps_a_watch_of_the_application(
+def test_watching_a_large_group_does_not_replace_the_applications_watch(
         address: Address, zk: Kazoo, path: str) -> None:
     create_large_group(zk, path)
     with consumer(address, path) as c:
@@ -481,7 +483,8 @@ def test_a_sequence_number_with_eleven_digits_comes_last() -> None:
         equal(c.consume(2), ['9999999999', '10000000000'])
 
 
-def test_take_pages_a_listing_that_exceeds_the_reply_size() -> None:
+def test_a_consumer_uses_pagination_if_the_listing_exceeds_the_reply_limit(
+) -> None:
     length, path = 6000, '/queue'
     with claim_servers.Server('corral', ['replySizeMax=65536',
                                          'jute.maxbuffer=32768']) as server:

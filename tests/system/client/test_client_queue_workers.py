@@ -1,7 +1,11 @@
 #!/usr/bin/python3
 """Tests of queues with many consumers in the C client: the cost of an item,
 the tickets that divide the items, stalled consumers, and calls that are
-pending when the session is lost."""
+pending when the session is lost.
+
+A "take" is a call that waits for the next item and locks that item. A ticket
+is a znode that orders the waiting consumers, so that each consumer chooses a
+different item."""
 
 import concurrent.futures
 import contextlib
@@ -150,8 +154,8 @@ def test_waiting_takes_share_the_items_in_order(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_timeout_leaves_other_takes_alone(address: Address, zk: Kazoo,
-                                          path: str) -> None:
+def test_a_take_that_times_out_does_not_affect_other_waiting_takes(
+        address: Address, zk: Kazoo, path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         take = start_waiting(a, zk, path, queue)
@@ -174,8 +178,8 @@ def suspended(client: Agent) -> Iterator[None]:
 
 
 @on_each
-def test_suspended_consumers_do_not_keep_items(address: Address, zk: Kazoo,
-                                               path: str) -> None:
+def test_suspended_consumers_do_not_withhold_items_from_running_ones(
+        address: Address, zk: Kazoo, path: str) -> None:
     with agent(address) as stalled, agent(address) as live:
         late = [start_waiting(stalled, zk, path) for _ in range(10)]
         takes = [start_waiting(live, zk, path) for _ in range(3)]
@@ -191,8 +195,8 @@ def test_suspended_consumers_do_not_keep_items(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_busy_consumer_returns_to_a_skipped_item(address: Address, zk: Kazoo,
-                                                 path: str) -> None:
+def test_a_busy_consumer_eventually_takes_an_item_that_it_skipped(
+        address: Address, zk: Kazoo, path: str) -> None:
     add_ticket(zk, path)
     with consumer(address, path) as c:
         take = start_waiting(c.client, zk, path, c.queue)
@@ -205,7 +209,7 @@ def test_busy_consumer_returns_to_a_skipped_item(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_slow_consumer_does_not_skip_an_item_for_an_old_ticket(
+def test_a_slow_consumer_does_not_leave_an_item_for_a_waiter_that_is_gone(
         address: Address, zk: Kazoo, path: str) -> None:
     """The first take meets another consumer, so the second uses a ticket."""
     with agent(address) as a:
@@ -297,7 +301,8 @@ class SlowProxy(Proxy):
 
 
 @each_server_if_long
-def test_the_grace_period_of_a_take_applies_per_listing(s: Server) -> None:
+def test_a_take_with_two_slow_listings_ends_with_a_normal_timeout(
+        s: Server) -> None:
     """The first listing started before the deadline, so the take needs a
     second one. Together, they take longer than the limit of two seconds."""
     path = s.path()
@@ -324,7 +329,8 @@ def test_take_times_out_normally_if_queue_creation_is_slow(s: Server) -> None:
 
 
 @each_server_if_long
-def test_cli_and_example_handle_a_timeout_in_an_outage(s: Server) -> None:
+def test_an_outage_fails_the_take_command_but_the_example_worker_retries(
+        s: Server) -> None:
     """The command fails, and the example worker tries again."""
     path = s.path()
     with contextlib.closing(Proxy(s.address)) as proxy:
@@ -433,8 +439,8 @@ def test_queue_works_with_ticketless_consumers(address: Address, zk: Kazoo,
 
 
 @on_each
-def test_take_works_if_acls_restrict_tickets(address: Address, zk: Kazoo,
-                                             path: str) -> None:
+def test_a_consumer_gets_items_even_if_acls_deny_access_to_tickets(
+        address: Address, zk: Kazoo, path: str) -> None:
     """A consumer needs no permission outside of `entries` and `taken`."""
     def allow(*names: str) -> List[Any]:
         return [make_acl('world', 'anyone', admin=True,

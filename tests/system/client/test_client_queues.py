@@ -144,7 +144,7 @@ def test_item_of_a_killed_consumer_is_redelivered(
 
 
 @on_each
-def test_item_cannot_be_finished_after_expiry(
+def test_an_item_cannot_be_finished_after_the_session_expires(
         address: Address, zk: KazooClient, path: str) -> None:
     with proxied(address, TIMEOUT_MS) as (a, proxy), agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
@@ -164,8 +164,8 @@ def test_item_cannot_be_finished_after_expiry(
 
 
 @on_each
-def test_item_is_lost_if_its_lock_is_deleted(address: Address, zk: KazooClient,
-                                             path: str) -> None:
+def test_a_consumer_loses_its_item_if_the_lock_znode_is_deleted(
+        address: Address, zk: KazooClient, path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
         a.ok('put', queue, 'one', 100)
@@ -179,7 +179,7 @@ def test_item_is_lost_if_its_lock_is_deleted(address: Address, zk: KazooClient,
 
 
 @on_each
-def test_item_locked_by_another_consumer_is_lost(
+def test_a_disconnected_consumer_loses_an_item_that_another_one_locks(
         address: Address, zk: KazooClient, path: str) -> None:
     """The item's lock is deleted, and another consumer takes the item, while
     the first consumer is disconnected."""

@@ -74,7 +74,7 @@ def test_lock_holders_keep_their_locks_on_slow_disks() -> None:
                 disk.delay_syncs(0)
 
 
-def test_an_older_leader_confirms_sessions_through_sync() -> None:
+def test_a_lock_is_kept_if_the_leader_uses_an_older_peer_protocol() -> None:
     with Ensemble(config=CONFIG + 'peerProtocolVersion=6').running() as e, \
             Client(e.followers()[0].hosts, timeout_ms=TIMEOUT_MS) as client:
         assert_held_for(3, hold(client, '/lock'))
@@ -86,7 +86,8 @@ def test_apache_zookeeper_confirms_sessions_through_sync() -> None:
         assert_held_for(5, hold(client, '/lock'))
 
 
-def test_the_first_confirmation_does_not_overtake_credentials() -> None:
+def test_the_first_session_confirmation_is_sent_after_the_credentials(
+) -> None:
     config = 'enforce.auth.enabled=true\nenforce.auth.schemes=digest\n'
     with CorralServer(config) as server, Client(server.hosts) as client:
         codes: 'queue.Queue[int]' = queue.Queue()

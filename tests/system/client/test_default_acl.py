@@ -137,7 +137,8 @@ def test_every_recipe_creates_protected_znodes(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_created_chroot_is_protected(s: Server) -> None:
+def test_a_chroot_that_the_client_creates_gets_the_default_acl(
+        s: Server) -> None:
     top = s.path()
     with Client(s.hosts + top, LOGIN, default_acl=CREATOR) as owner, \
             Kazoo(s.hosts, LOGIN) as zk:

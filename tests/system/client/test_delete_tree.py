@@ -182,7 +182,8 @@ def test_a_tree_that_was_created_again_is_kept(s: Server) -> None:
 
 
 @each_server_if_long
-def test_deletes_are_not_resent_to_a_new_tree(s: Server) -> None:
+def test_lost_deletes_are_not_resent_if_the_tree_was_recreated(
+        s: Server) -> None:
     """The tree is replaced while the deletes are lost with a connection."""
     top = create_tree(s, branches(2))
 
@@ -286,7 +287,7 @@ def delete_over_http(hosts: str, top: str) -> Any:
         return web('DELETE', '/v1/tree' + top).lines()[-1]
 
 
-def test_http_survives_a_lost_reply() -> None:
+def test_http_deletion_succeeds_despite_a_lost_reply() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     proxy: Proxy = BeforeAtomicDelete(s, top,
@@ -298,7 +299,7 @@ def test_http_survives_a_lost_reply() -> None:
     assert not s.zk.exists(top)
 
 
-def test_http_keeps_a_znode_created_during_the_deletion() -> None:
+def test_http_deletion_keeps_a_znode_that_is_created_concurrently() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     changes = [lambda: s.zk.create(top + '/late')]
@@ -308,7 +309,7 @@ def test_http_keeps_a_znode_created_during_the_deletion() -> None:
     equal(s.children(top), ['late'])
 
 
-def test_http_does_not_resend_an_individual_delete() -> None:
+def test_http_deletion_does_not_resend_a_lost_single_znode_delete() -> None:
     s = servers('corral')
     top = create_tree(s, ['a'])
     changes = [lambda: proxy.cut_after(0, 'up')]
@@ -318,7 +319,7 @@ def test_http_does_not_resend_an_individual_delete() -> None:
     assert s.zk.exists(top)
 
 
-def test_http_keeps_a_tree_replaced_before_the_listing() -> None:
+def test_http_deletion_keeps_a_tree_recreated_before_it_is_listed() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     sync = zkwire.request(0, 'sync', path=top)[8:]
@@ -335,7 +336,8 @@ def test_http_keeps_a_tree_replaced_before_the_listing() -> None:
     equal(s.children(top), ['new'])
 
 
-def test_http_stops_at_a_denied_znode_and_names_it() -> None:
+def test_http_deletion_fails_and_reports_the_znode_that_denies_access(
+) -> None:
     s = servers('corral')
     top = create_tree(s, ['%d' % i for i in range(200)] + ['z', 'z/kept'])
     s.zk.set_acls(top + '/z', [make_acl('world', 'anyone', read=True)])

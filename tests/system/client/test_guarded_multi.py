@@ -95,7 +95,7 @@ def test_an_item_is_finished_together_with_its_result(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_reconnected_worker_leaves_the_item_to_its_successor(
+def test_a_reconnected_worker_cannot_finish_an_item_that_another_worker_took(
         s: Server) -> None:
     """An operator unlocks the item while the worker is disconnected. The lock
     znode of the successor has the same name and version."""

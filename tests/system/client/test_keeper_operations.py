@@ -266,7 +266,8 @@ def test_non_atomic_listing_handles_deletion_and_disconnection() -> None:
         assert children_data(client, '/large') == (OK, False, kept)
 
 
-def test_lost_stats_are_not_reported_as_deleted_children() -> None:
+def test_a_connection_loss_fails_a_listing_instead_of_omitting_children(
+) -> None:
     request = zkwire.request(0, 'exists', path='/list/text', watch=False)[8:]
 
     class Cutting(Proxy):
@@ -281,7 +282,8 @@ def test_lost_stats_are_not_reported_as_deleted_children() -> None:
         equal((reply.status, reply.json['error']), (503, 'CONNECTION_LOSS'))
 
 
-def test_stats_do_not_store_the_path_of_every_child() -> None:
+def test_a_listing_with_stats_does_not_keep_every_child_path_in_memory(
+) -> None:
     parent, count = '/' + 'p' * 15000, 6000
     with server_and_web() as (server, web), Kazoo(server.hosts) as zk:
         zk.create(parent)
@@ -321,7 +323,7 @@ def test_a_tree_too_large_for_one_transaction_is_deleted() -> None:
         equal(zk.get_children('/'), ['zookeeper'])
 
 
-def test_concurrent_pages_of_large_values_use_little_memory() -> None:
+def test_concurrent_listings_of_large_values_use_little_memory() -> None:
     def count_children(number: int) -> int:
         user = base64.b64encode(b'user%d:secret' % (number % 35)).decode()
         reply = web('GET', '/v1/children/p?values&limit=%d' % limit,

@@ -77,7 +77,7 @@ def test_deleting_either_znode_loses_the_lock(s: Server) -> None:
 
 
 @each_server_if_long
-def test_either_znode_receives_revocations(s: Server) -> None:
+def test_a_lock_can_be_revoked_through_either_of_its_znodes(s: Server) -> None:
     path = s.path()
     with s.agent() as a:
         a.new('l', path=path)
@@ -126,7 +126,7 @@ def test_the_companion_znode_omits_data_that_does_not_fit() -> None:
             equal(s.zk.get(path + '/' + companion(main))[0], b'')
 
 
-def test_a_quota_for_one_znode_requires_the_kazoo_only_layout() -> None:
+def test_only_the_kazoo_only_layout_fits_a_quota_of_one_lock_znode() -> None:
     s = servers('corral')
     path, cli = s.path(), Cli(s.hosts)
     s.zk.create(path)

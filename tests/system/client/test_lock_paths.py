@@ -79,7 +79,7 @@ def test_idle_paths_and_their_ancestors_are_deleted(s: Server) -> None:
 
 
 @each_reaping_server
-def test_a_contended_path_is_deleted(s: Server) -> None:
+def test_a_contended_lock_path_is_deleted_once_it_is_idle(s: Server) -> None:
     for kind in 'lock', 'semaphore':
         contest = Contest(s, leases=2)
         contest.run([(kind, 'kazoo')] * 3 + [(kind, 'kazoo-only')], [], 5)
@@ -111,7 +111,8 @@ def test_a_path_that_kazoo_has_used_is_kept(s: Server) -> None:
 
 
 @each_reaping_server
-def test_the_path_survives_a_crashed_holder(s: Server) -> None:
+def test_a_lock_path_used_by_kazoo_is_kept_after_the_holder_crashes(
+        s: Server) -> None:
     path = s.path()
     lock = s.zk.Lock(path)
     a = s.agent()
@@ -214,7 +215,8 @@ def test_path_cleanup_does_not_lose_a_counter_addition(s: Server) -> None:
 
 
 @each_reaping_server
-def test_the_path_is_deleted_after_a_lost_release(s: Server) -> None:
+def test_the_lock_path_is_deleted_after_an_outage_during_the_release(
+        s: Server) -> None:
     """The report becomes due during the outage, so it runs before the client
     has repeated the deletion of its znodes."""
     path = s.path()

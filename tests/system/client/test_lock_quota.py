@@ -36,11 +36,12 @@ def test_explicit_lock_data_over_the_quota_is_rejected() -> None:
     cli('lock', '--data', 'too long', '/full/lock', '--', 'true', status=9)
 
 
-def test_the_description_is_kept_when_it_fits() -> None:
+def test_the_owner_description_is_stored_if_no_quota_is_exceeded() -> None:
     assert ' pid ' in cli('lock', '/free', '--', CORRAL, 'line', '/free')
 
 
-def test_the_http_api_omits_the_description() -> None:
+def test_the_http_api_omits_an_owner_description_that_exceeds_a_quota(
+) -> None:
     with Web('--servers', server.hosts) as web:
         token = web('POST', '/v1/session').json['session']
         for rest, status in (('a', 200), ('b?data=too+long', 507)):

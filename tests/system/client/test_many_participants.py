@@ -83,7 +83,8 @@ def check_waiting(client: Agent, name: str) -> None:
 
 
 @each_server
-def test_a_waiter_that_leaves_does_not_pass_on_the_lock(s: Server) -> None:
+def test_a_departing_waiter_does_not_grant_the_lock_to_its_successor(
+        s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         nodes = {name: enqueue(a, name, path) for name in 'hxyzw'}
@@ -143,7 +144,8 @@ def test_a_contender_uses_another_name_after_a_collision(s: Server) -> None:
 
 
 @each_server
-def test_locks_and_kazoo_exclude_one_another(s: Server) -> None:
+def test_libcorral_and_kazoo_read_write_locks_exclude_each_other(
+        s: Server) -> None:
     contest = Contest(s)
     pad(s.zk, contest.path)
     contest.run([('write', 'kazoo')] * 3 + [('read', 'kazoo')] * 2,
@@ -188,7 +190,8 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
 
 
 @each_server
-def test_a_lost_create_reply_keeps_other_handles_znodes(s: Server) -> None:
+def test_recovery_from_a_lost_create_reply_keeps_the_znodes_of_other_handles(
+        s: Server) -> None:
     """The other handle's znode is created between this handle's stat request
     and its create request, whose reply is lost."""
     path = pad(s.zk, s.path())
@@ -210,7 +213,8 @@ def test_a_lost_create_reply_keeps_other_handles_znodes(s: Server) -> None:
 
 
 @each_server
-def test_an_unreadable_contender_does_not_hide_an_orphan(s: Server) -> None:
+def test_an_orphaned_lock_znode_is_deleted_despite_an_unreadable_contender(
+        s: Server) -> None:
     """The unreadable contender comes after the orphan, so it would never leave
     the queue if the search stopped there."""
     path = pad(s.zk, s.path())

@@ -216,7 +216,8 @@ def test_semaphore_cost_is_independent_of_the_holder_count() -> None:
     check_constant('semaphore with a free lease', scenario)
 
 
-def test_writer_admits_readers_without_a_listing() -> None:
+def test_readers_get_the_lock_from_a_writer_without_listing_the_queue(
+) -> None:
     """Only the readers that joined a short queue list the queue again."""
     def scenario(run: Run, count: int) -> Cost:
         def release() -> None:

@@ -354,7 +354,8 @@ def test_waiting_recipes_fail_when_a_subtree_acl_is_set() -> None:
             wait_for(lambda: world.count('/t/lib-' + path) == count, path)
 
 
-def test_waiting_recipes_return_after_a_temporary_subtree_acl() -> None:
+def test_waiting_recipes_do_not_hang_after_a_subtree_acl_is_set_and_removed(
+) -> None:
     """The awaited changes occur while the subtree ACL hides them from the
     waiters."""
     with new_world() as world:
@@ -423,7 +424,7 @@ def test_withheld_event_precedes_the_next_read() -> None:
             world.root('fence', 'remove', '/t')
 
 
-def test_watches_restored_under_a_subtree_acl_fire_later() -> None:
+def test_watches_restored_under_a_subtree_acl_fire_after_its_removal() -> None:
     with new_world() as world, zkwire.Conn(world.server.address) as client:
         world.root('fence', 'set', '/t', CLOSED)
         assert client.handshake(timeout=30000)
@@ -444,7 +445,7 @@ def test_too_many_withheld_watches_close_the_connection() -> None:
         assert client.at_end()
 
 
-def test_cache_catches_up_after_a_subtree_acl() -> None:
+def test_a_cache_catches_up_after_a_subtree_acl_is_removed() -> None:
     with new_world() as world:
         handle = world.client().recipe('cache_create', 'cache_destroy', '/t',
                                        None, None)
@@ -547,7 +548,8 @@ def test_group_watch_does_not_deadlock_with_a_blocked_callback() -> None:
         check('sync_wait', client.handle, '/')
 
 
-def test_simultaneous_semaphore_tries_acquire_all_leases() -> None:
+def test_simultaneous_nonblocking_acquires_get_all_leases_of_a_semaphore(
+) -> None:
     """All clients arrive together, and exactly as many succeed as there are
     leases."""
     with new_world() as world:
@@ -606,7 +608,7 @@ def test_error_messages_name_the_cause() -> None:
         assert 'refused' in reason(), reason()
 
 
-def test_command_reports_an_expired_session() -> None:
+def test_the_lock_command_reports_an_expired_session() -> None:
     with new_world() as world:
         holder = Cli(world.hosts).start(
             'lock', '/t/lock', '--', 'sh', '-c', 'echo; exec sleep 60',
@@ -691,7 +693,8 @@ def test_item_locks_do_not_reveal_hidden_items() -> None:
                              status=9)
 
 
-def test_limit_queue_marks_applies_quotas_to_item_locks() -> None:
+def test_quotas_apply_to_item_locks_if_the_limit_queue_marks_option_is_set(
+) -> None:
     with new_world('limitQueueMarks=true\n') as world:
         put(world.admin, '/t/jobs')
         world.fill_quota()

@@ -49,7 +49,8 @@ def start(name: str, *args: Any) -> Any:
 
 
 @each_server_if_long
-def test_a_timed_lock_times_out_or_waits(s: Server) -> None:
+def test_a_timed_lock_times_out_unless_the_limit_is_wait_forever(
+        s: Server) -> None:
     path, lock = s.path(), Handle(1)
     with Client(s.hosts) as first, Client(s.hosts) as second:
         held = create('lock_timed', first.handle, path, 0, None, None)
@@ -68,7 +69,8 @@ def test_a_timed_lock_times_out_or_waits(s: Server) -> None:
 
 
 @each_server_if_long
-def test_a_timed_lock_reports_only_its_loss(s: Server) -> None:
+def test_a_timed_lock_reports_its_loss_but_not_a_revocation_request(
+        s: Server) -> None:
     path = s.path()
     events: 'queue.Queue[Any]' = queue.Queue()
     lost = libcorral.CodeFn(lambda arg, code: events.put((arg, code)))
@@ -110,7 +112,8 @@ def test_connect_can_wait_without_a_time_limit(s: Server) -> None:
 
 
 @each_server_if_long
-def test_recipes_wait_without_a_limit(s: Server) -> None:
+def test_waiting_recipes_accept_wait_forever_as_their_time_limit(
+        s: Server) -> None:
     gate, jobs, group, pair = (s.path() for _ in range(4))
     item = Handle()
     s.zk.create(gate)

@@ -224,7 +224,7 @@ def test_no_write_is_lost_after_a_disk_is_wiped(s: Scenario) -> Iterator[None]:
 
 
 @damage_case
-def test_no_write_is_lost_after_an_old_disk_returns(
+def test_no_write_is_lost_after_a_replaced_disk_is_put_back(
         s: Scenario) -> Iterator[None]:
     s.victim.kill()
     s.data.rename(s.saved)
@@ -298,7 +298,8 @@ def test_no_write_is_lost_with_an_outdated_config(
 
 
 @damage_case
-def test_no_write_is_lost_without_server_lines(s: Scenario) -> Iterator[None]:
+def test_no_write_is_lost_if_the_config_lists_no_servers(
+        s: Scenario) -> Iterator[None]:
     return wrong_config(s, r'(server\.|standaloneEnabled)')
 
 

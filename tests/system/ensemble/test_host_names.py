@@ -63,7 +63,8 @@ def answers(host: str, port: int) -> bool:
         return False
 
 
-def test_a_server_listens_everywhere_if_its_name_is_127_0_1_1() -> None:
+def test_a_server_listens_on_all_addresses_if_its_name_resolves_to_127_0_1_1(
+) -> None:
     """Debian's installer adds "127.0.1.1 NAME" to /etc/hosts, whereas the
     other servers resolve the name to the real address."""
     def hosts(own: int) -> Dict[str, str]:
@@ -187,7 +188,8 @@ def test_a_server_on_0_0_0_0_needs_its_real_address_to_add_a_peer() -> None:
         assert '=0.0.0.0:' not in two.corral('config')
 
 
-def test_migrate_runs_commands_on_the_right_machine() -> None:
+def test_migrate_replaces_0_0_0_0_with_the_host_name_in_the_commands_it_runs(
+) -> None:
     """Each Corral server lists the ZooKeeper server on its own machine as
     0.0.0.0."""
     with Ensemble(servers=2) as e:

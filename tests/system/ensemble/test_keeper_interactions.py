@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Keeper's write operations in combination with failover, watches, the audit
-log, quotas, observer masters and undo."""
+"""Tests ClickHouse Keeper's write operations in combination with failover,
+watches, the audit log, quotas, observer masters and undo."""
 
 import re
 from typing import Any, Tuple
@@ -29,7 +29,8 @@ def commit(conn: zkwire.Conn, *ops: Operation) -> int:
     return int(reply.zxid)
 
 
-def test_resent_operations_are_watched_and_audited_once() -> None:
+def test_resent_operations_trigger_watches_and_audit_records_only_once(
+) -> None:
     requests = [(op('createIfNotExists', '/a'), 0),
                 (op('createIfNotExists', '/a'), 0),
                 (op('createIfNotExists', '/a/b', flags=EPHEMERAL), 0),
@@ -62,7 +63,7 @@ def test_resent_operations_are_watched_and_audited_once() -> None:
                          home.log_text()), changes)
 
 
-def test_a_subtree_is_replaced_and_restored_at_its_quota() -> None:
+def test_a_subtree_with_a_full_quota_can_be_replaced_and_restored() -> None:
     with CorralServer() as server, zkwire.open_session(server.address) as conn:
         commit(conn, op('create', '/a'), op('create', '/a/old', data=b'x'))
         server.corral('quota', 'set', '/a', '-N', '2')

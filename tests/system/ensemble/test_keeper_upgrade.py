@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Keeper's write features are advertised only while every server supports
-them, during a rolling upgrade from release 0.3.0 and during a rollback.
+"""Tests that ClickHouse Keeper's write features are advertised only while
+every server supports them, during a rolling upgrade from release 0.3.0 and
+during a rollback.
 
     [CORRALD_RELEASED=PATH] test_keeper_upgrade.py
 
@@ -67,7 +68,7 @@ def check_replicated(e: Ensemble, path: str, children: int) -> None:
             equal(len(names), children, member)
 
 
-def test_keeper_flags_track_a_rolling_upgrade_and_rollback() -> None:
+def test_feature_flags_change_with_a_rolling_upgrade_and_rollback() -> None:
     with Ensemble(observers=1) as e:
         for member in e.servers:
             select_release(member, old=True)
@@ -89,7 +90,8 @@ def test_keeper_flags_track_a_rolling_upgrade_and_rollback() -> None:
         check_replicated(e, '/a', ROWS - 1)
 
 
-def test_an_older_leader_closes_only_the_affected_connections() -> None:
+def test_a_leader_of_an_older_release_disconnects_only_users_of_new_features(
+) -> None:
     with Ensemble().running() as e:
         home, leader, old = e.servers
         make_leader(leader)
@@ -118,7 +120,8 @@ def test_an_older_leader_closes_only_the_affected_connections() -> None:
                 conn.must('create', path='/b')
 
 
-def test_a_restarted_server_learns_of_a_stopped_older_server() -> None:
+def test_new_features_stay_off_while_a_server_of_an_older_release_is_stopped(
+) -> None:
     with Ensemble(observers=1) as e:
         select_release(e.observers[0], old=True)
         e.start().wait_serving()

@@ -86,7 +86,7 @@ def test_a_checkpoint_stores_the_acl_once() -> None:
         expect_acls(server)
 
 
-def test_a_restore_deletes_the_acl_records() -> None:
+def test_a_restore_leaves_no_stale_acl_records_in_the_checkpoint() -> None:
     """After a restore, ACL gets the first ID instead of the second. The old
     record would be a duplicate, which is corruption."""
     with CorralServer(CONFIG) as server:

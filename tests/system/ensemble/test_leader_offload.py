@@ -74,7 +74,7 @@ def test_a_local_session_is_upgraded_by_its_first_ephemeral() -> None:
             kz.close()
 
 
-def test_leader_serves_no_keeps_clients_off_the_leader() -> None:
+def test_the_leader_refuses_clients_if_leader_serves_is_set_to_no() -> None:
     with Ensemble(config=CONFIG + 'leaderServes=no\n').running() as e:
         leader = e.leader()
         conn = zkwire.Conn(leader.address)

@@ -417,7 +417,7 @@ def test_moving_a_running_voter_requires_force() -> None:
         change_port('election_port')
 
 
-def test_a_mistyped_id_changes_nothing() -> None:
+def test_a_membership_change_with_a_mistyped_server_id_is_rejected() -> None:
     with Growing(servers=4) as e:
         one, two, three, four = e.servers
         for member in e.servers:
@@ -474,11 +474,11 @@ def test_an_outdated_dynamic_config_with_higher_version_is_replaced() -> None:
         wait_for(is_replaced, 'the new version after a restart')
 
 
-def test_a_server_joins_a_single_server() -> None:
+def test_a_new_server_can_join_a_one_server_ensemble() -> None:
     add_joiner(1)
 
 
-def test_a_server_joins_three_servers() -> None:
+def test_a_new_server_can_join_a_three_server_ensemble() -> None:
     add_joiner(3)
 
 

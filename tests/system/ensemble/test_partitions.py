@@ -64,7 +64,8 @@ def test_failover_succeeds_on_slow_links(network: netns.Network) -> None:
             conn.must('create', path='/x')
 
 
-def test_only_the_majority_commits(network: netns.Network) -> None:
+def test_only_the_majority_side_of_a_partition_commits_writes(
+        network: netns.Network) -> None:
     with Ensemble(SERVERS, network=network).running() as e:
         old = e.leader()
         with zkwire.open_session(old.address, timeout=4000) as writer, \

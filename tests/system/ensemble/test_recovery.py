@@ -206,7 +206,8 @@ def test_a_cursor_is_rejected_if_its_zxid_was_reused() -> None:
                                  '/').count('/new') == 3
 
 
-def test_a_restore_elsewhere_keeps_fencing_tokens_rising() -> None:
+def test_fencing_tokens_keep_rising_after_a_restore_on_another_server(
+) -> None:
     with CorralServer() as old, CorralServer() as new, \
             CorralServer() as newer:
         backup = os.path.join(old.directory, 'backup')

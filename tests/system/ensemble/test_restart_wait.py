@@ -23,7 +23,8 @@ def status(member: Member) -> str:
     return ' '.join(output.split())
 
 
-def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
+def test_a_voter_with_a_reverted_disk_waits_for_the_voter_with_newer_data(
+) -> None:
     with Ensemble(config=UNLIMITED).running() as ensemble:
         intact, reverted, lagging = ensemble.servers
         copy = reverted.data_dir + '.copy'
@@ -49,7 +50,7 @@ def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
         equal(lagging.corral('get', '/a').strip(), 'acknowledged')
 
 
-def test_the_wait_expires_after_init_limit() -> None:
+def test_the_wait_for_absent_voters_expires_after_init_limit() -> None:
     config = CONFIG + 'tickTime=1000\ninitLimit=5\n'
     with Ensemble(config=config).running() as ensemble:
         for member in ensemble.servers:

@@ -56,7 +56,7 @@ def rejoin(server: Member) -> None:
     assert glob.glob(os.path.join(server.data_dir, 'damaged.1', 'log.*'))
 
 
-def test_failover_to_the_observer_with_the_highest_zxid() -> None:
+def test_failover_to_the_most_recent_observer_keeps_its_writes() -> None:
     with Ensemble(servers=3, observers=3).running() as e:
         four, five, six = standby = e.observers
         write(e.voters[0], '/early')
@@ -120,7 +120,8 @@ def test_writes_that_the_chosen_observer_lacks_are_lost() -> None:
         equal(names(chosen, '/queue'), ['item-0000000000'])
 
 
-def test_keep_sessions_revives_a_closed_session() -> None:
+def test_the_keep_sessions_option_revives_a_session_whose_close_was_lost(
+) -> None:
     with Ensemble(servers=1, observers=1, config=ONE_VOTER).running() as e:
         primary, standby = e.servers
         holder = zkwire.open_session(primary.address, timeout=40000)
@@ -133,7 +134,8 @@ def test_keep_sessions_revives_a_closed_session() -> None:
         equal(names(standby), ['lock'])
 
 
-def test_a_primary_region_that_kept_running_is_replaced() -> None:
+def test_a_primary_region_that_kept_running_loses_its_writes_on_rejoining(
+) -> None:
     """The regions take turns running, which has the effect of a partition."""
     with Ensemble(servers=3, observers=1).running() as e:
         standby = e.observers[0]

@@ -100,7 +100,7 @@ def check_old_disk_has_no_vote(replaced: Member, lagging: Member,
         equal(member.corral('get', '/balance'), 'new')
 
 
-def test_the_first_leaders_old_disk_has_no_vote() -> None:
+def test_the_first_leader_cannot_vote_after_its_disk_is_reverted() -> None:
     with NamedPorts(servers=3, config=NO_RESTART_WAIT).running() as e:
         leader = e.leader()
         leader.corral('create', '/balance')
@@ -114,7 +114,8 @@ def select_release(member: Member, old: bool) -> None:
     member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
 
 
-def test_an_old_disk_has_no_vote_after_upgrade_and_rollback() -> None:
+def test_a_server_with_a_reverted_disk_cannot_vote_after_upgrade_and_rollback(
+) -> None:
     with NamedPorts(servers=3) as e:
         one, two, three = e.servers
         for member in e.servers:
@@ -175,7 +176,7 @@ def test_voters_can_be_changed_by_a_rolling_restart() -> None:
         check_not_rewritten(e.servers)
 
 
-def test_a_voter_whose_file_lists_only_itself_rejoins() -> None:
+def test_a_voter_rejoins_even_if_its_zoo_cfg_lists_only_itself() -> None:
     with Edited(3, {1, 2, 3}).running() as e:
         one = e.servers[0]
         one.corral('create', '/a', 'kept')
@@ -186,7 +187,8 @@ def test_a_voter_whose_file_lists_only_itself_rejoins() -> None:
         assert 'voters are 1, 2, 3' in status, status
 
 
-def test_a_wiped_server_with_join_ensemble_rejoins_by_itself() -> None:
+def test_a_wiped_server_rejoins_automatically_with_the_join_ensemble_option(
+) -> None:
     with Edited(3, {1, 2, 3}).running() as e:
         one, two, three = e.servers
         three.kill()
@@ -202,7 +204,8 @@ def test_a_wiped_server_with_join_ensemble_rejoins_by_itself() -> None:
         two.wait_log('event=members_written')
 
 
-def test_join_ensemble_on_all_servers_still_elects_a_leader() -> None:
+def test_a_leader_is_elected_even_if_all_servers_have_the_join_ensemble_option(
+) -> None:
     with NamedPorts(servers=3).running() as e:
         e.servers[0].corral('create', '/a', 'kept')
         for member in e.servers:
@@ -215,7 +218,7 @@ def test_join_ensemble_on_all_servers_still_elects_a_leader() -> None:
         check_not_rewritten(e.servers)
 
 
-def test_moving_the_leader_changes_nothing_else() -> None:
+def test_a_leadership_transfer_does_not_change_the_configuration() -> None:
     config = 'reconfigEnabled=true\n' \
         'DigestAuthenticationProvider.superDigest=%s\n' % hashed(SUPER)
     with NamedPorts(servers=3, config=config).running() as e:

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """Tests that corral guard closes the sessions of a terminated program
 immediately, and never closes those of a running program. Runs on both Corral
-and Apache ZooKeeper."""
+and Apache ZooKeeper.
+
+The relay is the guard's local proxy, through which the program connects. The
+reaper is the process that runs the program as its child."""
 
 import os
 import re
@@ -209,7 +212,8 @@ def test_the_guard_tracks_a_session_across_reconnections(s: Any) -> None:
 
 
 @each_server
-def test_disconnected_sessions_are_closed_only_on_exit(s: Any) -> None:
+def test_disconnected_sessions_stay_open_until_the_program_exits(
+        s: Any) -> None:
     """The test uses more sessions than the 60 connections that a server
     accepts from one address."""
     def held() -> int:
@@ -553,7 +557,8 @@ def test_the_guard_reports_unreachable_servers_once() -> None:
                   'server (%s: %s)\n' % (hosts, wanted))
 
 
-def test_the_guard_starts_with_the_proc_of_another_pid_namespace() -> None:
+def test_the_guard_starts_even_if_procfs_belongs_to_another_pid_namespace(
+) -> None:
     inside = ('unshare', '--pid', '--fork')
     if subprocess.run(inside + ('true',), capture_output=True).returncode != 0:
         raise named_tests.Skip('no PID namespaces here')

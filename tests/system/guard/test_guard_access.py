@@ -294,7 +294,8 @@ def test_the_relay_authenticates_with_kerberos() -> None:
 
 # ---- helper processes -------------------------------------------------------
 
-def test_a_killed_lock_command_is_released_over_tls() -> None:
+def test_the_lock_of_a_killed_corral_lock_process_is_released_over_tls(
+) -> None:
     for s in both():
         for login in (place().sasl, AUTH):
             path = s.path()

@@ -243,7 +243,8 @@ def test_the_reaper_is_transparent_to_the_command() -> None:
               env={'CORRAL_SERVERS': '', 'CORRAL_SERVER': 'other'}), '\n')
 
 
-def test_lock_works_via_the_loader_and_after_an_upgrade() -> None:
+def test_corral_lock_works_if_started_by_ld_so_or_if_its_binary_is_replaced(
+) -> None:
     """corral must find its own executable in both cases."""
     s = servers('corral')
     with open(CORRAL, 'rb') as program:
@@ -261,7 +262,8 @@ def test_lock_works_via_the_loader_and_after_an_upgrade() -> None:
             equal(shell.line(), 'started')
 
 
-def test_a_killed_lock_command_is_released_without_proc() -> None:
+def test_the_lock_of_a_killed_corral_lock_process_is_released_without_procfs(
+) -> None:
     s = servers('corral')
     bare = ('unshare', '--mount', 'sh', '-c',
             'mount -t tmpfs none /proc && exec "$@"', 'sh')

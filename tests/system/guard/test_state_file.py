@@ -65,7 +65,7 @@ def test_formatting_variants_of_the_state_file_are_accepted() -> None:
            if not start_with(servers('corral'), write)[0]], [])
 
 
-def test_a_malformed_line_is_accepted_or_reported() -> None:
+def test_a_malformed_line_is_never_silently_ignored() -> None:
     """The guard either closes the session anyway or reports the line
     number."""
     results = {name: start_with(servers('corral'), write)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Checks how the commands that take "-- COMMAND" forward signals, and that
 they release what they hold only after a stopped command's last process.
+The test names call these commands, such as corral lock, "wrappers".
 
     [LONG=yes] test_supervisor_signals.py [NAME...]"""
 
@@ -101,7 +102,8 @@ def test_a_handled_signal_does_not_stop_the_command() -> None:
         ('lock', 'member', 'barrier', 'guard'), (SIGUSR1, signal.SIGWINCH))])
 
 
-def test_processes_that_miss_the_signal_receive_sigterm() -> None:
+def test_leftover_processes_receive_sigterm_after_a_signal_stops_the_command(
+) -> None:
     """Processes in other groups, and background jobs that ignore SIGINT,
     receive SIGTERM when the command has exited."""
     def check(case: Case, wrapper: str, script: str, number: int) -> None:
@@ -214,7 +216,7 @@ def test_ignored_signals_stay_ignored() -> None:
     run_table(check, itertools.product(WRAPPERS))
 
 
-def test_nohup_also_ignores_sighup_while_corral_waits() -> None:
+def test_corral_ignores_sighup_while_it_waits_under_nohup() -> None:
     """SIGHUP would be read before SIGTERM and determine the exit status."""
     def check(case: Case, words: str) -> None:
         case.site.zk.create(case.path + '/a__lock__', sequence=True,

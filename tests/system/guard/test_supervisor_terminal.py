@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Checks terminal access and job control for the commands that take
-"-- COMMAND". Where flock(1) behaves the same way, it runs as a reference."""
+"-- COMMAND". Where flock(1) behaves the same way, it runs as a reference.
+The test names call these commands, such as corral lock, "wrappers"."""
 
 import itertools
 import os
@@ -103,7 +104,7 @@ def test_ctrl_z_bg_and_fg_control_the_command() -> None:
     run_table(check, itertools.product(WITH_FLOCK, BOTH, BOTH))
 
 
-def test_a_simple_job_runs_in_the_foreground() -> None:
+def test_a_wrapped_command_runs_in_the_terminals_foreground() -> None:
     """Programs such as top(1) fail if they start in the background."""
     def check(case: Case, wrapper: str) -> None:
         case.start_shell()
@@ -241,7 +242,7 @@ def test_ctrl_c_does_not_stop_an_interactive_shell() -> None:
     run_table(check, itertools.product(('flock', 'lock', 'barrier')))
 
 
-def test_a_pipeline_shares_the_terminal() -> None:
+def test_all_commands_of_a_pipeline_can_read_the_terminal() -> None:
     def check(case: Case, wrapper: str, depth: int) -> None:
         words = [word for level in range(depth)
                  for word in case.wrap(wrapper, suffix='-%d' % level)]
@@ -254,7 +255,8 @@ def test_a_pipeline_shares_the_terminal() -> None:
     run_table(check, itertools.product((*MAIN, 'partition'), (1, 2)))
 
 
-def test_a_script_gets_the_terminal_back() -> None:
+def test_a_script_can_read_the_terminal_after_a_wrapped_command_exits(
+) -> None:
     def check(case: Case, wrapper: str) -> None:
         case.start_shell()
         case.enter(('sh', '-c', '"$@"; read x; echo "got $x"', 'sh',
@@ -268,7 +270,8 @@ def test_a_script_gets_the_terminal_back() -> None:
     run_table(check, itertools.product(MAIN))
 
 
-def test_a_hangup_reaches_a_shells_job() -> None:
+def test_a_terminal_hangup_sends_sighup_to_the_job_of_a_wrapped_shell(
+) -> None:
     def check(case: Case, wrapper: str, reads: bool) -> None:
         case.start_shell()
         case.enter((*case.wrap(wrapper), *SHELL, *case.worker))
@@ -284,7 +287,7 @@ def test_a_hangup_reaches_a_shells_job() -> None:
     run_table(check, itertools.product(WITH_FLOCK, BOTH))
 
 
-def test_an_orphaned_job_cannot_wait_for_the_terminal() -> None:
+def test_an_orphaned_job_that_reads_the_terminal_receives_sighup() -> None:
     def check(case: Case) -> None:
         case.start_shell()
         case.type('(%s &); echo "started $?"\n' % shlex.join(

@@ -82,7 +82,7 @@ def test_a_restore_applies_only_the_plan_that_was_reviewed() -> None:
     equal(data('/config'), b'host=a\nport=1\n')
 
 
-def test_newer_changes_are_announced_and_a_transaction_is_undone() -> None:
+def test_a_new_transaction_appears_after_a_refresh_and_can_be_undone() -> None:
     anna('create', '/config', 'host=a\nport=1\n')
     show_history('/config')
     page.find('.is-created')
@@ -187,7 +187,7 @@ def test_the_timeline_shows_a_gap_after_a_restore() -> None:
     page.see(r'restored(?s:.*)Gap in the history: (?s:.*)typo', '.timeline')
 
 
-def test_a_page_reports_indexing_until_its_result_arrives() -> None:
+def test_a_page_shows_an_indexing_notice_until_its_result_arrives() -> None:
     anna('create', '/config', 'value')
     anna('delete', '/config')
     with blocked_history(server, '/config'):

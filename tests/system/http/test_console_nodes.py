@@ -215,7 +215,7 @@ def test_navigation_closes_a_dialog_and_keeps_its_text() -> None:
     page.click('dialog button', 'Cancel')
 
 
-def test_the_tree_shows_a_revealed_znode_once() -> None:
+def test_concurrent_loads_do_not_duplicate_a_znode_in_the_tree() -> None:
     make('/revealed', '/revealed/a')
     # Both calls fetch the child, which the tree has not loaded yet.
     equal(page.driver.execute_async_script("""

@@ -157,7 +157,7 @@ def test_leaving_the_usage_page_cancels_its_requests() -> None:
         '.map(({signal}) => signal?.aborted)'), [True] * 3)
 
 
-def test_usage_makes_no_redundant_requests() -> None:
+def test_the_usage_page_makes_no_redundant_requests() -> None:
     page.go('usage')
     page.driver.refresh()
     page.find('.subtrees', '/zookeeper')

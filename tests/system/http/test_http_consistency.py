@@ -51,7 +51,7 @@ def test_a_stream_watches_a_thousand_paths() -> None:
         assert limit in answer.json['message'], answer
 
 
-def test_reads_in_a_multi_equal_the_single_calls() -> None:
+def test_reads_in_a_multi_return_the_same_json_as_separate_calls() -> None:
     cli('create', '/r')  # This znode has no data.
     cli('create', '/r/empty', '')
     cli('create', '/r/binary', '--hex', 'ff00')
@@ -63,7 +63,7 @@ def test_reads_in_a_multi_equal_the_single_calls() -> None:
               [web('GET', '/v1/' + route + path).json for path in paths])
 
 
-def test_writes_in_a_multi_equal_the_single_calls() -> None:
+def test_writes_in_a_multi_return_the_same_json_as_separate_calls() -> None:
     created, changed, checked, deleted = multi(
         {'op': 'create', 'path': '/m-', 'sequential': True},
         {'op': 'set', 'path': '/', 'data': 'x'},

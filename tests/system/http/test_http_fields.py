@@ -337,7 +337,8 @@ def test_requests_written_for_release_0_2_0_are_accepted() -> None:
         assert answer.status < 300, (path, answer)
 
 
-def test_a_failed_precondition_reports_its_own_error() -> None:
+def test_a_failed_precondition_does_not_repeat_an_earlier_error_message(
+) -> None:
     """The message must not be left over from the previous request."""
     web('GET', '/v1/node//n')
     answer = world.call('GET', '/v1/node/n', If_Match='"7"')

@@ -147,7 +147,7 @@ def test_point_in_time_reads_match_the_original_responses() -> None:
     equal(call('GET', 'node/copy?raw').body, b'\xfe' * 200000)
 
 
-def test_a_read_at_a_time_returns_the_matching_zxid() -> None:
+def test_a_read_at_a_timestamp_returns_the_zxid_of_that_time() -> None:
     zxid = create('/timed', 'x')
     time = get('node/timed')['stat']['ctime']
     answer = get('node/timed?at=' + at_time(time))
@@ -178,7 +178,7 @@ def test_responses_report_a_clock_that_went_backward() -> None:
                   (b'first', 'went-back'))
 
 
-def test_a_point_in_time_export_handles_a_line_of_megabytes() -> None:
+def test_a_point_in_time_export_handles_a_multi_megabyte_json_line() -> None:
     zxid = create('/quotes', '"' * 1000000)
     lines = call('GET', 'export/quotes?at=' + zxid).lines()
     equal((len(lines[1]['data']), lines[2]), (1000000, {'nodes': 1}))
@@ -320,7 +320,8 @@ def test_a_restore_appears_as_a_gap_in_the_history() -> None:
             'changes']], ['set', 'gap', 'created'])
 
 
-def test_queries_fail_if_history_is_disabled_or_starts_later() -> None:
+def test_queries_fail_if_history_is_disabled_or_does_not_go_back_far_enough(
+) -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as bare, \
             Web('--servers', bare.hosts) as other:
         for url in ('log', 'history', 'node?at=1m', 'export?at=1m',

@@ -50,7 +50,7 @@ def test_reads_continue_in_read_only_mode() -> None:
                  'a read-only session')
 
 
-def test_a_paused_stream_fails_after_a_shutdown() -> None:
+def test_an_unread_export_stream_ends_with_an_error_at_shutdown() -> None:
     # Make glibc overwrite freed memory, so that a use of the client crashes.
     with mock.patch.dict(os.environ, MALLOC_PERTURB_='165'), \
             server_and_web() as (_, web):

@@ -64,7 +64,7 @@ class Server(CorralServer):
             return answer.status
 
 
-def test_api_requires_the_certificate_that_clients_need() -> None:
+def test_http_api_requires_a_certificate_if_the_client_port_does() -> None:
     with Server(tls_only() + 'admin.portUnification=true\n') as server:
         api = server.api()
         for method, path in (('POST', '/v1/node/a'), ('GET', '/v1/export/'),
@@ -96,19 +96,19 @@ def test_api_rejects_a_certificate_of_the_quorum_ca() -> None:
         equal(server.https('/v1/node/a', other.issue('member')), 403)
 
 
-def test_api_is_refused_when_client_addresses_are_verified() -> None:
+def test_http_api_is_refused_if_client_hostname_verification_is_on() -> None:
     """The HTTP port does not compare a certificate with the address."""
     with Server(tls_only() + 'admin.portUnification=true\n'
                 'ssl.clientHostnameVerification=true\n') as server:
         equal(server.https('/v1/node/a', ALICE), 403)
 
 
-def test_unrestricted_api_lifts_the_tls_requirement() -> None:
+def test_the_unrestricted_api_option_allows_access_without_tls() -> None:
     with Server(tls_only() + 'admin.unrestrictedApi=true\n') as server:
         equal(server.api()('POST', '/v1/node/a').status, 201)
 
 
-def test_api_follows_the_client_port_address() -> None:
+def test_http_api_is_served_only_on_the_client_port_address() -> None:
     """Runs in a network namespace, which can have non-loopback addresses."""
     if 'IN_NAMESPACE' not in os.environ:
         if os.geteuid() != 0:
@@ -118,7 +118,7 @@ def test_api_follows_the_client_port_address() -> None:
              'ip address add 192.0.2.1/32 dev lo; '
              'ip address add 192.0.2.2/32 dev lo; exec "$@"', 'sh',
              sys.executable, '-B', __file__,
-             'test_api_follows_the_client_port_address'],
+             'test_http_api_is_served_only_on_the_client_port_address'],
             env=dict(os.environ, IN_NAMESPACE='1'), check=True,
             stdout=subprocess.DEVNULL)
         return
@@ -135,7 +135,7 @@ def test_api_follows_the_client_port_address() -> None:
                    ('127.0.0.1', '192.0.2.1', '192.0.2.2')], statuses)
 
 
-def test_commands_can_require_an_administrator() -> None:
+def test_admin_server_commands_can_be_restricted_to_administrators() -> None:
     config = HTTP + SUPER_CONFIG + 'clientPort=0\n'
     with Server(config) as server:
         equal(server.api()('GET', '/commands/dump').status, 200)
@@ -195,7 +195,7 @@ def test_harmless_zookeeper_prefixed_keys_are_applied() -> None:
         equal(found, expected)
 
 
-def test_prefixed_skip_acl_leaves_znodes_protected() -> None:
+def test_skip_acl_with_a_zookeeper_prefix_does_not_disable_acls() -> None:
     with CorralServer('zookeeper.skipACL=yes\n') as server:
         cli = Cli(server.hosts)
         cli('create', '/secret', 'x', 'digest:owner:password:cdrwa')

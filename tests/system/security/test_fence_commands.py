@@ -141,7 +141,8 @@ def test_each_error_names_its_cause() -> None:
         equal(root.json('fence', 'list')[0]['acl'], [READERS])
 
 
-def test_a_superuser_with_any_name_is_told_of_a_wrong_password() -> None:
+def test_a_wrong_superuser_password_is_reported_for_a_custom_user_name(
+) -> None:
     config = 'DigestAuthenticationProvider.superDigest=%s\n' % hashed('root:a')
     with CorralServer(CONFIG + config) as server:
         for words in ['fence', 'set', '/a', 'read'], ['sessions']:
@@ -150,7 +151,7 @@ def test_a_superuser_with_any_name_is_told_of_a_wrong_password() -> None:
                  'If root is such a user, the password is wrong', *words)
 
 
-def test_an_administrator_is_told_what_else_is_required() -> None:
+def test_a_denied_administrator_is_told_which_permission_is_missing() -> None:
     config = 'administrators=digest:%s\n' % hashed(STRANGER)
     with alone(config) as (server, people), \
             Web('--servers', server.hosts) as web:
@@ -482,7 +483,8 @@ def test_a_tenant_can_import_below_a_subtree_acl() -> None:
         says(shop, 6, '--no-fences', 'import', '--skip-existing', file)
 
 
-def test_an_import_keeps_inherited_protection() -> None:
+def test_an_imported_subtree_keeps_the_subtree_acl_of_its_original_ancestor(
+) -> None:
     with alone() as (server, people):
         root = people.root
         file = os.path.join(server.directory, 'export')
@@ -540,7 +542,8 @@ def test_export_and_downgrade_warn_about_subtree_acls() -> None:
         people.stranger('get', '/shop/cart', status=6)
 
 
-def test_subtree_acls_are_inactive_on_and_after_apache_zookeeper() -> None:
+def test_subtree_acls_are_not_enforced_on_zookeeper_or_after_an_import_from_it(
+) -> None:
     """ZooKeeper enforces no subtree ACLs, whatever its tree contains."""
     apache_server.require()
     apache = apache_server.ApacheServer(

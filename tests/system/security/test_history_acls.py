@@ -163,7 +163,8 @@ def test_a_deleted_znode_is_protected_by_its_nearest_ancestor() -> None:
     expect_hidden(first, '/living/a', '/living/a/b')
 
 
-def test_hashes_require_past_and_current_admin_permission() -> None:
+def test_reading_password_hashes_requires_admin_in_the_past_and_current_acls(
+) -> None:
     readable = CLOSED + [(1, 'world', 'anyone')]
     secret = hashed(SHOP).split(':')[1].encode()
     first = create('/hash-then', b'', readable)
@@ -277,7 +278,7 @@ def test_a_session_close_is_attributed_to_its_requester() -> None:
           [[own, own], [own, b'127.0.0.5 digest:ops'], [own, None]])
 
 
-def test_an_older_leader_records_no_authors() -> None:
+def test_a_leader_of_an_older_release_records_no_authors() -> None:
     """The authors of writes through the older server are recorded while a
     newer server leads."""
     released = os.environ.get('CORRALD_RELEASED')

@@ -195,7 +195,8 @@ def test_java_authenticates_with_tickets_from_kinit() -> None:
     ) == ['bob@' + kerberos.REALM] * 2
 
 
-def test_a_java_keytab_yields_the_same_identity_as_on_zookeeper() -> None:
+def test_a_java_client_with_a_keytab_gets_the_same_identity_as_on_zookeeper(
+) -> None:
     module = KERBEROS + ('useKeyTab=true storeKey=true keyTab="%s" '
                          'principal="app/host1@%s";' %
                          (scene.users, kerberos.REALM))

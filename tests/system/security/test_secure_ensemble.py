@@ -94,7 +94,8 @@ def change(e: Any, place: str) -> None:
     strangers_are_refused(e.leader())
 
 
-def test_security_is_enabled_under_load() -> None:
+def test_a_loaded_ensemble_enables_peer_security_without_losing_sessions(
+) -> None:
     with Ensemble(servers=3) as e:
         for member in e.servers:
             member.binary = args.old

@@ -45,7 +45,7 @@ def limit(path: str, nodes: int) -> None:
                   data=b'countHardLimit=%d' % nodes)
 
 
-def test_pipelined_creates_stop_at_the_limit() -> None:
+def test_pipelined_creates_cannot_exceed_the_znode_count_quota() -> None:
     limit('/three', 3)
     clients = [Client(member) for member in ENSEMBLE.servers]
     for client in clients:

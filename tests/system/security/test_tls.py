@@ -276,7 +276,8 @@ def is_served(certificate: str, port: int) -> bool:
         return False
 
 
-def test_ca_in_a_key_entry_chain_is_not_trusted() -> None:
+def test_ca_from_the_servers_own_certificate_chain_is_not_trusted_for_clients(
+) -> None:
     """One file serves as both stores. It contains the CA that clients must
     use, and a key whose chain ends in a CA that also certifies others."""
     clients = Authority(scene.directory, 'clients')

@@ -52,7 +52,7 @@ def run(*scenario: str, times: int = 1) -> None:
     ports.close()
 
 
-def test_exit_handler_can_connect() -> None:
+def test_an_atexit_handler_can_open_a_tls_connection() -> None:
     run('connect-at-exit')
 
 
@@ -64,11 +64,11 @@ def test_session_is_closed_after_the_cleanup_of_openssl() -> None:
     run('holding-at-cleanup')
 
 
-def test_signal_handler_can_exit() -> None:
+def test_a_signal_handler_can_call_exit_while_openssl_is_in_use() -> None:
     run('exit-on-signal')
 
 
-def test_signal_handler_can_fork() -> None:
+def test_a_signal_handler_can_call_fork_while_openssl_is_in_use() -> None:
     run('fork-on-signal')
 
 

@@ -24,7 +24,8 @@ def gets(paths: List[str]) -> List[Tuple[str, Dict[str, Any]]]:
     return [('getData', {'path': path, 'watch': True}) for path in paths]
 
 
-def test_stats_and_data_are_in_the_order_of_the_names() -> None:
+def test_a_listing_returns_stats_and_data_in_the_order_of_the_child_names(
+) -> None:
     with CorralServer('extendedTypesEnabled=true\n') as server, \
             zkwire.open_session(server.address) as conn:
         conn.must('create', path='/p')
@@ -114,7 +115,8 @@ def test_the_log_distinguishes_fixed_limits_from_memory_limits() -> None:
         assert 'key=clientMemoryMax' not in server.log_text()
 
 
-def test_a_write_of_the_advertised_size_keeps_the_session() -> None:
+def test_an_oversized_write_within_the_advertised_limit_keeps_the_session(
+) -> None:
     with CorralServer('clientMemoryMax=1G\n') as server, \
             keeper_session(server) as conn:
         for size in 2 * MIB, 65 * MIB:
@@ -149,7 +151,7 @@ def test_the_memory_budget_limits_a_reply() -> None:
     check_largest_reply('')
 
 
-def test_a_client_thread_sends_the_largest_reply() -> None:
+def test_the_largest_reply_is_delivered_with_client_threads_enabled() -> None:
     check_largest_reply('clientThreads=1\n')
 
 

@@ -121,7 +121,8 @@ def test_repeated_crashes_are_diagnosed() -> None:
             equal(server.corral('get', '/poison').strip(), POISON.decode())
 
 
-def test_crashes_on_different_transactions_are_not_diagnosed() -> None:
+def test_crashes_on_different_transactions_do_not_count_as_a_crash_loop(
+) -> None:
     with standalone('check') as (server, _):
         zxid = send_poison(server)
         equal(server.wait_exit(), -signal.SIGABRT)

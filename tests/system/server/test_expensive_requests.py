@@ -150,7 +150,7 @@ def test_a_history_query_does_not_keep_the_acls_of_all_ancestors() -> None:
             paths[-1].encode()]
 
 
-def test_a_history_page_ends_when_acl_checks_are_expensive() -> None:
+def test_a_history_page_ends_early_if_its_acl_checks_are_expensive() -> None:
     """Each check compares the ACL's entries with all of the client's ids."""
     paths = [table.DEEP[:2 * n] for n in range(1, 201)]
     with table.start(servers=1) as ensemble, \

@@ -109,7 +109,8 @@ def test_a_membership_change_keeps_unrelated_files() -> None:
         equal([read(path) for path in paths], [TEXT, TEXT])
 
 
-def test_an_ephemeral_server_keeps_saved_directories() -> None:
+def test_an_ephemeral_server_does_not_delete_similarly_named_directories(
+) -> None:
     saved = tempfile.mkdtemp('.saved', 'corral-ephemeral.', '/dev/shm')
     atexit.register(shutil.rmtree, saved, True)
     path = plant(saved, 'notes')

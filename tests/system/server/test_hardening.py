@@ -42,7 +42,7 @@ def disassemble(function: str) -> str:
                        0).stdout)
 
 
-def test_the_default_build_uses_every_flag() -> None:
+def test_the_default_build_uses_every_hardening_flag() -> None:
     """Ensures that the other cases are not skipped on the main platform."""
     if not (make_variable('host').startswith('x86_64') and
             make_variable('host_os') == 'linux-gnu' and

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The history with a disk that fails or hangs, with wrong questions, and with
-a crowd: the server goes on serving."""
+"""Tests that the server keeps serving if the history's disk fails or hangs, if
+history queries are malformed, and if many clients send queries at once."""
 
 import glob
 import os
@@ -167,7 +167,8 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
         os.close(writer)
 
 
-def test_subscriptions_are_limited_and_charged_per_connection() -> None:
+def test_each_connections_subscriptions_are_limited_and_count_as_client_memory(
+) -> None:
     def subscribe(wire: Wire, path: str) -> bool:
         page = wire.query(CHANGES, path, zxid=NOW, options=WATCH)
         return bool(page['notes'] & WATCHING)

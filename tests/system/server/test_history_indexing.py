@@ -51,7 +51,8 @@ def test_each_query_builds_only_the_index_that_it_needs() -> None:
         equal(server.metrics()['zk_corral_history_rebuilds'], '0')
 
 
-def test_index_in_advance_builds_the_index_without_a_query() -> None:
+def test_the_index_in_advance_option_builds_the_index_without_a_query(
+) -> None:
     with CorralServer(CONFIG + 'historyIndexInAdvance=true\n') as server:
         fill_segments(server)
         wait_for(lambda: indexes(server) == ['index'] and

@@ -165,7 +165,8 @@ def test_a_redaction_by_time_is_replicated_as_a_zxid() -> None:
         equal(values(second.address, '/key'), [None, None])
 
 
-def test_clients_can_walk_but_not_read_forge_or_delete_redactions() -> None:
+def test_clients_cannot_forge_or_delete_redactions_or_see_the_redacted_paths(
+) -> None:
     with CorralServer(CONFIG) as server, \
             h.Wire(server.address) as wire:
         equal(wire.each([('create', {'path': PARENT})])[0].err, zkwire.NO_AUTH)

@@ -99,7 +99,7 @@ def test_foreign_files_survive_every_kind_of_cleanup() -> None:
             server.log_text()
 
 
-def test_a_file_named_history_survives() -> None:
+def test_an_unrelated_file_named_history_is_not_deleted() -> None:
     with CorralServer(start=False) as server:
         os.mkdir(server.data_dir)
         Path(server.data_dir + '/history').write_text('ls -l\n')

@@ -184,7 +184,7 @@ def zookeepers(place: Place, node: bytes) -> None:
         log.write(struct.pack('>4siq', b'ZKLG', 2, 0))
 
 
-def test_import_first_imports_only_once() -> None:
+def test_the_import_first_option_imports_only_on_the_first_start() -> None:
     """After Corral has run, the ZooKeeper data in the directory is stale."""
     with Place() as place:
         zookeepers(place, b'/a')

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """A session that begins by reading /keeper/feature_flags enters Keeper mode,
-and no other session does."""
+and no other session does. In Keeper mode, the server encodes its replies like
+ClickHouse Keeper. Virtual znodes, such as /keeper/feature_flags, can be read
+but are not stored in the tree."""
 
 import struct
 
@@ -65,7 +67,7 @@ def test_a_resumed_session_does_not_enter_keeper_mode() -> None:
         assert not uses_keeper_encoding(conn)
 
 
-def test_virtual_znodes_ignore_real_znodes_and_subtree_acls() -> None:
+def test_real_znodes_and_subtree_acls_do_not_affect_virtual_znodes() -> None:
     with CorralServer('clientMemoryMax=256M\n') as server:
         with zkwire.open_session(server.address) as conn:
             for path in '/keeper', FLAGS, SIZE:
@@ -125,7 +127,7 @@ def test_error_replies_have_a_body_only_outside_keeper_mode() -> None:
                     equal(reply.body == b'', first == FLAGS, reply)
 
 
-def test_oversized_transactions_and_replies_are_bad_arguments() -> None:
+def test_oversized_transactions_and_replies_return_bad_arguments() -> None:
     # Each entry of this ACL expands to the long user name.
     acl = [(perms, 'auth', '') for perms in range(1, 32)]
     with CorralServer('jute.maxbuffer=20000\nreplySizeMax=4096\n') as server:
@@ -140,7 +142,7 @@ def test_oversized_transactions_and_replies_are_bad_arguments() -> None:
                 conn.must('setData', path='/', data=b'')
 
 
-def test_handshake_variants_are_rejected() -> None:
+def test_clickhouse_specific_handshakes_are_rejected_with_a_hint() -> None:
     with CorralServer('4lw.commands.whitelist=mntr\n') as server:
         for version, extra, setting in [
                 (10, b'', 'use_compression'), (11, b'\1', 'use_xid_64'),

@@ -13,7 +13,8 @@ CONFIG = 'audit.enable=true\nleaderTimeoutMs=20000\nsyncLimit=20\n'
 MEMORY_LIMIT = 256 << 20
 
 
-def test_abandoned_multis_are_audited_within_the_memory_limit() -> None:
+def test_multis_of_a_disconnected_client_are_audited_within_the_memory_limit(
+) -> None:
     """The server discards all requests in one step. If it decoded each of them
     for the audit log, it would exceed its memory limit."""
     count = 30

@@ -67,7 +67,7 @@ def check_clients(server: CorralServer, kazoo: Kazoo, cause: bytes) -> None:
     kazoo.delete('/held')
 
 
-def test_clients_survive_a_low_disk() -> None:
+def test_clients_survive_low_disk_space_on_the_server() -> None:
     with tempfile.TemporaryDirectory() as directory:
         disk = ShimDisk(SHIM, directory + '/data', False)
         with CorralServer(CONFIG, directory=directory,
@@ -90,7 +90,8 @@ def test_clients_survive_low_memory() -> None:
         check_clients(server, kazoo, b'the memory of server')
 
 
-def test_voter_with_the_least_memory_limits_the_ensemble() -> None:
+def test_writes_are_rejected_when_any_voter_reaches_its_tree_memory_limit(
+) -> None:
     """Also checks that the client's own server selects the error code."""
     with Ensemble() as ensemble:
         ensemble.start()
@@ -124,7 +125,7 @@ def memory_cgroup(size: int) -> Iterator[Cgroup]:
         cgroup.remove()
 
 
-def test_the_tree_does_not_exhaust_a_cgroup() -> None:
+def test_writes_are_rejected_before_the_cgroup_runs_out_of_memory() -> None:
     limit = 128 * MB
     ensemble = Ensemble(1, config='forceSync=no\n')
     with memory_cgroup(limit) as cgroup:

@@ -160,7 +160,8 @@ def deliver(pid: int, number: int) -> None:
     wait_for(was_read, 'signal %d to be read' % number)
 
 
-def test_second_signal_does_not_duplicate_sigterm() -> None:
+def test_the_command_gets_only_one_sigterm_if_another_signal_is_pending(
+) -> None:
     """The reaper process does not run until two requests to forward a signal
     and the SIGTERM that systemd sends to the reaper are all pending."""
     program = COUNTER.replace('print(', 'signal.signal(signal.SIGRTMIN, '

@@ -90,7 +90,7 @@ def test_commands_return_the_fields_that_apache_returns() -> None:
         assert name in ours and name in theirs, name
 
 
-def test_shed_connections_needs_an_admin_and_stmk_sets_the_mask() -> None:
+def test_shed_connections_requires_an_admin_but_stmk_does_not() -> None:
     with CorralServer(ADMIN + WORDS +
                       'administrators=ip:127.0.0.1\n') as server:
         port = server.http_port()

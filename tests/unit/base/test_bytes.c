@@ -28,7 +28,7 @@ Test(base_slice, trim_removes_surrounding_whitespace)
     cr_assert_eq(slice_trim((struct slice){NULL, 0}).len, 0);
 }
 
-Test(base_slice, order_is_bytewise_and_shorter_first)
+Test(base_slice, slices_compare_bytewise_and_a_prefix_sorts_first)
 {
     cr_assert_lt(slice_compare(SLICE_LITERAL("a"), SLICE_LITERAL("ab")), 0);
     cr_assert_gt(slice_compare(SLICE_LITERAL("b"), SLICE_LITERAL("ab")), 0);
@@ -185,7 +185,7 @@ Test(base_arena, adopted_memory_is_freed_on_reset_and_destroy)
     arena_destroy(arena);
 }
 
-Test(base_arena, released_memory_outlives_the_arena)
+Test(base_arena, memory_detached_from_the_arena_is_not_freed_with_it)
 {
     struct arena *arena = arena_create(16);
     uint8_t *memory = mem_zalloc(1);

@@ -14,7 +14,7 @@ Test(edit_distance, counts_insertions_deletions_and_substitutions)
     cr_expect_eq(edit_distance("kitten", "sitting", false), 3);
 }
 
-Test(edit_distance, counts_a_transposition_once_on_request)
+Test(edit_distance, transposition_counts_as_one_edit_only_if_enabled)
 {
     cr_expect_eq(edit_distance("gte", "get", false), 2);
     cr_expect_eq(edit_distance("gte", "get", true), 1);

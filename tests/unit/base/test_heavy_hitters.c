@@ -24,7 +24,7 @@ static bool has_key(const struct heavy_hitter *item, const char *key)
     return slice_equal_text(heavy_hitter_key(item), key);
 }
 
-Test(base_heavy_hitters, few_keys_are_counted_exactly)
+Test(base_heavy_hitters, counts_are_exact_if_all_keys_fit_in_the_table)
 {
     struct heavy_hitters hitters = {0};
     struct heavy_hitter items[HEAVY_HITTERS_MAX];

@@ -189,7 +189,7 @@ static void drop_line(void *arg, struct slice line)
     (void)line;
 }
 
-Test(base_log_flood, flush_calls_the_hook_until_the_sink_is_replaced)
+Test(base_log_flood, replacing_the_log_sink_removes_the_flush_hook)
 {
     bool flushed = false;
 

@@ -17,7 +17,7 @@ static void expect_int(const char *text, unsigned flags, int64_t expected)
     cr_expect_eq(value, expected, "\"%s\"", text);
 }
 
-Test(base_parse, fields_end_at_the_separator_or_the_end)
+Test(base_parse, field_ends_at_the_separator_or_at_the_end_of_the_input)
 {
     struct slice rest = SLICE_LITERAL("a,,bc");
 
@@ -31,7 +31,7 @@ Test(base_parse, fields_end_at_the_separator_or_the_end)
     cr_expect(slice_is_absent(parse_field(&rest, ',')));
 }
 
-Test(base_parse, only_hexadecimal_digits_have_a_value)
+Test(base_parse, hex_digit_parser_rejects_all_other_characters)
 {
     for (int c = -128; c <= 255; c++) {
         char text[2] = {(char)c, '\0'}, *end;
@@ -87,7 +87,7 @@ Test(base_parse, ports_are_from_1_to_65535)
     cr_expect_not(parse_port(SLICE_LITERAL("002181"), &port));
 }
 
-Test(base_parse, plus_hex_and_whitespace_are_accepted_only_with_their_flags)
+Test(base_parse, plus_sign_hex_prefix_and_whitespace_each_require_a_flag)
 {
     expect_int("+5", PARSE_PLUS, 5);
     expect_int("+5", PARSE_HEX | PARSE_SPACE, UNCHANGED);
@@ -128,7 +128,7 @@ Test(base_parse, whitespace_and_plus_signs_are_parsed_as_in_strtoll)
     }
 }
 
-Test(base_parse, varints_are_consumed)
+Test(base_parse, valid_varints_are_decoded_and_malformed_ones_are_rejected)
 {
     struct slice rest = SLICE_LITERAL(
         "\x05\xac\x02\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x81");

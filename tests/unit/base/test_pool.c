@@ -112,7 +112,7 @@ static bool system_populates(void)
 }
 
 /* Sanitizer builds have no regions, so this test checks nothing there. */
-Test(base_pool, later_regions_are_prefaulted)
+Test(base_pool, new_regions_are_prefaulted_once_the_pool_is_large)
 {
     enum { SIZE = 400, PAGE = 4096, AHEAD = 512 * 1024, REGIONS = 20 };
     enum { BLOCKS = 100000 };

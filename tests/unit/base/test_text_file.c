@@ -107,7 +107,8 @@ Test(base_text_file, first_line_is_read_verbatim_without_bom_or_newline)
     first_line_is(slice_make(much, sizeof(much)), "", ERR_TOO_BIG);
 }
 
-Test(base_text_file, environment_values_lose_bom_and_trailing_newlines)
+Test(base_text_file,
+     bom_and_trailing_newlines_are_stripped_from_environment_values)
 {
     static const char *const values[][2] = {
         {"p", "p"},     {"p\n", "p"},     {"\xef\xbb\xbfp\r\n\n", "p"},
