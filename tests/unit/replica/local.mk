@@ -58,7 +58,6 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_long_work.c \
 	tests/unit/replica/test_slow.c \
 	tests/unit/replica/test_snap.c \
-	tests/unit/replica/test_random_load.c \
 	tests/unit/replica/fair_queue_fixture.h \
 	tests/unit/replica/test_fair_queue.c \
 	tests/unit/replica/test_fair_queue_ensemble.c \

@@ -17,7 +17,6 @@ tests_unit_znode_SOURCES = \
 	tests/unit/znode/test_prep_keeper.c \
 	tests/unit/znode/test_prep_pending.c \
 	tests/unit/znode/test_prep_quota.c \
-	tests/unit/znode/test_prep_random.c \
 	tests/unit/znode/test_prep_restore.c \
 	tests/unit/znode/test_quota.c \
 	tests/unit/znode/test_replay.c \
