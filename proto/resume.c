@@ -21,10 +21,14 @@ static struct jute_writer begin_packet(struct buf *out, int32_t size)
 void resume_request_encode(const struct resume_request *request,
                            struct buf *out)
 {
-    struct jute_writer writer = begin_packet(out, REQUEST_SIZE);
+    struct jute_writer writer = begin_packet(
+        out, request->flags == 0 ? ZK_REQUEST_HEADER_SIZE : REQUEST_SIZE);
 
     jute_write_int(&writer, ZK_XID_RESUME);
     jute_write_int(&writer, ZK_OP_PING);
+    if (request->flags == 0) {
+        return;
+    }
     jute_write_int(&writer, request->flags);
     jute_write_long(&writer, (int64_t)request->position.zxid);
     jute_write_int(&writer, request->position.events);
@@ -36,6 +40,10 @@ int resume_request_decode(struct slice frame, struct resume_request *request)
 {
     struct jute_reader reader;
 
+    if (frame.len == ZK_REQUEST_HEADER_SIZE) {
+        *request = (struct resume_request){.flags = 0};
+        return 0;
+    }
     jute_reader_init(&reader, frame);
     (void)jute_consume(&reader, ZK_REQUEST_HEADER_SIZE);
     request->flags = jute_read_int(&reader);

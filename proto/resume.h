@@ -83,7 +83,9 @@ enum resume_notice {
     RESUME_GAP,
 };
 
-/* Appends a resume request with its length prefix to out. */
+/* Appends a resume request with its length prefix to out. A request without
+ * flags has no body, because ClickHouse Keeper would read the body of a ping as
+ * the next request. */
 void resume_request_encode(const struct resume_request *request,
                            struct buf *out);
 /* Decodes a resume request from a frame without its length prefix. Returns
