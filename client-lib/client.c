@@ -54,7 +54,6 @@ static int init_fds_and_locks(struct corral *client)
     CHECK(portable_cond_init_monotonic(&client->changed) == 0);
     list_init(&client->posts);
     list_init(&client->listeners.all);
-    client->asked.next_xid = 1;
     client->state = CORRAL_STATE_CONNECTING;
     client->timeout_ms = client->options.timeout_ms;
     return CORRAL_OK;
@@ -223,6 +222,10 @@ int client_create(const struct corral_options *options, enum driver driver,
     conn_init(&made->conn, hosts, random_seed());
     made->conn.secure = secure;
     made->conn.user = user;
+    made->conn.resumption.disabled = options->no_replay != 0;
+    /* Start at a random xid, so that the replayed results of another client of
+     * the same session do not match this client's requests. */
+    made->asked.next_xid = (int32_t)(1 + random_seed() % (INT32_MAX / 2));
     if (options->resume != NULL) {
         made->session = *options->resume;
         made->conn.session.seen_writable = made->session.id != 0;

@@ -30,7 +30,6 @@
 #define WINDOW_ITEM_BYTES ((size_t)4 << 10)
 #define WINDOW_BYTES_MAX ((size_t)16 << 20)
 #define SEND_BATCH_BYTES ((size_t)128 << 10)
-#define OUT_KEPT ((size_t)1 << 20)
 /* A connection that lasts less than this is considered short-lived, and
  * repeated short-lived connections cause a backoff. */
 #define QUICK_MS 1000
@@ -316,16 +315,6 @@ static bool flush_tls(struct corral *client)
     return false;
 }
 
-/* Discards the first unsent frame of the outbox. */
-static void skip_frame(struct outbox *outbox, size_t size)
-{
-    outbox->at += size;
-    if (outbox->at == outbox->bytes.len) {
-        outbox->at = 0;
-        buf_clear(&outbox->bytes);
-    }
-}
-
 /* Marks more queued requests as sent, as far as the flow control window allows.
  * Works in small batches, so that the recorded send times stay close to the
  * actual ones. */
@@ -351,17 +340,20 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
             outbox->window_was_full = true;
             break;
         }
-        if (!next->only_corral || server->kind == SERVER_CORRAL) {
+        if (!next->abandoned &&
+            (!next->only_corral || server->kind == SERVER_CORRAL)) {
             outbox->sendable += size;
+            conn->link.resume.sent_requests |= next->op != ZK_OP_AUTH;
         } else if (outbox->sendable > 0) {
             break; /* Send the earlier frames, such as credentials, first. */
-        } else if (!server_lacks_extensions(server)) {
+        } else if (!next->abandoned && !server_lacks_extensions(server)) {
             server_probe_send(server, &conn->link.urgent);
             break;
         } else {
-            skip_frame(outbox, size); /* See input_complete_unsupported(). */
+            outbox->at += size; /* See input_complete_withheld(). */
         }
-        request_queue_mark_sent(sent, now_ms);
+        request_queue_mark_sent(
+            sent, now_ms, resume_tracker_stamp(&conn->resumption.tracker));
     }
 }
 
@@ -378,6 +370,10 @@ void conn_flush(struct corral *client)
     while (link->stream.fd >= 0 && !link->blocked) {
         queue_next_set_watches(conn);
         queue_confirmation_request(client);
+        if (conn->phase == CONN_UP && outbox->sendable == 0 &&
+            (!client->closing || resume_delays_requests(&link->resume))) {
+            resume_queue_packets(conn);
+        }
         if (link->urgent.len > 0) {
             if (!send_bytes(client, link->urgent.data, &link->urgent_at,
                             link->urgent.len)) {
@@ -387,7 +383,8 @@ void conn_flush(struct corral *client)
             link->urgent_at = 0;
         }
         if (outbox->sendable == 0 && conn->phase == CONN_UP &&
-            link->set_watches.bytes.len == 0) {
+            link->set_watches.bytes.len == 0 &&
+            !resume_delays_requests(&link->resume)) {
             fill_send_window(conn, clock_boot_ms());
         }
         if (link->urgent.len > 0) {
@@ -405,13 +402,6 @@ void conn_flush(struct corral *client)
         outbox->sendable = end - outbox->at;
         if (!all) {
             return;
-        }
-        if (outbox->at == outbox->bytes.len) {
-            outbox->at = 0;
-            buf_clear(&outbox->bytes);
-            if (outbox->bytes.capacity > OUT_KEPT) {
-                buf_deinit(&outbox->bytes);
-            }
         }
     }
 }
@@ -440,6 +430,8 @@ void conn_close_socket(struct corral *client)
     if (link->stream.fd >= 0 && client->hooks.fd_closing != NULL) {
         client->hooks.fd_closing(client->hooks.arg);
     }
+    resume_on_close(&client->conn, clock_boot_ms());
+    outbox_rewind(&client->conn.outbox);
     stream_close(&link->stream);
     login_deinit(&link->login);
     blocking_job_destroy(link->probe.job);
@@ -451,47 +443,39 @@ void conn_close_socket(struct corral *client)
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-void conn_fail_all(struct corral *client, int code)
-{
-    struct outbox *outbox = &client->conn.outbox;
-
-    outbox->sendable = 0;
-    outbox->at = 0;
-    buf_clear(&outbox->bytes);
-    while (!request_queue_empty(&outbox->sent)) {
-        struct pending pending = request_queue_pop(&outbox->sent);
-
-        if (pending.extra != NULL) {
-            outbox->extras--;
-        }
-        client_fail_request(client, &pending,
-                            pending.unknown_to_server ? CORRAL_UNIMPLEMENTED
-                                                      : code);
-    }
-    request_queue_shrink(&outbox->sent);
-}
-
 void conn_fail_oldest(struct corral *client, int code)
 {
-    struct outbox *outbox = &client->conn.outbox;
-    bool has_frame = request_queue_in_flight(&outbox->sent) == 0;
-    struct pending pending = request_queue_pop(&outbox->sent);
+    struct pending pending = outbox_pop(&client->conn.outbox);
 
-    if (has_frame) {
-        skip_frame(outbox, pending.size);
+    client_fail_request(client, &pending,
+                        pending.unknown_to_server ? CORRAL_UNIMPLEMENTED
+                                                  : code);
+}
+
+static void fail_all(struct corral *client, int code)
+{
+    struct request_queue *sent = &client->conn.outbox.sent;
+
+    while (!request_queue_empty(sent)) {
+        conn_fail_oldest(client, code);
     }
-    if (pending.extra != NULL) {
-        outbox->extras--;
-    }
-    client_fail_request(client, &pending, code);
+    request_queue_shrink(sent);
+}
+
+void conn_fail_submitted(struct corral *client)
+{
+    client_drain_inbox(client);
+    fail_all(client, CORRAL_CONNECTION_LOSS);
 }
 
 void conn_attempt_failed(struct corral *client)
 {
+    const struct search *search = &client->conn.search;
+
     if (client->options.fail_fast && !client->closing &&
-        !hosts_has_untried_ip_family(client->conn.search.hosts)) {
-        client_drain_inbox(client);
-        conn_fail_all(client, CORRAL_CONNECTION_LOSS);
+        search->grace_rounds == 0 &&
+        !hosts_has_untried_ip_family(search->hosts)) {
+        conn_fail_submitted(client);
         handshake_expire_auths(client, INT64_MAX);
     }
 }
@@ -519,15 +503,30 @@ static void schedule_reconnect(struct conn *conn, int64_t now_ms)
     search->idle_until_ms = now_ms + pause_ms;
 }
 
-/* Handles the loss of an established connection: fails its requests, starts
- * reconnecting and notifies the application. */
+/* Lets the requests wait for the next connection, except for the oldest
+ * requests if they have been abandoned. */
+static void keep_requests(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+    const struct request_queue *sent = &conn->outbox.sent;
+
+    /* Wait for the rest of the current round, and for one complete round. */
+    conn->search.grace_rounds = conn->waits_one_round ? 2 : 0;
+    while (!request_queue_empty(sent) &&
+           request_queue_at(sent, sent->head)->abandoned) {
+        conn_fail_oldest(client, CORRAL_CONNECTION_LOSS);
+    }
+}
+
+/* Handles the loss of an established connection: keeps or fails its requests,
+ * starts reconnecting and notifies the application. */
 static void handle_connection_loss(struct corral *client)
 {
     struct conn *conn = &client->conn;
     bool already_lost = corral_state(client) == CORRAL_STATE_LOST;
 
-    /* Collect the requests that have been submitted so far, so that they fail
-     * with this connection instead of being sent on the next one. */
+    /* Collect the requests that have been submitted so far, so that they share
+     * the outcome of the requests in flight. */
     client_drain_inbox(client);
     if (conn->phase != CONN_UP) {
         /* client_drain_inbox() applied a new host list and has already
@@ -543,8 +542,13 @@ static void handle_connection_loss(struct corral *client)
     if (!already_lost) { /* LOST persists until the client reconnects */
         client_set_state(client, CORRAL_STATE_CONNECTING);
     }
-    conn_fail_all(client,
-                  client->closing ? CORRAL_CLOSING : CORRAL_CONNECTION_LOSS);
+    if (client->closing) {
+        fail_all(client, CORRAL_CLOSING);
+    } else if (!already_lost && resume_keep_requests(conn)) {
+        keep_requests(client);
+    } else {
+        fail_all(client, CORRAL_CONNECTION_LOSS);
+    }
     if (!already_lost) {
         client_notify_state(client);
     }
@@ -591,6 +595,7 @@ void conn_terminate(struct corral *client, int state, int code)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
+    bool in_doubt = conn->outbox.sent.unsent != conn->outbox.sent.fresh;
 
     conn_close_socket(client);
     names_destroy(search->names);
@@ -601,7 +606,10 @@ void conn_terminate(struct corral *client, int state, int code)
      * final state with LOST. */
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
-    conn_fail_all(client, code);
+    /* A write that an earlier connection sent may have been applied, which only
+     * these two codes allow. */
+    fail_all(client, in_doubt && code != CORRAL_CLOSING ? CORRAL_CONNECTION_LOSS
+                                                        : code);
     handshake_fail_auths(client, code);
     client_notify_state(client);
 }
@@ -669,7 +677,7 @@ void conn_begin_close(struct corral *client, int64_t now_ms)
         }
         return;
     }
-    conn_fail_all(client, CORRAL_CLOSING);
+    fail_all(client, CORRAL_CLOSING);
     handshake_fail_auths(client, CORRAL_CLOSING);
     /* Close immediately if there is no session to close. During the handshake,
      * keep waiting, because the server may already have created the session. */

@@ -87,7 +87,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
     for (int rounds = 0; rounds < ROUNDS_MAX && !settled; rounds++) {
         int64_t now_ms = clock_boot_ms();
 
-        input_complete_unsupported(client);
+        input_complete_withheld(client);
         client_run_posted_functions(client, now_ms);
         conn_tick(client, now_ms);
         conn_continue_close(client, now_ms);

@@ -152,6 +152,9 @@ void handshake_begin(struct corral *client, int64_t now_ms)
     if (client->guarded.session == 0) {
         set_stale_session_to_resume(client, &stale, &connect.request);
     }
+    LIST_EACH (&session->auths, at, after) {
+        LIST_ENTRY(at, struct auth, link)->sent = false;
+    }
     conn->phase = CONN_HANDSHAKE;
     link->handshake_ms = now_ms;
     /* Creating a session requires a commit, which takes seconds if all disks
@@ -184,18 +187,25 @@ static void store_session(struct corral *client,
     atomic_store(&client->timeout_ms, timeout_ms);
 }
 
-static void resend_auths_and_watches(struct corral *client)
+/* Queues the credentials that this connection has not sent yet. */
+static void send_auths(struct conn *conn)
+{
+    LIST_EACH (&conn->session.auths, at, after) {
+        struct auth *auth = LIST_ENTRY(at, struct auth, link);
+
+        if (!auth->sent) {
+            auth->sent = auth->awaiting = true;
+            buf_append(&conn->link.urgent, buf_bytes(&auth->frame));
+        }
+    }
+}
+
+static void restore_watches(struct corral *client)
 {
     struct session *session = &client->conn.session;
     struct link *link = &client->conn.link;
     size_t max = client->options.request_size_max / 2;
 
-    LIST_EACH (&session->auths, at, after) {
-        struct auth *auth = LIST_ENTRY(at, struct auth, link);
-
-        auth->awaiting = true;
-        buf_append(&link->urgent, buf_bytes(&auth->frame));
-    }
     if (client->options.no_watch_reset) {
         watches_drop_all(session->watches);
         return;
@@ -205,22 +215,16 @@ static void resend_auths_and_watches(struct corral *client)
         min_size(max, WATCHES_BYTES_MAX), &link->set_watches.bytes);
 }
 
-void handshake_finish(struct corral *client)
+static void establish_connection(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
     struct link *link = &conn->link;
     int64_t now_ms = clock_boot_ms();
 
-    if (link->stale_id != 0) {
-        close_stale_session(client);
-        return;
-    }
-    if (!link->read_only) {
-        atomic_store(&client->alive_since_ms, link->handshake_ms);
-    }
     conn->phase = CONN_UP;
     search->slow_handshake = false;
+    search->grace_rounds = 0;
     link->up_since_ms = link->heard_ms = link->sent_ms = now_ms;
     search->warned = NULL;
     search->succeeded = true;
@@ -228,12 +232,77 @@ void handshake_finish(struct corral *client)
     conn->session.begun = true;
     hosts_reset_backoff(search->hosts);
     handshake_publish_session(client);
-    resend_auths_and_watches(client);
+    restore_watches(client);
     if (client->closing && client->close.ending == ENDING_CLOSE) {
         conn_send_close(client);
     }
     client_change_state(client, link->read_only ? CORRAL_STATE_READ_ONLY
                                                 : CORRAL_STATE_CONNECTED);
+}
+
+static void resume_or_establish(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+
+    send_auths(conn);
+    if (client->closing || client->options.no_watch_reset) {
+        /* The client has no use for the events that it has missed. */
+        conn->resumption.tracker.position_is_valid = false;
+    }
+    if (resume_ask(conn)) {
+        conn->phase = CONN_RESUMING;
+    } else {
+        establish_connection(client);
+    }
+}
+
+void handshake_finish(struct corral *client)
+{
+    struct link *link = &client->conn.link;
+    int64_t answer_due_ms = clock_boot_ms() + corral_timeout_ms(client) / 6;
+
+    if (link->stale_id != 0) {
+        close_stale_session(client);
+        return;
+    }
+    /* The handshake confirms the session even if the server refuses a replay,
+     * so the search for another server does not count against the session. */
+    if (!link->read_only) {
+        atomic_store(&client->alive_since_ms, link->handshake_ms);
+    }
+    if (link->attempt_until_ms < answer_due_ms) {
+        link->attempt_until_ms = answer_due_ms;
+    }
+    resume_or_establish(client);
+}
+
+void handshake_on_resume_answer(struct corral *client,
+                                enum resume_notice notice)
+{
+    static const char refusal[] =
+        "the server cannot replay the results or events that the client missed";
+    bool may_search =
+        !client->closing && corral_state(client) != CORRAL_STATE_LOST;
+
+    switch (resume_on_answer(&client->conn, notice, may_search)) {
+        case RESUME_DO_NOTHING:
+            return;
+        case RESUME_TRY_NEXT_SERVER:
+            conn_disconnect(client, refusal);
+            return;
+        case RESUME_FAIL_REQUESTS:
+            client_set_failure(
+                client, "connection lost",
+                "no server can report which writes were applied");
+            conn_fail_submitted(client);
+            break;
+        case RESUME_PROCEED:
+            break;
+    }
+    /* A new host list may have closed the connection in the meantime. */
+    if (client->conn.phase == CONN_RESUMING) {
+        resume_or_establish(client);
+    }
 }
 
 void handshake_handle_reply(struct corral *client, struct slice frame)

@@ -432,6 +432,11 @@ const struct host_address *hosts_last_tried(const struct hosts *hosts)
     return &hosts->last;
 }
 
+bool hosts_has_untried_address(const struct hosts *hosts)
+{
+    return hosts->at < hosts->round_count;
+}
+
 bool hosts_has_untried_ip_family(const struct hosts *hosts)
 {
     for (size_t i = hosts->at; i < hosts->round_count && hosts->has_last; i++) {

@@ -63,6 +63,7 @@ const struct host_address *hosts_next_address(struct hosts *hosts);
 /* Returns the most recently tried address, which must exist. The result is
  * valid until the next hosts_next_address(). */
 const struct host_address *hosts_last_tried(const struct hosts *hosts);
+bool hosts_has_untried_address(const struct hosts *hosts);
 /* Returns true if the round has an untried address of another family for the
  * most recently tried host. A server should not be considered down because only
  * IPv4 or only IPv6 fails. */

@@ -45,28 +45,6 @@ static bool swap_inbox(struct corral *client, struct hosts **hosts)
     return ends;
 }
 
-static void move_frames_to_outbox(struct conn *conn, struct inbox *taken)
-{
-    struct outbox *outbox = &conn->outbox;
-
-    if (outbox->bytes.len == 0) {
-        struct buf empty = outbox->bytes;
-
-        outbox->bytes = taken->bytes;
-        taken->bytes = empty;
-        return;
-    }
-    /* Compact the buffer once more than half of it has been sent. */
-    if (outbox->at > outbox->bytes.len / 2) {
-        memmove(outbox->bytes.data, outbox->bytes.data + outbox->at,
-                outbox->bytes.len - outbox->at);
-        outbox->bytes.len -= outbox->at;
-        outbox->at = 0;
-    }
-    buf_append(&outbox->bytes, buf_bytes(&taken->bytes));
-    buf_clear(&taken->bytes);
-}
-
 /* Returns true if sending the watch removal `remove` to the server would also
  * remove the watch that the pending request `set` registers for a different
  * watcher. */
@@ -148,7 +126,7 @@ static bool prepare_auth_or_watch_request(struct corral *client,
             handshake_store_auth(client, slice_make(frame, item->size), item);
 
         item->done = NULL;
-        auth->awaiting = conn->phase == CONN_UP;
+        auth->sent = auth->awaiting = conn->phase == CONN_UP;
         if (!auth->awaiting) {
             /* The client is not connected, so stop counting the auth request as
              * outstanding. The stored credentials will be sent after the next
@@ -218,7 +196,7 @@ static void enqueue_requests(struct corral *client)
         from += size;
     }
     taken->bytes.len = kept;
-    move_frames_to_outbox(conn, taken);
+    outbox_take_frames(outbox, &taken->bytes);
     taken->count = 0;
     taken->special = false;
     shrink_inbox(taken);

@@ -46,6 +46,7 @@ client_sources = \
 	client-lib/make_path.c client-lib/make_path.h \
 	client-lib/history/moment_text.c client-lib/history/moment_text.h \
 	client-lib/multi.c \
+	client-lib/outbox.c client-lib/outbox.h \
 	client-lib/poll_loop.c \
 	client-lib/names.c client-lib/names.h \
 	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \
@@ -56,6 +57,7 @@ client_sources = \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
 	client-lib/released.c \
+	client-lib/resume.c client-lib/resume.h \
 	client-lib/resume_tracker.c client-lib/resume_tracker.h \
 	client-lib/auth/sasl.h \
 	client-lib/auth/secure.c client-lib/auth/secure.h \

@@ -7,6 +7,8 @@
 
 #include <corral/corral.h>
 
+#include "client-lib/resume_tracker.h"
+
 struct watch_action;
 
 struct pending {
@@ -16,18 +18,23 @@ struct pending {
     int64_t at_ms;              /* when queued; updated when sent */
     uint32_t size;              /* frame size, including the length prefix */
     int32_t xid;
-    int16_t op;       /* enum zk_op */
-    bool only_corral; /* must not be sent to other servers (server_kind.h) */
-    bool unknown_to_server; /* the server has rejected the opcode */
-    uint32_t parts;         /* number of operations in a multi */
+    int16_t op; /* enum zk_op */
+    /* must not be sent to other servers (server_kind.h) */
+    bool only_corral : 1;
+    bool unknown_to_server : 1; /* the server has rejected the opcode */
+    /* The request cannot move to another connection, and fails in its turn. */
+    bool abandoned : 1;
+    uint32_t parts;            /* number of operations in a multi */
+    struct resume_stamp stamp; /* set when the request is first sent */
 };
 
-/* The ring buffer. head, unsent and tail are ever-increasing indexes with head
- * <= unsent <= tail. capacity is a power of two. */
+/* The ring buffer. head, unsent, fresh and tail are ever-increasing indexes, in
+ * that order. The requests from unsent to fresh were sent only on an earlier
+ * connection. capacity is a power of two. */
 struct request_queue {
     struct pending *items;
     size_t capacity;
-    size_t head, unsent, tail;
+    size_t head, unsent, fresh, tail;
     size_t bytes; /* total size of the requests in flight */
 };
 
@@ -71,16 +78,25 @@ static inline struct pending request_queue_pop(struct request_queue *queue)
     } else {
         queue->bytes -= oldest.size;
     }
+    if (queue->fresh == queue->head) {
+        queue->fresh++;
+    }
     queue->head++;
     return oldest;
 }
 
-/* Marks the first unsent request as sent. */
+/* Marks the first unsent request as sent, and stamps it if it is fresh. */
 static inline void request_queue_mark_sent(struct request_queue *queue,
-                                           int64_t now_ms)
+                                           int64_t now_ms,
+                                           struct resume_stamp stamp)
 {
-    struct pending *next = request_queue_at(queue, queue->unsent++);
+    struct pending *next = request_queue_at(queue, queue->unsent);
 
+    if (queue->fresh == queue->unsent) {
+        queue->fresh++;
+        next->stamp = stamp;
+    }
+    queue->unsent++;
     next->at_ms = now_ms;
     queue->bytes += next->size;
 }

@@ -35,8 +35,9 @@ struct watches {
     struct map paths;
     uint64_t order_next;
     size_t count;
-    size_t session_count;   /* number of watchers with session_events */
-    size_t recursive_count; /* number of recursive watchers */
+    size_t session_count;    /* number of watchers with session_events */
+    size_t persistent_count; /* number of watchers that are not one-shot */
+    size_t recursive_count;  /* number of recursive watchers */
     /* an upper bound on the length of the recursively watched paths */
     size_t recursive_len_max;
 };
@@ -72,6 +73,11 @@ struct watches *watches_create(uint64_t entropy)
     return watches;
 }
 
+static bool is_one_shot(enum watch_table table)
+{
+    return table == WATCH_DATA || table == WATCH_EXISTS || table == WATCH_CHILD;
+}
+
 /* Removes a watcher from its path's list and drops the list's reference. The
  * caller must hold another reference. */
 static void unlink_watcher(struct watches *watches, struct watcher *watcher)
@@ -84,6 +90,7 @@ static void unlink_watcher(struct watches *watches, struct watcher *watcher)
     watcher->at = NULL;
     watcher->refs--;
     watches->count--;
+    watches->persistent_count -= !is_one_shot(watcher->table);
     watches->session_count -= watcher->watch.session_events;
     if (watcher->table == WATCH_RECURSIVE && --watches->recursive_count == 0) {
         watches->recursive_len_max = 0;
@@ -202,6 +209,7 @@ void watches_add(struct watches *watches, enum watch_table table,
     watcher->table = table;
     list_push_back(&at->watchers, &watcher->link);
     watches->count++;
+    watches->persistent_count += !is_one_shot(table);
     watches->session_count += watch->session_events;
     if (table == WATCH_RECURSIVE) {
         watches->recursive_count++;
@@ -209,11 +217,6 @@ void watches_add(struct watches *watches, enum watch_table table,
             watches->recursive_len_max = path.len;
         }
     }
-}
-
-static bool is_one_shot(enum watch_table table)
-{
-    return table == WATCH_DATA || table == WATCH_EXISTS || table == WATCH_CHILD;
 }
 
 static void add_notification(struct notification_list *round,
@@ -628,4 +631,9 @@ size_t watches_encode_set_watches(const struct watches *watches,
 size_t watches_count(const struct watches *watches)
 {
     return watches->count;
+}
+
+bool watches_has_persistent(const struct watches *watches)
+{
+    return watches->persistent_count > 0;
 }

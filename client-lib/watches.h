@@ -81,5 +81,7 @@ size_t watches_encode_set_watches(const struct watches *watches,
                                   int64_t relative_zxid, size_t bytes_max,
                                   struct buf *out);
 size_t watches_count(const struct watches *watches);
+/* Returns true if any watch is persistent or recursive. */
+bool watches_has_persistent(const struct watches *watches);
 
 #endif

@@ -230,6 +230,7 @@ int zoo_state(zhandle_t *zh)
                 return ZOO_SSL_CONNECTING_STATE;
             case CONN_HANDSHAKE:
             case CONN_LOGIN:
+            case CONN_RESUMING:
             /* connected, but zh->state has not been updated yet */
             case CONN_UP:
                 return ZOO_ASSOCIATING_STATE;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/client.h"
 #include "client-lib/compat/adaptor.h"
 
 /* A registered watcher, with a reference count of the watches that use it. */
@@ -247,6 +248,8 @@ void watchers_on_state_change(void *arg, const struct corral_event *event)
     if (handle_is_connected(session_state_to_report(zh, event->state))) {
         struct corral_session session = corral_session(zh->client);
 
+        /* Give the session a chance to resume before its requests fail. */
+        zh->client->conn.waits_one_round = true;
         zh->session.client_id = session.id;
         memcpy(zh->session.passwd, session.password,
                sizeof(zh->session.passwd));

@@ -30,9 +30,9 @@
  * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
- * When a connection is lost, its outstanding requests fail with
- * CORRAL_CONNECTION_LOSS. Unless fail_fast is set, later requests wait for a
- * connection until the session timeout elapses or the state changes to LOST.
+ * Unless fail_fast is set, requests wait for a connection until the session
+ * timeout elapses or the state is LOST. Those of a lost connection are applied
+ * exactly once, or fail with CONNECTION_LOSS if no server offers a replay.
  *
  * Memory. The library terminates the process if it runs out of memory.
  *
@@ -274,8 +274,8 @@ typedef void corral_event_fn(void *arg, const struct corral_event *event);
  * corral_exists() sets its watch even if it fails with NO_NODE.
  *
  * The client restores its watches after each reconnect. One-shot watches then
- * report any change that they missed. Persistent watches do not, because
- * ZooKeeper servers do not send the missed events. */
+ * report any change that they missed. Persistent watches do so only if a server
+ * can replay the missed events, which ZooKeeper servers cannot. */
 struct corral_watch {
     corral_event_fn *fn;
     void *arg;
@@ -374,6 +374,7 @@ struct corral_options {
     /* The ACL of every znode that the client creates without an explicit ACL,
      * including the znodes of recipes. NULL selects corral_acl_open. */
     const struct corral_acl_list *default_acl;
+    int64_t no_replay; /* if not 0, a disconnection fails pending requests */
 };
 
 /* Creates a client and starts connecting in the background. *client is set

@@ -174,6 +174,7 @@ static void begin(struct fuzz *fuzz, uint8_t how)
     int pair[2];
 
     CHECK(drive_open(&options, &fuzz->client) == CORRAL_OK);
+    fuzz->client->asked.next_xid = 1; /* Make the run reproducible. */
     CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
     fuzz->client->conn.link.stream.fd = pair[0];
     fuzz->server = pair[1];

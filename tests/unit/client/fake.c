@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "client-lib/client.h"
 #include "client-lib/result.h"
 #include "client-lib/server_kind.h"
 #include "io/tls/tls.h"
@@ -89,6 +90,7 @@ void fake_open(struct fake *fake, struct corral_options options)
     options.log_arg = fake;
     options.log_level = CORRAL_LOG_DEBUG;
     cr_assert_eq(drive_open(&options, &fake->client), CORRAL_OK);
+    fake->client->asked.next_xid = 1;
 }
 
 static void take_in(struct fake *fake)
@@ -162,11 +164,34 @@ void fake_turn(struct fake *fake, int wait_ms)
                (polled[0].revents & (POLLOUT | POLLHUP | POLLERR)) != 0);
 }
 
+/* Answers the next frame with a ping reply if it is a resume request. */
+static void decline_resume_request(struct fake *fake)
+{
+    struct client_reply reply = {.xid = ZK_XID_PING, .op = ZK_OP_PING};
+    uint8_t packet[4 + ZK_REPLY_HEADER_SIZE];
+    struct zk_request_header header;
+    struct slice frame;
+    size_t used;
+
+    if (fake->scripts_resume ||
+        frame_next(slice_after(buf_bytes(&fake->in), fake->in_at), FRAME_MAX,
+                   &frame, &used) != FRAME_COMPLETE ||
+        client_header_decode(frame, &header) != 0 ||
+        header.xid != ZK_XID_RESUME) {
+        return;
+    }
+    fake->in_at += used;
+    client_reply_write(&reply, packet);
+    fake_send(fake, packet, sizeof(packet));
+}
+
 static bool next_frame(struct fake *fake, struct slice *frame)
 {
     size_t used;
-    struct slice bytes = slice_after(buf_bytes(&fake->in), fake->in_at);
+    struct slice bytes;
 
+    decline_resume_request(fake);
+    bytes = slice_after(buf_bytes(&fake->in), fake->in_at);
     /* A client of a read-only server uses isro to look for a writable one. */
     if (fake->in_at == 0 && slice_starts_with(bytes, SLICE_LITERAL("isro"))) {
         hang_up(fake);
@@ -176,6 +201,7 @@ static bool next_frame(struct fake *fake, struct slice *frame)
     switch (frame_next(bytes, FRAME_MAX, frame, &used)) {
         case FRAME_COMPLETE:
             fake->in_at += used;
+            decline_resume_request(fake);
             return true;
         case FRAME_MORE:
             return false;

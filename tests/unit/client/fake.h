@@ -29,6 +29,9 @@ struct fake {
     struct buf in; /* received but not yet parsed */
     size_t in_at;
     unsigned accepted; /* connections so far */
+    /* True if the test handles resume requests. Otherwise, the server answers
+     * them as ZooKeeper does, and the test does not see them. */
+    bool scripts_resume;
     struct arena *arena;
     struct corral *client;
     char hosts[64];

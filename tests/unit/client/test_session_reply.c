@@ -198,6 +198,7 @@ Test(client_reply, reply_truncated_at_any_byte_causes_connection_loss)
         ask(&fake, &first);
         ask(&fake, &second);
         reply.xid = fake_expect(&fake, ZK_OP_GET_DATA).xid;
+        (void)fake_expect(&fake, ZK_OP_GET_DATA);
         client_reply_write(&reply, buf_extend(&out, size));
         fake_send(&fake, out.data, cut);
         fake_hang_up(&fake);
@@ -324,6 +325,7 @@ Test(client_reply, a_malformed_reply_body_fails_the_request)
     ask(&fake, &first);
     ask(&fake, &second);
     xid = fake_expect(&fake, ZK_OP_GET_DATA).xid;
+    (void)fake_expect(&fake, ZK_OP_GET_DATA);
     reply.xid = xid; /* reports success, but lacks the getData body */
     fake_reply(&fake, &reply);
     fake_until_called(&fake, &first);
