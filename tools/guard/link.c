@@ -25,8 +25,6 @@
 /* The maximum number of server connections kept open for departed clients.
  * Servers limit the connections per host, often to 60. */
 #define HELD_MAX 5
-#define SESSIONS_FEW 64
-#define SAVE_MS 50
 /* The time limit for a server to resume and close a session. */
 #define ANSWER_MS 1000
 /* Time limit for starting to relay. Clients give up sooner than this. */
@@ -70,39 +68,11 @@ void link_destroy(struct link *link)
     mem_free(link);
 }
 
-static void save_session_to_file(struct links *links,
-                                 const struct saved_session *session)
-{
-    links->save_failed = state_add_session(links->state, session) != 0;
-}
-
-void links_save_state_file(struct links *links)
-{
-    (void)event_del(links->save);
-    links->save_failed = state_save(links->state) != 0;
-}
-
-/* Removes a session from the state file. Saving rewrites the whole file, so
- * changes are batched if the file has many sessions. */
-static void remove_session(struct links *links, uint64_t id)
-{
-    struct session_file *file = &links->state->file;
-
-    if (!session_file_remove(file, id)) {
-        return;
-    }
-    if (file->count < SESSIONS_FEW) {
-        links_save_state_file(links);
-    } else if (!evtimer_pending(links->save, NULL)) {
-        timer_set(links->save, SAVE_MS);
-    }
-}
-
 /* Removes the link's session from the state file and destroys the link. Used
  * when the session has ended, has moved or is abandoned. */
 static void drop_session_and_link(struct link *link)
 {
-    remove_session(link->links, link->session);
+    links_remove_session(link->links, link->session);
     link_destroy(link);
 }
 
@@ -170,7 +140,7 @@ record_session_from_reply(struct link *link,
     }
     link->session = session.id;
     link->timeout_ms = session.timeout_ms;
-    save_session_to_file(link->links, &session);
+    links_add_session(link->links, &session);
     /* Set the same phase again to notify the relay, which may be waiting for
      * the session ID in order to close the session. */
     set_phase(link, link->phase);
@@ -254,7 +224,7 @@ static bool handle_handshake_reply(struct link *link)
         }
         /* The session has expired. The client receives this reply, and then the
          * server closes the connection. */
-        remove_session(link->links, link->requested_session);
+        links_remove_session(link->links, link->requested_session);
         if (link->phase == LINK_AUTHENTICATING) {
             start_relaying(link);
         }
@@ -509,8 +479,8 @@ static void send_handshake(struct link *link)
  * can start with a different one. */
 static void record_session_server(const struct link *link, size_t server)
 {
-    struct saved_session *saved = session_file_find(
-        &link->links->state->file,
+    struct saved_session *saved = links_find_session(
+        link->links,
         link->phase == LINK_RESUMING ? link->session : link->requested_session);
 
     if (saved != NULL) {
@@ -552,8 +522,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
 static void connect_to_next_server(struct link *link, uint64_t session)
 {
     struct links *links = link->links;
-    const struct saved_session *saved =
-        session_file_find(&links->state->file, session);
+    const struct saved_session *saved = links_find_session(links, session);
 
     link->dial =
         saved == NULL || saved->server == 0
@@ -580,23 +549,6 @@ static void drop_superseded_links(const struct link *link)
             }
             link_destroy(older);
         }
-    }
-}
-
-/* Adds the session that the client is resuming to the state file if it is
- * missing. A server that loses its quorum disconnects its clients, which looks
- * as if the session had moved. The request proves that the program still owns
- * the session, even if the program dies before any server replies. */
-static void record_resumed_session(struct links *links,
-                                   const struct zk_connect_request *request)
-{
-    struct saved_session session = {.id = request->session_id,
-                                    .timeout_ms = request->timeout};
-
-    if (request->password.len == SESSION_PASSWORD_SIZE &&
-        session_file_find(&links->state->file, session.id) == NULL) {
-        memcpy(session.password, request->password.ptr, SESSION_PASSWORD_SIZE);
-        save_session_to_file(links, &session);
     }
 }
 
@@ -630,7 +582,7 @@ static void handle_first_client_bytes(struct link *link, struct slice bytes)
                 connect.request.session_id != 0) {
                 link->requested_session = connect.request.session_id;
                 drop_superseded_links(link);
-                record_resumed_session(link->links, &connect.request);
+                links_add_resumed_session(link->links, &connect.request);
             }
             inspect_client_frames(link, buf_bytes(&link->first));
             break;

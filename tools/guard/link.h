@@ -5,11 +5,8 @@
 #ifndef CORRAL_TOOLS_GUARD_LINK_H
 #define CORRAL_TOOLS_GUARD_LINK_H
 
-#include "base/list.h"
-#include "client-lib/guard/state_file.h"
-#include "tools/guard/dial.h"
 #include "tools/guard/endpoint.h"
-#include "tools/guard/login.h"
+#include "tools/guard/links.h"
 
 enum link_phase {
     LINK_NEW,        /* reading the client's first bytes */
@@ -24,21 +21,6 @@ enum link_phase {
     LINK_CHECKING_OWNER, /* checking that the session has not moved */
     LINK_CLOSING         /* waiting for the reply to closeSession */
 };
-
-/* State that all links of a relay share. */
-struct links {
-    struct list all;
-    struct event_base *base;
-    struct servers *servers;
-    struct state *state;
-    const struct credentials *credentials;
-    struct event *changed; /* activated when a link changes its phase */
-    struct event *save;    /* timer that calls links_save_state_file() */
-    uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
-    bool save_failed;
-};
-
-#define LINK_CHUNK ((size_t)64 * 1024)
 
 struct link {
     struct list link; /* entry in links->all */
@@ -62,8 +44,6 @@ struct link {
     struct event *timer;
 };
 
-/* Writes the state file. */
-void links_save_state_file(struct links *links);
 /* Creates a link for an accepted client connection, and takes ownership of
  * fd. */
 void link_create(struct links *links, int fd);

@@ -7,6 +7,7 @@ tools_guard_libguard_a_SOURCES = \
 	tools/guard/helper_main.c tools/guard/helper_main.h \
 	tools/guard/reaper.c tools/guard/reaper.h tools/guard/reaper_start.c \
 	tools/guard/link.c tools/guard/link.h \
+	tools/guard/links.c tools/guard/links.h \
 	tools/guard/login.c tools/guard/login.h \
 	tools/guard/notify_relay.c tools/guard/notify_relay.h \
 	tools/guard/peer_user.c tools/guard/peer_user.h \

@@ -1,0 +1,55 @@
+/* Records the sessions of a relay's links in the state file. */
+#include "tools/guard/links.h"
+
+#include "tools/guard/timer.h"
+
+#define SESSIONS_FEW 64
+#define SAVE_MS 50
+
+struct saved_session *links_find_session(const struct links *links, uint64_t id)
+{
+    return session_file_find(&links->state->file, id);
+}
+
+void links_add_session(struct links *links, const struct saved_session *session)
+{
+    links->save_failed = state_add_session(links->state, session) != 0;
+}
+
+void links_save_state_file(struct links *links)
+{
+    (void)event_del(links->save);
+    links->save_failed = state_save(links->state) != 0;
+}
+
+/* Saving rewrites the whole file, so removals are batched if the file has many
+ * sessions. */
+void links_remove_session(struct links *links, uint64_t id)
+{
+    struct session_file *file = &links->state->file;
+
+    if (!session_file_remove(file, id)) {
+        return;
+    }
+    if (file->count < SESSIONS_FEW) {
+        links_save_state_file(links);
+    } else if (!evtimer_pending(links->save, NULL)) {
+        timer_set(links->save, SAVE_MS);
+    }
+}
+
+/* A server that loses its quorum disconnects its clients, which looks
+ * as if the session had moved. The request proves that the program still owns
+ * the session, even if the program dies before any server replies. */
+void links_add_resumed_session(struct links *links,
+                               const struct zk_connect_request *request)
+{
+    struct saved_session session = {.id = request->session_id,
+                                    .timeout_ms = request->timeout};
+
+    if (request->password.len == SESSION_PASSWORD_SIZE &&
+        links_find_session(links, session.id) == NULL) {
+        memcpy(session.password, request->password.ptr, SESSION_PASSWORD_SIZE);
+        links_add_session(links, &session);
+    }
+}

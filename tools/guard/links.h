@@ -1,0 +1,37 @@
+/* The state that all links of a relay share, including the state file. */
+#ifndef CORRAL_TOOLS_GUARD_LINKS_H
+#define CORRAL_TOOLS_GUARD_LINKS_H
+
+#include "base/list.h"
+#include "client-lib/guard/state_file.h"
+#include "proto/client.h"
+#include "tools/guard/dial.h"
+#include "tools/guard/login.h"
+
+struct links {
+    struct list all;
+    struct event_base *base;
+    struct servers *servers;
+    struct state *state;
+    const struct credentials *credentials;
+    struct event *changed; /* activated when a link changes its phase */
+    struct event *save;    /* timer that calls links_save_state_file() */
+    uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
+    bool save_failed;
+};
+
+#define LINK_CHUNK ((size_t)64 * 1024)
+
+/* Writes the state file. */
+void links_save_state_file(struct links *links);
+/* Returns the state file's entry for a session, or NULL. */
+struct saved_session *links_find_session(const struct links *links,
+                                         uint64_t id);
+void links_add_session(struct links *links,
+                       const struct saved_session *session);
+/* Adds the session that a client is resuming, if the session is missing. */
+void links_add_resumed_session(struct links *links,
+                               const struct zk_connect_request *request);
+void links_remove_session(struct links *links, uint64_t id);
+
+#endif
