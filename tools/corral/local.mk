@@ -63,6 +63,8 @@ corral_SOURCES = \
 	tools/corral/ensemble/quota.c tools/corral/ensemble/quota.h \
 	tools/corral/recipes/recipes.c \
 	tools/corral/recipes/recipes.h \
+	tools/corral/recipes/relay_options.c \
+	tools/corral/recipes/relay_options.h \
 	tools/corral/backup/replay.c \
 	tools/corral/ensemble/reports.c tools/corral/ensemble/reports.h \
 	tools/corral/backup/restore.c \

@@ -4,20 +4,15 @@
  * a restarted guard can close them or adopt a command that is still running. */
 #include <errno.h>
 #include <event2/event.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/text_file.h"
-#include "client-lib/auth/sasl.h"
-#include "client-lib/auth/secure.h"
-#include "proto/client.h"
 #include "tools/corral/output.h"
+#include "tools/corral/recipes/relay_options.h"
 #include "tools/corral/recipes/supervisor.h"
 #include "tools/corral/text.h"
 #include "tools/corral/user_files.h"
@@ -26,7 +21,6 @@
 #include "tools/guard/timer.h"
 
 enum {
-    USERS_MAX = 16,
     /* enough for the guard itself and a few connections */
     DESCRIPTORS_MIN = 32,
     /* The timeout for closing sessions. It is short because a service manager
@@ -59,13 +53,8 @@ static const struct cli_option guard_options[] = {
 struct guard {
     struct cli *cli;
     const struct cli_args *args;
-    struct hosts *hosts;
-    struct secure *secure;
-    struct sasl_user *sasl_user;
-    struct buf auths; /* the --auth credentials, encoded as auth requests */
-    uint16_t port;    /* the --listen port, or 0 for any free port */
-    uid_t users[USERS_MAX];
-    size_t users_count;
+    uint16_t port; /* the --listen port, or 0 for any free port */
+    struct relay_options options;
     struct state state;
     struct event_base *base;
     struct relay *relay;
@@ -103,70 +92,11 @@ static bool parse_listen(const char *text, uint16_t *port)
            slice_equal_text(host, "[::1]");
 }
 
-static bool find_user(const char *name, uid_t *user)
-{
-    struct passwd entry, *found = NULL;
-    char memory[4096];
-    int64_t number;
-
-    if (getpwnam_r(name, &entry, memory, sizeof(memory), &found) == 0 &&
-        found != NULL) {
-        *user = found->pw_uid;
-        return true;
-    }
-    if (!cli_parse_int(name, 0, UINT32_MAX - 1, &number)) {
-        return false;
-    }
-    *user = (uid_t)number;
-    return true;
-}
-
-static int parse_allowed_users(struct guard *guard, const char *names)
-{
-    char *copy = mem_copy_text(names == NULL ? "" : names);
-    char *rest = copy, *name;
-    int status = CLI_OK;
-
-    guard->users[guard->users_count++] = getuid();
-    while (names != NULL && status == CLI_OK &&
-           (name = strsep(&rest, ",")) != NULL) {
-        if (guard->users_count == USERS_MAX) {
-            status = cli_error(guard->cli, CLI_USAGE,
-                               "guard: --user accepts at most %d users",
-                               USERS_MAX - 1);
-        } else if (!find_user(name, &guard->users[guard->users_count++])) {
-            status = cli_error(guard->cli, CLI_USAGE,
-                               "guard: no such user: '%.64s' (--user expects a "
-                               "comma-separated list of user names or IDs)",
-                               name);
-        }
-    }
-    mem_free(copy);
-    return status;
-}
-
-/* Returns true if the server list contains the relay's own address, which
- * happens if --servers was omitted. Other aliases of that address are detected
- * when the relay connects. */
-static bool is_relay_in_server_list(const struct guard *guard)
-{
-    size_t count;
-    const struct host_name *names = hosts_names(guard->hosts, &count);
-
-    for (size_t i = 0; i < count; i++) {
-        if (names[i].port == guard->port &&
-            text_has_word("127.0.0.1 localhost ::1", names[i].name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int parse_guard_options(struct guard *guard)
 {
     struct cli *cli = guard->cli;
     const char *listen = cli_opt_value(guard->args, GUARD_LISTEN);
-    const char *reason;
+    int status;
 
     if (cli->shell) {
         return cli_error(cli, CLI_USAGE,
@@ -185,43 +115,12 @@ static int parse_guard_options(struct guard *guard)
             "guard: invalid --listen address (expected 127.0.0.1:PORT)",
             listen);
     }
-    if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
-        return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
-    }
-    if (is_relay_in_server_list(guard)) {
-        return cli_error_about(
-            cli, CLI_USAGE,
-            "guard: the --listen address is also in the server list (set "
-            "--servers to the ensemble's addresses)",
-            cli->hosts);
-    }
-    return parse_allowed_users(guard,
-                               cli_opt_value(guard->args, CLI_OPTION_USERS));
-}
-
-/* Prepares the TLS settings and credentials that the relay adds to the
- * command's connections. */
-static int load_credentials(struct guard *guard)
-{
-    struct cli *cli = guard->cli;
-    struct corral_options options;
-
-    security_prompt_for_password(&cli->access);
-    options = security_client_options(&cli->access);
-    if (secure_create(&options, &guard->secure) != CORRAL_OK ||
-        sasl_user_create(&options, &guard->sasl_user) != CORRAL_OK) {
-        return cli_error(cli, CLI_USAGE, "%s", corral_reason());
-    }
-    for (size_t i = 0; i < cli->auths_count; i++) {
-        const struct client_request request = {
-            .xid = ZK_XID_AUTH,
-            .op = ZK_OP_AUTH,
-            .auth = {.scheme = slice_from_text(cli->auths[i].scheme),
-                     .auth = slice_from_text(cli->auths[i].cert)}};
-
-        client_request_encode(&request, &guard->auths);
-    }
-    return CLI_OK;
+    status = relay_options_parse_servers(&guard->options, guard->port);
+    guard->options.users[guard->options.users_count++] = getuid();
+    return status == CLI_OK ? relay_options_parse_users(
+                                  &guard->options,
+                                  cli_opt_value(guard->args, CLI_OPTION_USERS))
+                            : status;
 }
 
 /* Opens the state file. Unless --state is given, the file is named after the
@@ -363,7 +262,7 @@ static void start_signal_handling(struct guard *guard)
  * ZooKeeper's C client does not accept an IPv6 address there. */
 static char *make_servers_variable(const struct guard *guard)
 {
-    struct slice chroot = hosts_chroot(guard->hosts);
+    struct slice chroot = hosts_chroot(guard->options.hosts);
     unsigned port = relay_port(guard->relay);
 
     return text_printf("CORRAL_SERVERS=127.0.0.1:%u,localhost:%u%.*s", port,
@@ -412,29 +311,14 @@ static int start_command(struct guard *guard)
 
 /* ---- Lifecycle ---- */
 
-static void print_relay_warning(void *arg, const char *text)
-{
-    const struct cli *cli = arg;
-
-    cli_notice(cli, "guard: %s", text);
-}
-
 static int start_relay(struct guard *guard)
 {
-    struct relay_settings settings = {
-        .base = guard->base,
-        .hosts = guard->hosts,
-        .secure = guard->secure,
-        .credentials = {guard->sasl_user, buf_bytes(&guard->auths)},
-        .state = &guard->state,
-        .port = guard->adopted ? guard->state.file.port : guard->port,
-        .users = guard->users,
-        .users_count = guard->users_count,
-        .warn = print_relay_warning,
-        .arg = guard->cli,
-    };
+    struct relay_settings settings =
+        relay_options_settings(&guard->options, guard->base);
     const char *why;
 
+    settings.state = &guard->state;
+    settings.port = guard->adopted ? guard->state.file.port : guard->port;
     if (relay_create(&settings, &guard->relay, &why) == 0) {
         return CLI_OK;
     }
@@ -448,8 +332,9 @@ static int start_relay(struct guard *guard)
 
 static int start_notify_relay(struct guard *guard)
 {
-    int err = notify_relay_create(guard->base, guard->users, guard->users_count,
-                                  &guard->notify_relay);
+    int err =
+        notify_relay_create(guard->base, guard->options.users,
+                            guard->options.users_count, &guard->notify_relay);
 
     return err == 0 ? CLI_OK
                     : cli_error(guard->cli, CLI_FAILED,
@@ -529,20 +414,6 @@ static int clean_up_previous_run(struct guard *guard)
                            strerror(errno));
 }
 
-/* Raises the limit on open files, because the relay needs two descriptors per
- * connection. The command has already started, so it keeps its original
- * limit. */
-static void raise_descriptor_limit(void)
-{
-    struct rlimit limit;
-
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        /* On failure, continue with the lower limit. */
-        (void)setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
 /* Starts or adopts the command, and relays its connections until all of its
  * processes have exited. */
 static int run_command(struct guard *guard)
@@ -557,7 +428,8 @@ static int run_command(struct guard *guard)
     if (status != CLI_OK) {
         return status;
     }
-    raise_descriptor_limit();
+    /* The command has already started, so it keeps its original limit. */
+    relay_raise_descriptor_limit();
     guard->phase = WHILE;
     if (guard->adopted) {
         relay_start_accepting(guard->relay);
@@ -643,10 +515,14 @@ static int run_command_under_guard(struct guard *guard)
 
 static int run_guard(struct cli *cli, const struct cli_args *args)
 {
-    struct guard guard = {.cli = cli, .args = args, .state = {.fd = -1}};
+    struct guard guard = {.cli = cli,
+                          .args = args,
+                          .options = {.cli = cli, .command = "guard"},
+                          .state = {.fd = -1}};
     int status = parse_guard_options(&guard);
 
-    status = status == CLI_OK ? load_credentials(&guard) : status;
+    status = status == CLI_OK ? relay_options_load_credentials(&guard.options)
+                              : status;
     status = status == CLI_OK ? open_state_file(&guard) : status;
     if (status == CLI_OK) {
         guard.base = event_base_new();
@@ -663,10 +539,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         supervisor_end(&guard.supervisor);
     }
     state_close(&guard.state);
-    hosts_destroy(guard.hosts);
-    secure_release(guard.secure);
-    sasl_user_destroy(guard.sasl_user);
-    buf_wipe(&guard.auths);
+    relay_options_deinit(&guard.options);
     return status;
 }
 
