@@ -59,6 +59,7 @@ static void move_session_to_conn(struct replica *r, struct conn *conn,
     struct conn *old = conn_find(r, session_conn(session));
 
     if (old != NULL) {
+        resume_notify(r, old, RESUME_GAP);
         conn_close(r, old, "session resumed on another connection");
     }
     session_attach(session, conn_id(conn));

@@ -118,6 +118,7 @@ static void close_attached_conn(struct replica *r, uint64_t id,
     }
     if (conn != NULL && conn->attachment == attachment &&
         conn->session_id == id) {
+        resume_notify(r, conn, RESUME_GAP);
         conn_close(r, conn, why);
     }
 }
@@ -377,6 +378,7 @@ void owner_on_txn_applied(struct replica *r, const struct txn *txn,
     }
     conn = session == NULL ? NULL : conn_find(r, session_conn(session));
     if (conn != NULL && conn->state == CONN_OPEN) {
+        resume_notify(r, conn, RESUME_GAP);
         conn_close(r, conn, "session moved to another server");
     }
 }
