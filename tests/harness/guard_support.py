@@ -1,11 +1,13 @@
-"""Shared code for the tests of the guard, of commands that run under locks,
-and of libcorral's state_file option.
+"""Shared code for the tests of the guard, of the proxy, of commands that run
+under locks, and of libcorral's state_file option.
 
 The sessions have a timeout of 40 s, and their znodes must be deleted within
 20 s. The tests print how long the deletion took."""
 
 import contextlib
+import http.client
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -17,6 +19,7 @@ from typing import Any, Dict, Iterator, List, Optional, TypeVar
 from harness.checks import equal, wait_for
 from harness.processes import end_hard, next_line
 from harness.programs import BUILD, CORRAL, built_test
+from harness.server_process import free_port
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                       'guard_holder.py')
@@ -88,6 +91,32 @@ class Guard(Program):
                  options: Any = (), prefix: Any = (), **more: Any) -> None:
         super().__init__(*prefix, CORRAL, 'guard', '--servers', hosts,
                          '--state', state, *options, '--', *command, **more)
+
+
+class CorralProxy(Program):
+    """Runs corral proxy on a free port. hosts and address name the proxy."""
+
+    def __init__(self, servers: str, *options: str, **more: Any) -> None:
+        self.metrics_port = free_port()
+        super().__init__(CORRAL, 'proxy', '--servers', servers, '--listen',
+                         '127.0.0.1:0', '--metrics', str(self.metrics_port),
+                         *options, **more)
+        self.hosts = self.line()
+        host, port = self.hosts.split(':')
+        self.address = host, int(port)
+
+    def get(self, path: str) -> str:
+        with contextlib.closing(http.client.HTTPConnection(
+                '127.0.0.1', self.metrics_port, timeout=30)) as conn:
+            conn.request('GET', path)
+            response = conn.getresponse()
+            equal(response.status, 200)
+            return response.read().decode()
+
+    def metrics(self) -> Dict[str, int]:
+        """Returns the metrics without the prefix corral_proxy_."""
+        return {name: int(value) for name, value in re.findall(
+            r'^corral_proxy_(\w+) (\d+)$', self.get('/metrics'), re.M)}
 
 
 class Client(Program):

@@ -343,6 +343,7 @@ extern const struct cli_command cli_revert_commands[];
 extern const struct cli_command cli_claim_commands[];
 extern const struct cli_command cli_recipe_commands[];
 extern const struct cli_command cli_guard_commands[];
+extern const struct cli_command cli_proxy_commands[];
 extern const struct cli_command cli_member_commands[];
 extern const struct cli_command cli_migrate_commands[];
 extern const struct cli_command cli_shell_commands[];

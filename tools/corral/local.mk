@@ -61,6 +61,7 @@ corral_SOURCES = \
 	tools/corral/history/read_at.c tools/corral/history/read_at.h \
 	tools/corral/pipeline.c tools/corral/pipeline.h \
 	tools/corral/ensemble/quota.c tools/corral/ensemble/quota.h \
+	tools/corral/recipes/proxy.c \
 	tools/corral/recipes/recipes.c \
 	tools/corral/recipes/recipes.h \
 	tools/corral/recipes/relay_options.c \

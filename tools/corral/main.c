@@ -20,13 +20,17 @@
 #define DEFAULT_TIMEOUT_MS 10000
 
 static const struct cli_command *const tables[] = {
-    cli_node_commands,    cli_tree_commands,    cli_find_commands,
-    cli_fence_commands,   cli_admin_commands,   cli_watch_commands,
-    cli_follow_commands,  cli_multi_commands,   cli_copy_commands,
-    cli_log_commands,     cli_revert_commands,  cli_guard_commands,
-    cli_claim_commands,   cli_recipe_commands,  cli_member_commands,
-    cli_migrate_commands, cli_session_commands, cli_top_commands,
-    cli_usage_commands,   cli_shell_commands,   NULL,
+    cli_node_commands,    cli_tree_commands,
+    cli_find_commands,    cli_fence_commands,
+    cli_admin_commands,   cli_watch_commands,
+    cli_follow_commands,  cli_multi_commands,
+    cli_copy_commands,    cli_log_commands,
+    cli_revert_commands,  cli_guard_commands,
+    cli_proxy_commands,   cli_claim_commands,
+    cli_recipe_commands,  cli_member_commands,
+    cli_migrate_commands, cli_session_commands,
+    cli_top_commands,     cli_usage_commands,
+    cli_shell_commands,   NULL,
 };
 
 static int init_cli(struct cli *cli)

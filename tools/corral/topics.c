@@ -7,7 +7,8 @@ const struct cli_group cli_groups[] = {
      "create,get,set,delete,deleteall,exists,stat,multi,sync"},
     {"Browsing and watching", "ls,tree,count,find,du,ephemerals,watch"},
     {"History and change feed", "log,diff,undo,revert,follow"},
-    {"Locks and leader election", "lock,semaphore,elect,line,revoke,guard"},
+    {"Locks and leader election",
+     "lock,semaphore,elect,line,revoke,guard,proxy"},
     {"Queues, barriers and groups",
      "queue put,queue take,queue count,barrier raise,barrier lift,"
      "barrier wait,barrier enter,barrier leave,member join,member list,"

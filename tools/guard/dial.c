@@ -232,7 +232,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
     int fd;
 
     if (is_relay_address(dial->servers, address)) {
-        dial->why = "the address is the guard's own proxy (set --servers to "
+        dial->why = "the address belongs to the proxy itself (set --servers to "
                     "the ensemble's addresses)";
         return false;
     }

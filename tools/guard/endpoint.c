@@ -23,16 +23,25 @@ void endpoint_open(struct endpoint *endpoint, struct stream stream,
     endpoint_set_reading(endpoint, true);
 }
 
-void endpoint_close(struct endpoint *endpoint)
+struct stream endpoint_release(struct endpoint *endpoint)
 {
-    if (endpoint->stream.fd < 0) {
-        return;
-    }
+    struct stream stream = endpoint->stream;
+
     event_free(endpoint->readable);
     event_free(endpoint->writable);
-    stream_close(&endpoint->stream);
+    endpoint->stream = (struct stream){.fd = -1};
     endpoint->sent = 0;
     buf_wipe(&endpoint->unsent);
+    return stream;
+}
+
+void endpoint_close(struct endpoint *endpoint)
+{
+    if (endpoint->stream.fd >= 0) {
+        struct stream stream = endpoint_release(endpoint);
+
+        stream_close(&stream);
+    }
 }
 
 bool endpoint_has_unsent(const struct endpoint *endpoint)
@@ -116,6 +125,9 @@ void endpoint_flush(struct endpoint *endpoint)
 
 void endpoint_set_reading(const struct endpoint *endpoint, bool on)
 {
+    if (endpoint->stream.fd < 0) {
+        return;
+    }
     CHECK((on ? event_add(endpoint->readable, NULL)
               : event_del(endpoint->readable)) == 0);
     if (on) {

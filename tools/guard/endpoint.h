@@ -31,6 +31,8 @@ void endpoint_open(struct endpoint *endpoint, struct stream stream,
                    const struct endpoint_events *events);
 void endpoint_close(
     struct endpoint *endpoint); /* does nothing if already closed */
+/* Closes an open endpoint except for its stream, which the caller then owns. */
+struct stream endpoint_release(struct endpoint *endpoint);
 /* Reads like recv(). If errno is EPROTO, tls_error_message() describes the
  * error. */
 ssize_t endpoint_receive(struct endpoint *endpoint, void *bytes, size_t size);
@@ -40,7 +42,7 @@ void endpoint_send(struct endpoint *endpoint, struct slice bytes);
 /* Sends more of the buffered output. */
 void endpoint_flush(struct endpoint *endpoint);
 bool endpoint_has_unsent(const struct endpoint *endpoint);
-/* Enables or disables the readable callback. */
+/* Enables or disables the readable callback, unless the endpoint is closed. */
 void endpoint_set_reading(const struct endpoint *endpoint, bool on);
 
 #endif

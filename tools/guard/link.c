@@ -8,14 +8,16 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "io/tls/tls.h"
 #include "proto/client.h"
 #include "proto/frame.h"
+#include "tools/guard/forwarding.h"
 #include "tools/guard/timer.h"
 
 /* The xids of the relay's own requests. They do not collide with those of
- * clients, which count up from 1. */
+ * clients or mediators. */
 #define XID_TEST 0x7ffffffe
 #define XID_CLOSE 0x7fffffff
 #define HANDSHAKE_MAX 1024
@@ -35,6 +37,7 @@
  * session that has moved to another connection, but ZooKeeper does not apply
  * this check to closeSession. */
 static const char no_node[] = "/zookeeper/corral-guard";
+static const struct slice no_bytes;
 
 struct link *link_find(const struct links *links, uint64_t session)
 {
@@ -59,6 +62,8 @@ void link_destroy(struct link *link)
     event_active(link->links->changed, EV_TIMEOUT, 0);
     list_remove(&link->link);
     dial_cancel(link->dial);
+    reconnect_cancel(link->reconnect);
+    mediator_destroy(link->mediator);
     relay_login_destroy(link->login);
     buf_wipe(&link->answer);
     endpoint_close(&link->client);
@@ -76,30 +81,52 @@ static void drop_session_and_link(struct link *link)
     link_destroy(link);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
-{
-    struct link *link = arg;
+/* ---- the client's side ---- */
 
-    (void)fd;
-    (void)what;
-    if (link->phase == LINK_RESUMING) {
-        link_destroy(link);
-    } else {
-        drop_session_and_link(link);
+/* Closes all but the newest HELD_MAX server connections of departed clients.
+ * The other sessions can still be closed later by resuming them. */
+static void limit_clientless_connections(const struct links *links)
+{
+    size_t held = 0;
+
+    for (struct list *at = links->all.prev; at != &links->all; at = at->prev) {
+        struct link *link = LIST_ENTRY(at, struct link, link);
+
+        if (link->phase == LINK_HELD && link->session != 0 &&
+            ++held > HELD_MAX) {
+            endpoint_close(&link->server);
+        }
     }
 }
 
-static struct link *allocate_link(struct links *links, enum link_phase phase)
+static void handle_client_disconnect(struct link *link)
 {
-    struct link *link = MEM_NEW(struct link);
+    int32_t timeout_ms = link->timeout_ms == 0 ? LATE_MS : link->timeout_ms;
+    bool answered = link->server.frames.count > 0;
 
-    link->links = links;
-    link->client.stream.fd = link->server.stream.fd = -1;
-    link->timer = evtimer_new(links->base, on_timer, link);
-    CHECK(link->timer != NULL);
-    list_push_back(&links->all, &link->link);
-    set_phase(link, phase);
-    return link;
+    if (link->phase != LINK_RELAYING || link->raw ||
+        link->links->state == NULL || mediator_is_moving(link->mediator) ||
+        (answered && link->session == 0)) {
+        link_destroy(link);
+        return;
+    }
+    mediator_destroy(link->mediator);
+    link->mediator = NULL;
+    endpoint_close(&link->client);
+    endpoint_set_reading(&link->server, true);
+    timer_set(link->timer, (int64_t)timeout_ms + LATE_MS);
+    set_phase(link, LINK_HELD);
+    limit_clientless_connections(link->links);
+}
+
+/* Forwards input, and handles the mediator's deadlines. May destroy the link.
+ */
+static void forward(struct link *link, struct slice from_server,
+                    struct slice from_client)
+{
+    if (!forwarding_step(link, from_server, from_client)) {
+        handle_client_disconnect(link);
+    }
 }
 
 /* ---- protocol handling ---- */
@@ -146,20 +173,18 @@ record_session_from_reply(struct link *link,
     set_phase(link, link->phase);
 }
 
-/* Sends the data that was held back in both directions, and starts relaying. */
+/* Sends the data that was held back in both directions, and starts relaying.
+ * May destroy the link. */
 static void start_relaying(struct link *link)
 {
+    struct buf answer = link->answer, first = link->first;
+
     (void)event_del(link->timer);
-    if (link->answer.len > 0) {
-        endpoint_send(&link->client, buf_bytes(&link->answer));
-    }
-    if (link->first.len > 0) {
-        endpoint_send(&link->server, buf_bytes(&link->first));
-    }
-    buf_wipe(&link->answer);
-    buf_wipe(&link->first);
-    endpoint_set_reading(&link->client, !endpoint_has_unsent(&link->server));
+    link->answer = link->first = (struct buf){0};
     set_phase(link, LINK_RELAYING);
+    forward(link, buf_bytes(&answer), buf_bytes(&first));
+    buf_wipe(&answer);
+    buf_wipe(&first);
 }
 
 /* Continues after the relay has authenticated. On failure, the client is simply
@@ -208,7 +233,7 @@ static void start_authentication(struct link *link)
     });
 }
 
-/* Handles the server's handshake reply. Returns false if the link was
+/* Handles the server's handshake reply. Returns false if the link may have been
  * destroyed. */
 static bool handle_handshake_reply(struct link *link)
 {
@@ -227,6 +252,7 @@ static bool handle_handshake_reply(struct link *link)
         links_remove_session(link->links, link->requested_session);
         if (link->phase == LINK_AUTHENTICATING) {
             start_relaying(link);
+            return false;
         }
         return true;
     }
@@ -323,6 +349,11 @@ static void handle_server_disconnect(struct link *link)
         relay_login_handle_disconnect(link->login);
         return;
     }
+    if (link->mediator != NULL &&
+        mediator_on_disconnected(link->mediator, clock_boot_ms())) {
+        forward(link, no_bytes, no_bytes);
+        return;
+    }
     switch (link->phase) {
         case LINK_CHECKING_OWNER:
         case LINK_CLOSING:
@@ -340,10 +371,12 @@ static void handle_server_disconnect(struct link *link)
         case LINK_PROBING_SERVER:
             break;
     }
-    if (link->session == 0 || link->closing) {
+    if (link->session == 0 || link->closing || link->links->state == NULL) {
         drop_session_and_link(link);
         return;
     }
+    mediator_destroy(link->mediator);
+    link->mediator = NULL;
     endpoint_close(&link->client);
     endpoint_close(&link->server);
     (void)event_del(link->timer);
@@ -352,51 +385,7 @@ static void handle_server_disconnect(struct link *link)
     set_phase(link, LINK_PROBING_SERVER);
 }
 
-/* Closes all but the newest HELD_MAX server connections of departed clients.
- * The other sessions can still be closed later by resuming them. */
-static void limit_clientless_connections(const struct links *links)
-{
-    size_t held = 0;
-
-    for (struct list *at = links->all.prev; at != &links->all; at = at->prev) {
-        struct link *link = LIST_ENTRY(at, struct link, link);
-
-        if (link->phase == LINK_HELD && link->session != 0 &&
-            ++held > HELD_MAX) {
-            endpoint_close(&link->server);
-        }
-    }
-}
-
-static void handle_client_disconnect(struct link *link)
-{
-    int32_t timeout_ms = link->timeout_ms == 0 ? LATE_MS : link->timeout_ms;
-    bool answered = link->server.frames.count > 0;
-
-    if (link->phase != LINK_RELAYING || link->raw ||
-        (answered && link->session == 0)) {
-        link_destroy(link);
-        return;
-    }
-    endpoint_close(&link->client);
-    endpoint_set_reading(&link->server, true);
-    timer_set(link->timer, (int64_t)timeout_ms + LATE_MS);
-    set_phase(link, LINK_HELD);
-    limit_clientless_connections(link->links);
-}
-
 /* ---- relaying ---- */
-
-/* Forwards bytes to the other endpoint, and stops reading from the source while
- * the destination has unsent data. */
-static void forward_bytes(struct endpoint *from, struct endpoint *to,
-                          struct slice bytes)
-{
-    if (to->stream.fd >= 0) {
-        endpoint_send(to, bytes);
-        endpoint_set_reading(from, !endpoint_has_unsent(to));
-    }
-}
 
 static void on_server_readable(evutil_socket_t fd, short what, void *arg)
 {
@@ -434,7 +423,7 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
     /* Inspect the bytes before forwarding them, so that a session is in the
      * state file before the program learns of it. */
     if ((link->raw || inspect_server_frames(link, bytes)) && !greets) {
-        forward_bytes(&link->server, &link->client, bytes);
+        forward(link, bytes, no_bytes);
     }
 }
 
@@ -445,8 +434,8 @@ static void on_server_writable(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     endpoint_flush(&link->server);
-    if (link->phase == LINK_RELAYING && !endpoint_has_unsent(&link->server)) {
-        endpoint_set_reading(&link->client, true);
+    if (link->phase == LINK_RELAYING) {
+        forwarding_apply_backpressure(link);
     }
 }
 
@@ -491,8 +480,6 @@ static void record_session_server(const struct link *link, size_t server)
 static void on_dial_done(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
-    const struct endpoint_events events = {
-        link->links->base, on_server_readable, on_server_writable, link};
 
     record_session_server(link, server);
     link->dial = NULL;
@@ -506,11 +493,16 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
         }
         return;
     }
-    endpoint_open(&link->server, stream, &events);
+    endpoint_open(&link->server, stream, &link->server_events);
     if (link->phase == LINK_RESUMING) {
         send_handshake(link);
-    } else if (!link->raw && credentials_exist(link->links->credentials)) {
+        return;
+    }
+    if (!link->raw) {
+        forwarding_create_mediator(link);
         send_handshake(link);
+    }
+    if (!link->raw && credentials_exist(link->links->credentials)) {
         set_phase(link, LINK_AUTHENTICATING);
     } else {
         start_relaying(link);
@@ -534,7 +526,8 @@ static void connect_to_next_server(struct link *link, uint64_t session)
 /* Destroys older links for the session that the client is resuming. Otherwise,
  * an abandoned attempt could take the session back when a slow server finally
  * replies. */
-static void drop_superseded_links(const struct link *link)
+static void drop_superseded_links(const struct link *link,
+                                  const struct zk_connect_request *request)
 {
     LIST_EACH (&link->links->all, at, after) {
         struct link *older = LIST_ENTRY(at, struct link, link);
@@ -548,6 +541,10 @@ static void drop_superseded_links(const struct link *link)
                 record_session_server(older, dial_current_server(older->dial));
             }
             link_destroy(older);
+        } else if (older->phase == LINK_RELAYING &&
+                   older->session == request->session_id) {
+            mediator_on_other_handshake(older->mediator, request);
+            forward(older, no_bytes, no_bytes);
         }
     }
 }
@@ -581,7 +578,7 @@ static void handle_first_client_bytes(struct link *link, struct slice bytes)
             if (client_connect_decode(frame, &connect) == 0 &&
                 connect.request.session_id != 0) {
                 link->requested_session = connect.request.session_id;
-                drop_superseded_links(link);
+                drop_superseded_links(link, &connect.request);
                 links_add_resumed_session(link->links, &connect.request);
             }
             inspect_client_frames(link, buf_bytes(&link->first));
@@ -618,11 +615,42 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
         if (!link->raw) {
             inspect_client_frames(link, bytes);
         }
-        forward_bytes(&link->client, &link->server, bytes);
+        forward(link, no_bytes, bytes);
     }
 }
 
 /* ---- interface for the relay ---- */
+
+static void on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct link *link = arg;
+
+    (void)fd;
+    (void)what;
+    if (link->phase == LINK_RELAYING) {
+        link->mediator_due_ms = 0;
+        forward(link, no_bytes, no_bytes);
+    } else if (link->phase == LINK_RESUMING) {
+        link_destroy(link);
+    } else {
+        drop_session_and_link(link);
+    }
+}
+
+static struct link *allocate_link(struct links *links, enum link_phase phase)
+{
+    struct link *link = MEM_NEW(struct link);
+
+    link->links = links;
+    link->client.stream.fd = link->server.stream.fd = -1;
+    link->server_events = (struct endpoint_events){
+        links->base, on_server_readable, on_server_writable, link};
+    link->timer = evtimer_new(links->base, on_timer, link);
+    CHECK(link->timer != NULL);
+    list_push_back(&links->all, &link->link);
+    set_phase(link, phase);
+    return link;
+}
 
 void link_create(struct links *links, int fd)
 {

@@ -1,4 +1,4 @@
-/* A link is one relayed connection of the guarded program, or a connection that
+/* A link is one relayed connection of the application, or a connection that
  * the relay opens itself to close a session. The server side of a link can
  * outlive the client side. As long as the server keeps that socket open, no
  * other client has taken over the session. */
@@ -7,6 +7,7 @@
 
 #include "tools/guard/endpoint.h"
 #include "tools/guard/links.h"
+#include "tools/guard/reconnect.h"
 
 enum link_phase {
     LINK_NEW,        /* reading the client's first bytes */
@@ -14,7 +15,7 @@ enum link_phase {
     /* Waiting for the handshake reply and then authenticating. Used only if the
      * relay has credentials. */
     LINK_AUTHENTICATING,
-    LINK_RELAYING,       /* relaying in both directions */
+    LINK_RELAYING,       /* relaying, or moving the session to another server */
     LINK_HELD,           /* the client has left; the session is kept open */
     LINK_PROBING_SERVER, /* probing a server that has closed the connection */
     LINK_RESUMING,       /* resuming a session, without a client, to close it */
@@ -27,6 +28,7 @@ struct link {
     struct links *links;
     enum link_phase phase;
     struct endpoint client, server;
+    struct endpoint_events server_events;
     struct dial *dial;
     size_t server_index;
     struct buf first;          /* client data that is not yet forwarded */
@@ -35,10 +37,14 @@ struct link {
     /* The client sent a four-letter command or TLS, which is relayed without
      * parsing. */
     bool raw;
-    bool is_isro;               /* the four-letter command is "isro" */
-    bool closing;               /* the client has closed the session itself */
-    uint64_t requested_session; /* the session that the client wants to resume,
-                                   or 0 */
+    /* Handles the relayed bytes while a client that is not raw is connected. */
+    struct mediator *mediator;
+    int64_t mediator_due_ms;     /* the time for which the timer is set, or 0 */
+    struct reconnect *reconnect; /* the reconnection in progress, or NULL */
+    bool is_isro;                /* the four-letter command is "isro" */
+    bool closing;                /* the client has closed the session itself */
+    uint64_t requested_session;  /* the session that the client wants to resume,
+                                    or 0 */
     uint64_t session; /* session ID, or 0 if there is none or it is unknown */
     int32_t timeout_ms;
     struct event *timer;

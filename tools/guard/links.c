@@ -8,12 +8,14 @@
 
 struct saved_session *links_find_session(const struct links *links, uint64_t id)
 {
-    return session_file_find(&links->state->file, id);
+    return links->state == NULL ? NULL
+                                : session_file_find(&links->state->file, id);
 }
 
 void links_add_session(struct links *links, const struct saved_session *session)
 {
-    links->save_failed = state_add_session(links->state, session) != 0;
+    links->save_failed =
+        links->state != NULL && state_add_session(links->state, session) != 0;
 }
 
 void links_save_state_file(struct links *links)
@@ -26,12 +28,10 @@ void links_save_state_file(struct links *links)
  * sessions. */
 void links_remove_session(struct links *links, uint64_t id)
 {
-    struct session_file *file = &links->state->file;
-
-    if (!session_file_remove(file, id)) {
+    if (links->state == NULL || !session_file_remove(&links->state->file, id)) {
         return;
     }
-    if (file->count < SESSIONS_FEW) {
+    if (links->state->file.count < SESSIONS_FEW) {
         links_save_state_file(links);
     } else if (!evtimer_pending(links->save, NULL)) {
         timer_set(links->save, SAVE_MS);

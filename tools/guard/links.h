@@ -7,12 +7,15 @@
 #include "proto/client.h"
 #include "tools/guard/dial.h"
 #include "tools/guard/login.h"
+#include "tools/guard/mediator.h"
 
 struct links {
     struct list all;
     struct event_base *base;
     struct servers *servers;
+    /* NULL if the relay never closes sessions. */
     struct state *state;
+    struct mediator_shared mediation;
     const struct credentials *credentials;
     struct event *changed; /* activated when a link changes its phase */
     struct event *save;    /* timer that calls links_save_state_file() */
@@ -22,7 +25,7 @@ struct links {
 
 #define LINK_CHUNK ((size_t)64 * 1024)
 
-/* Writes the state file. */
+/* Writes the state file, which must exist. */
 void links_save_state_file(struct links *links);
 /* Returns the state file's entry for a session, or NULL. */
 struct saved_session *links_find_session(const struct links *links,

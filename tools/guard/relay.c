@@ -1,5 +1,5 @@
-/* Accepts the guarded program's connections, and closes its sessions after it
- * exits. */
+/* Accepts connections, and closes a guarded program's sessions after the
+ * program exits. */
 #include "tools/guard/relay.h"
 
 #include <errno.h>
@@ -28,6 +28,10 @@ enum {
     /* How long to wait for the kernel to close an exited program's connections.
      * A connection that is still open afterwards belongs to another process. */
     OPEN_MS = 1000,
+    /* The minimum number of refusals after which a move fails. One entry of the
+       server list can be a load balancer for several servers. */
+    REFUSALS_MIN = 3,
+    ARENA_SIZE = 4096,
 };
 
 enum { IPV4, IPV6, FAMILIES };
@@ -98,6 +102,31 @@ static bool listen_on_both_families(struct relay *relay, uint16_t port)
     return false;
 }
 
+/* Listens on settings.address. Returns false with errno set on failure. */
+static bool listen_on_address(struct relay *relay, uint16_t port)
+{
+    char *text = mem_copy_text(relay->settings.address);
+    const struct host_name name = {
+        .name = text, .port = port, .is_address = true};
+    struct host_address address;
+    int error, fd = -EADDRNOTAVAIL;
+
+    if (text[0] == '\0') {
+        fd = socket_listen_any(port, SOCKET_NO_DELAY, BACKLOG);
+    } else if (hosts_resolve(&name, AF_UNSPEC, &address, 1, &error) == 1) {
+        fd =
+            socket_listen(&address.addr, address.len, SOCKET_NO_DELAY, BACKLOG);
+    }
+    mem_free(text);
+    if (fd < 0) {
+        errno = -fd;
+        return false;
+    }
+    relay->fds[0] = fd;
+    relay->port = socket_port(fd);
+    return true;
+}
+
 static bool is_peer_user_allowed(struct relay *relay, int fd)
 {
     const struct relay_settings *settings = &relay->settings;
@@ -140,7 +169,8 @@ static void on_accept(evutil_socket_t listener, short what, void *arg)
     for (int left = ACCEPTS_MAX; left > 0; left--) {
         int fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-        if (fd >= 0 && is_peer_user_allowed(relay, fd)) {
+        if (fd >= 0 && (relay->settings.allows_anyone ||
+                        is_peer_user_allowed(relay, fd))) {
             link_create(&relay->links, fd);
         } else if (fd >= 0) {
             (void)close(fd);
@@ -216,7 +246,7 @@ static size_t close_link_sessions(struct relay *relay)
 static void on_link_changed(evutil_socket_t fd, short what, void *arg)
 {
     struct relay *relay = arg;
-    const struct session_file *file = &relay->settings.state->file;
+    const struct session_file *file;
     size_t busy;
 
     (void)fd;
@@ -234,6 +264,7 @@ static void on_link_changed(evutil_socket_t fd, short what, void *arg)
     if (relay->done == NULL) {
         return;
     }
+    file = &relay->settings.state->file;
     busy = close_link_sessions(relay);
     for (size_t i = 0; i < file->count && busy < RESUMES_MAX; i++) {
         if (link_find(&relay->links, file->sessions[i].id) == NULL) {
@@ -289,6 +320,12 @@ void relay_end_sessions(struct relay *relay, int limit_ms,
 
 /* ---- creation and destruction ---- */
 
+bool relay_covers_loopback(const char *address)
+{
+    return address == NULL || address[0] == '\0' ||
+           strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0;
+}
+
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why)
 {
@@ -299,10 +336,13 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
                                        .secure = settings->secure,
                                        .warn = settings->warn,
                                        .arg = settings->arg};
+    size_t servers_count;
 
     made->settings = *settings;
     made->fds[IPV4] = made->fds[IPV6] = -1;
-    if (!listen_on_both_families(made, settings->port)) {
+    if (settings->address == NULL
+            ? !listen_on_both_families(made, settings->port)
+            : !listen_on_address(made, settings->port)) {
         *why = errno_text(errno);
         mem_free(made);
         return ERR_IO;
@@ -311,7 +351,9 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
         made->accepts[i] = event_new(base, made->fds[i], EV_READ | EV_PERSIST,
                                      on_accept, made);
     }
-    servers.own_port = made->port;
+    servers.own_port =
+        relay_covers_loopback(settings->address) ? made->port : 0;
+    (void)hosts_names(settings->hosts, &servers_count);
     made->limit = evtimer_new(base, on_close_deadline, made);
     made->open_limit = evtimer_new(base, on_open_links_timeout, made);
     made->links = (struct links){
@@ -319,6 +361,8 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
         .servers = servers_create(&servers),
         .credentials = &made->settings.credentials,
         .state = settings->state,
+        .mediation = {.arena = arena_create(ARENA_SIZE),
+                      .refusals_max = max_size(servers_count, REFUSALS_MIN)},
         .changed = evtimer_new(base, on_link_changed, made),
         .save = evtimer_new(base, on_save_timer, &made->links),
         .chunk = mem_alloc(LINK_CHUNK),
@@ -350,6 +394,9 @@ void relay_destroy(struct relay *relay)
     event_free(relay->open_limit);
     event_free(relay->links.changed);
     servers_destroy(relay->links.servers);
+    arena_destroy(relay->links.mediation.arena);
+    buf_wipe(&relay->links.mediation.to_client);
+    buf_wipe(&relay->links.mediation.to_server);
     mem_free(relay->links.chunk);
     mem_free(relay);
 }
@@ -357,4 +404,20 @@ void relay_destroy(struct relay *relay)
 uint16_t relay_port(const struct relay *relay)
 {
     return relay->port;
+}
+
+size_t relay_count_connections(const struct relay *relay)
+{
+    size_t count = 0;
+
+    LIST_EACH (&relay->links.all, at, after) {
+        count +=
+            LIST_ENTRY(at, struct link, link)->client.stream.fd >= 0 ? 1 : 0;
+    }
+    return count;
+}
+
+struct mediator_counts relay_counts(const struct relay *relay)
+{
+    return relay->links.mediation.counts;
 }

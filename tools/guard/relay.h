@@ -1,7 +1,8 @@
-/* A loopback proxy between a program and its ensemble. The relay forwards all
- * bytes in both directions and learns the program's sessions from the
- * handshakes. After the program exits, the relay closes the sessions that no
- * other client has taken over.
+/* A proxy between applications and their ensemble. The relay keeps an
+ * application's connection open while its session moves to another server
+ * (mediator.h). A relay with a state file also records the sessions of a
+ * guarded program. After the program exits, the relay closes the sessions that
+ * no other client has taken over.
  *
  * All functions must be called on the event loop's thread. */
 #ifndef CORRAL_TOOLS_GUARD_RELAY_H
@@ -13,6 +14,7 @@
 #include "client-lib/guard/state_file.h"
 #include "client-lib/hosts.h"
 #include "tools/guard/login.h"
+#include "tools/guard/mediator.h"
 
 struct relay;
 struct secure;
@@ -22,23 +24,32 @@ struct relay_settings {
     const struct hosts *hosts;      /* the ensemble's servers */
     struct secure *secure;          /* TLS settings for the servers, or NULL */
     struct credentials credentials; /* sent on every connection */
-    struct state *state;            /* state file with the sessions and port */
-    uint16_t port;                  /* 0 selects a free port */
-    const uid_t *users;             /* the users who may connect */
+    struct state *state;            /* state file with the sessions, or NULL */
+    /* An IP address to listen on, "" for all addresses, or NULL for 127.0.0.1
+     * and, if available, ::1. */
+    const char *address;
+    uint16_t port;      /* 0 selects a free port */
+    const uid_t *users; /* the local users who may connect */
     size_t users_count;
+    bool allows_anyone; /* `users` is ignored, and remote clients may connect */
     void (*warn)(void *arg, const char *text);
     void *arg;
 };
 
-/* Creates a relay that listens on 127.0.0.1 and, if available, on ::1.
- * Connections are not accepted until relay_start_accepting() is called.
- * settings is copied, but the objects that it points to must outlive the relay.
- * On failure, returns ERR_IO with the reason in *why. */
+/* Returns true if a relay with this address also listens on 127.0.0.1. */
+bool relay_covers_loopback(const char *address);
+
+/* Creates a relay. Connections are not accepted until relay_start_accepting()
+ * is called. settings is copied, but the objects that it points to must outlive
+ * the relay. On failure, returns ERR_IO with the reason in *why. */
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why);
 void relay_destroy(struct relay *relay); /* accepts NULL */
 void relay_start_accepting(struct relay *relay);
 uint16_t relay_port(const struct relay *relay);
+/* Returns the number of open client connections. */
+size_t relay_count_connections(const struct relay *relay);
+struct mediator_counts relay_counts(const struct relay *relay);
 
 /* Closes the sessions in the state file that still belong to the program, which
  * must have exited. Calls done when it has finished, or after limit_ms at the

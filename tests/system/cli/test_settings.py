@@ -115,7 +115,8 @@ def test_guard_web_and_migrate_ignore_the_credentials_in_the_file() -> None:
     whoami = 'guard', '--', CORRAL, 'whoami'
     assert 'alice' not in cli(*whoami)
     assert 'bob' in cli('--auth', 'digest:bob:x', *whoami)
-    for line in ('guard -- true', 'web', 'migrate status ' + first):
+    for line in ('guard -- true', 'proxy', 'web',
+                 'migrate status ' + first):
         assert 'outside the corral shell' in error(stdin=line.encode()), line
     # These commands would fail earlier if they read the credentials.
     configure('servers = %s\nauth-file = missing\n' % first)

@@ -405,6 +405,8 @@ def test_the_relay_applies_backpressure_if_the_server_stalls() -> None:
             stream = server.makefile('rb')
             equal(stream.read(4), b'\0\0\0\x2d')
             stream.read(45)
+            # The relay's resume request precedes the client's first request.
+            equal(stream.read(40)[:8], zkwire.i32(36) + zkwire.i32(-19))
             stream.read(len(piece))
             for _ in range(size // len(piece) - 1):
                 assert stream.read(len(piece)) == piece
@@ -543,7 +545,7 @@ def test_the_guard_reports_unreachable_servers_once() -> None:
     for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
                           ('no..name:1', 'cannot resolve the host name'),
                           ('127.1:%d' % port,
-                           "the address is the guard's own proxy (set "
+                           "the address belongs to the proxy itself (set "
                            "--servers to the ensemble's addresses)")):
         with state_file() as state, Guard(
                 hosts, state, 'sh', '-c', 'echo; read end',

@@ -11,8 +11,9 @@ import os
 import re
 from typing import Any, Iterator, List
 
-from harness import SOURCE, named_tests
+from harness import SOURCE, named_tests, zkwire
 from harness.corral_web import Web
+from harness.guard_support import CorralProxy
 from harness.outsider_rows import (UNFENCED, Ask, Row, but_places, but_totals,
                                    check, feed, no_node, not_asked,
                                    paths_named, several)
@@ -49,6 +50,15 @@ def web(asker: Asker) -> Any:
     with Web('--servers', asker.server.hosts) as api:
         return [asker.http('GET', '/v1/' + url, api=api)
                 for url in ('node' + HERE, 'du' + ABOVE, 'tree' + ABOVE)]
+
+
+def proxy(asker: Asker) -> Any:
+    with CorralProxy(asker.server.hosts) as through, zkwire.open_session(
+            through.address, asker.login) as conn:
+        replies = [conn.ask('getChildren', path=path)
+                   for path in (HERE, ABOVE)]
+        return [(reply.err, sorted(reply.body.get('names', [])))
+                for reply in replies]
 
 
 def restore(asker: Asker) -> Any:
@@ -155,6 +165,7 @@ COMMANDS = {
     'partition': Row(follow('partition {here} 2', ends=False)),
     'counter': Row(run('counter {counter} 1')),
     'web': Row(web),
+    'proxy': Row(proxy),
     'session end': Row(run('session end {resident}'), ADMINISTRATOR),
     '_complete': Row(run('_complete get {fenced}/', '_complete ls {above}/s')),
     'addauth': no_node(shell('addauth digest shop:wrong', 'get {here}')),

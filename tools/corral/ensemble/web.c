@@ -17,11 +17,8 @@
  * than the default 1 MB. */
 #define BODY_MAX ((size_t)32 * 1024 * 1024)
 
-/* Parses a listen address such as "127.0.0.1:8080", "[::1]:8080", ":8080" (all
- * addresses) or "8080" into settings. text provides the storage for the
- * address. */
-static bool parse_listen(const char *listen, char text[64],
-                         struct http_settings *settings)
+bool cli_parse_listen(const char *listen, char text[64],
+                      struct http_settings *settings)
 {
     const char *colon = strrchr(listen, ':');
     size_t len = colon == NULL ? 0 : (size_t)(colon - listen);
@@ -169,7 +166,7 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
             add_ensemble(cli, &ensembles, given == 0 ? cli->hosts : words[i]);
     }
     listen = listen == NULL ? DEFAULT_LISTEN : listen;
-    if (status == CLI_OK && !parse_listen(listen, address, &settings)) {
+    if (status == CLI_OK && !cli_parse_listen(listen, address, &settings)) {
         status = cli_error_about(
             cli, CLI_USAGE, "invalid listen address (expected ADDRESS:PORT)",
             listen);

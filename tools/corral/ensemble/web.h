@@ -5,6 +5,14 @@
 
 #include "tools/corral/cli.h"
 
+struct http_settings;
+
+/* Parses a listen address such as "127.0.0.1:8080", "[::1]:8080", ":8080" (all
+ * addresses) or "8080" into settings. text provides the storage for the
+ * address. */
+bool cli_parse_listen(const char *listen, char text[64],
+                      struct http_settings *settings);
+
 /* Serves HTTP until a termination signal arrives, and returns the exit status.
  * listen is "ADDRESS:PORT", or NULL for the default. names is passed on to
  * http_settings. words holds "NAME=HOSTS" for each ensemble; if there are none,

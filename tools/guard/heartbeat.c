@@ -1,0 +1,74 @@
+/* Schedules session confirmations, as heartbeat.h describes. */
+#include "tools/guard/heartbeat.h"
+
+static int64_t later(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+int64_t heartbeat_stale_ms(const struct heartbeat *heartbeat)
+{
+    return later(heartbeat->alive_ms, heartbeat->liveness.asked_ms) +
+           heartbeat->timeout_ms / 12;
+}
+
+int64_t heartbeat_unresponsive_ms(const struct heartbeat *heartbeat)
+{
+    /* A sync waits for earlier writes, so a late reply proves nothing. */
+    if (heartbeat->liveness.phase != LIVENESS_PINGING) {
+        return INT64_MAX;
+    }
+    /* Leaving sooner would not give the server all the time that is safe,
+     * because a move may take only a quarter of the timeout. */
+    return later(heartbeat_lost_ms(heartbeat) - heartbeat->timeout_ms / 4,
+                 heartbeat_stale_ms(heartbeat));
+}
+
+void heartbeat_on_activity(struct heartbeat *heartbeat, int64_t now_ms)
+{
+    heartbeat->wanted |= now_ms >= heartbeat_stale_ms(heartbeat);
+}
+
+void heartbeat_on_ping(struct heartbeat *heartbeat)
+{
+    heartbeat->wanted = true;
+    heartbeat->pings_waiting++;
+}
+
+void heartbeat_ask(struct heartbeat *heartbeat, int64_t now_ms, struct buf *out)
+{
+    if (heartbeat->wanted && heartbeat->liveness.phase == LIVENESS_IDLE) {
+        heartbeat->wanted = false;
+        heartbeat->pings_covered += heartbeat->pings_waiting;
+        heartbeat->pings_waiting = 0;
+        liveness_ask(&heartbeat->liveness, now_ms, out);
+    }
+}
+
+uint64_t heartbeat_on_reply(struct heartbeat *heartbeat,
+                            const struct zk_reply_header *header,
+                            struct slice body, int64_t now_ms)
+{
+    struct liveness *liveness = &heartbeat->liveness;
+    bool was_outstanding = liveness->phase != LIVENESS_IDLE;
+    /* Ignore a shorter guaranteed timeout, because the application would still
+     * send its pings at the interval that the handshake implied. */
+    int guaranteed_ms = heartbeat->timeout_ms;
+    int64_t alive_ms =
+        liveness_on_frame(liveness, header, body, now_ms, &guaranteed_ms);
+    uint64_t pings = heartbeat->pings_covered;
+
+    heartbeat->alive_ms = later(heartbeat->alive_ms, alive_ms);
+    heartbeat->wanted |= liveness->refused;
+    if (alive_ms == 0 || !was_outstanding || liveness->phase != LIVENESS_IDLE) {
+        return 0;
+    }
+    heartbeat->pings_covered = 0;
+    return pings;
+}
+
+void heartbeat_on_disconnect(struct heartbeat *heartbeat)
+{
+    heartbeat->wanted |= heartbeat->liveness.phase != LIVENESS_IDLE;
+    heartbeat->liveness = (struct liveness){0};
+}

@@ -1,0 +1,89 @@
+/* Stores unanswered requests, as in_flight.h describes. */
+#include "tools/guard/in_flight.h"
+
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "tools/guard/splitter.h"
+
+void in_flight_init(struct in_flight *queue, uint64_t random)
+{
+    *queue =
+        (struct in_flight){.last_xid = (int32_t)(random % IN_FLIGHT_XID_MAX)};
+    ring_init(&queue->requests, sizeof(struct sent_request));
+}
+
+void in_flight_remove_oldest(struct in_flight *queue)
+{
+    struct sent_request *oldest = ring_at(&queue->requests, 0);
+
+    queue->bytes -= sizeof(*oldest) + oldest->size;
+    queue->unrepeatable -= oldest->repeatable ? 0 : 1;
+    mem_free(oldest->packet);
+    ring_pop(&queue->requests);
+}
+
+void in_flight_deinit(struct in_flight *queue)
+{
+    while (queue->requests.count > 0) {
+        in_flight_remove_oldest(queue);
+    }
+    ring_deinit(&queue->requests);
+}
+
+/* The application's own setWatches is not repeated, because its watches may be
+ * older than the position from which the next server would replay events. */
+static bool can_repeat(int32_t op)
+{
+    return resume_can_repeat(op) && op != ZK_OP_SET_WATCHES &&
+           op != ZK_OP_SET_WATCHES2;
+}
+
+const struct sent_request *in_flight_add(struct in_flight *queue,
+                                         struct slice packet,
+                                         struct resume_stamp stamp)
+{
+    struct slice frame = slice_after(packet, SPLITTER_PREFIX_SIZE);
+    struct sent_request *sent = ring_push(&queue->requests);
+    struct zk_request_header header;
+
+    CHECK(client_header_decode(frame, &header) == 0);
+    queue->last_xid = queue->last_xid % IN_FLIGHT_XID_MAX + 1;
+    *sent = (struct sent_request){
+        .xid = queue->last_xid,
+        .client_xid = header.xid,
+        .op = header.type,
+        .repeatable =
+            frame.len == bytes_load32(packet.ptr) && can_repeat(header.type),
+        .stamp = stamp,
+        .packet = mem_alloc(packet.len),
+        .size = packet.len,
+    };
+    memcpy(sent->packet, packet.ptr, packet.len);
+    bytes_store32(sent->packet + SPLITTER_PREFIX_SIZE, (uint32_t)sent->xid);
+    queue->bytes += sizeof(*sent) + sent->size;
+    queue->unrepeatable += sent->repeatable ? 0 : 1;
+    return sent;
+}
+
+bool in_flight_contains(const struct in_flight *queue, int32_t xid)
+{
+    int64_t age = (int64_t)queue->last_xid - xid;
+
+    return xid > 0 && xid <= IN_FLIGHT_XID_MAX &&
+           (size_t)(age < 0 ? age + IN_FLIGHT_XID_MAX : age) <
+               queue->requests.count;
+}
+
+bool in_flight_has_write(const struct in_flight *queue)
+{
+    for (size_t i = 0; i < queue->requests.count; i++) {
+        const struct sent_request *sent = ring_at(&queue->requests, i);
+
+        /* If closeSession was applied, the session cannot be resumed. */
+        if (sent->repeatable && sent->op != ZK_OP_CLOSE_SESSION &&
+            client_op_get(sent->op)->kind == ZK_OP_WRITE) {
+            return true;
+        }
+    }
+    return false;
+}
