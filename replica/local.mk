@@ -12,6 +12,7 @@ replica_libreplica_a_SOURCES = \
 	replica/snapshot/backup.c \
 	replica/snapshot/checkpoint.c \
 	replica/clients/dispatch.c \
+	replica/clients/drain.c replica/clients/drain.h \
 	replica/clients/confirm.c replica/clients/confirm.h \
 	replica/clients/conn.c \
 	replica/clients/resume.c replica/clients/resume.h \

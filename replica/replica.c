@@ -517,6 +517,12 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
                 replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN});
             }
             break;
+        case REPLICA_DRAIN:
+            drain_begin(r);
+            break;
+        case REPLICA_DISCONNECT_CLIENTS:
+            r->drain = DRAIN_DISCONNECTING;
+            break;
         case REPLICA_DIVERGED:
             replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
             break;
@@ -587,6 +593,9 @@ void replica_step(struct replica *r, const struct replica_input *input,
         fair_queue_end_round(r);
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);
+    }
+    if (r->drain == DRAIN_DISCONNECTING) {
+        drain_disconnect(r);
     }
     if (status_must_be_resent(r)) {
         status_send_now(r);

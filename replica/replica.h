@@ -141,6 +141,12 @@ enum replica_input_type {
     /* The history has new changes for the subscriber conn_id. frame is the
      * subscribed path. */
     REPLICA_HISTORY_CHANGES,
+    /* Begins a shutdown: the replica starts no further client request. See
+     * replica_is_drained(). */
+    REPLICA_DRAIN,
+    /* Closes the client connections at the end of a drain. See
+     * replica_is_disconnecting(). */
+    REPLICA_DISCONNECT_CLIENTS,
 };
 
 /* Replaces the opcode in the header of a request whose body was discarded
@@ -282,6 +288,9 @@ struct replica_effect {
     /* For REPLICA_SEND_PEER, true if this server sends as an observer
      * master. */
     bool feeds;
+    /* For REPLICA_CLOSE_CLIENT, true if the socket must only be half-closed,
+     * and its input discarded until the client closes it. */
+    bool linger;
     union {
         /* For REPLICA_SEND_CLIENT, a complete packet including its length
          * prefix. Valid until replica_effects_clear(). */
@@ -372,6 +381,11 @@ bool replica_is_backlogged(const struct replica *replica);
 /* Returns true if the caller may postpone the REPLICA_STORE_RESULT inputs of
  * completed log appends until it has another input for the replica. */
 bool replica_can_defer_append_results(const struct replica *replica);
+/* Returns true if a drain has no more requests to wait for, because they have
+ * been answered or because there is no leader to complete them. */
+bool replica_is_drained(const struct replica *replica);
+/* Returns true if REPLICA_DISCONNECT_CLIENTS has not taken effect yet. */
+bool replica_is_disconnecting(const struct replica *replica);
 /* Returns the monotonic time at which REPLICA_CONTINUE is due unless another
  * input arrives first, or 0 if there is no such deadline. */
 int64_t replica_next_deadline_ms(const struct replica *replica);

@@ -27,6 +27,7 @@
 
 #include "replica/clients/confirm.h"
 #include "replica/clients/conns.h"
+#include "replica/clients/drain.h"
 #include "replica/clients/missed_events.h"
 #include "replica/clients/resume.h"
 #include "replica/costs.h"
@@ -123,6 +124,7 @@ struct replica {
     struct replica_members members;
     struct operators operators;
     struct conns conns;
+    enum drain_phase drain;
     struct identities identities;
     struct fair_queue fair_queue;
     struct linear linear;

@@ -220,7 +220,7 @@ static bool can_process_queued_effect(const struct replica *r)
 
 static bool committed_work_is_ready(const struct replica *r)
 {
-    return job_allows_delivery(r) &&
+    return job_allows_delivery(r) && r->drain != DRAIN_DISCONNECTING &&
            (can_process_queued_effect(r) || from_leader_reply_due(r) ||
             checkpoint_due(r));
 }

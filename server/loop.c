@@ -477,7 +477,7 @@ static void run_until_stopped(struct loop *loop)
     disk_set_stand_in(
         loop->disk, &(struct disk_stand_in){run_as_stand_in, adopt_loop, loop});
     while (is_running(loop)) {
-        run_one_wakeup(loop, loop->shutdown.started_ms == 0);
+        run_one_wakeup(loop, !shutdown_has_begun(&loop->shutdown));
         if (disk_sync_inline(loop->disk)) {
             loop->wakeup = (struct wakeup){0};
             finish_wakeup(loop, false);

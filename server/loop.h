@@ -33,8 +33,8 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
 bool loop_should_restart(const struct loop *loop);
 /* Reloads the secrets and certificates. SIGHUP calls this function. */
 void loop_reload(struct loop *loop);
-/* Starts a graceful shutdown, in which a leader first hands over leadership. A
- * second call stops the loop without waiting. SIGTERM calls this function. */
+/* Starts a graceful shutdown, which shutdown.h describes. A second
+ * call stops the loop without waiting. SIGTERM calls this function. */
 void loop_request_stop(struct loop *loop);
 
 #endif

@@ -77,6 +77,9 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             net_client_send(loop->clients, e->conn_id, e->frame);
             break;
         case REPLICA_CLOSE_CLIENT:
+            if (e->linger) {
+                net_client_linger(loop->clients, e->conn_id);
+            }
             net_client_drop(loop->clients, e->conn_id, e->why);
             break;
         case REPLICA_PAUSE_CLIENT: /* handled by run_urgent_effects() */

@@ -354,6 +354,13 @@ bool web_has_sessions(const struct web *web)
            gateway_has_sessions(web->gateway);
 }
 
+void web_refuse_calls(struct web *web)
+{
+    if (web != NULL && web->gateway != NULL) {
+        gateway_refuse_calls(web->gateway);
+    }
+}
+
 void web_close_sessions(struct web *web)
 {
     if (web_has_sessions(web)) {

@@ -17,7 +17,9 @@ struct web;
  * listener is open; all other functions here accept NULL. */
 struct web *web_start(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client *clients);
-/* Closes the HTTP API's sessions and refuses new ones. The event loop must keep
+/* Makes the HTTP API refuse new calls. Other routes keep working. */
+void web_refuse_calls(struct web *web);
+/* Closes the HTTP API's sessions. The event loop must keep
  * running for the sessions to close. */
 void web_close_sessions(struct web *web);
 bool web_has_sessions(const struct web *web);

@@ -331,8 +331,13 @@ static bool check_request_admitted(const struct gateway *gateway,
 
     if (refusal != NULL) {
         http_error(request, 403, "RESTRICTED", "%s", refusal);
+        return false;
     }
-    return refusal == NULL;
+    if (gateway->closing) {
+        http_error(request, 503, "BUSY", "the server is shutting down");
+        return false;
+    }
+    return true;
 }
 
 static void on_request(void *arg, struct http_request *request)
@@ -413,6 +418,11 @@ void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
     gateway->admit_arg = arg;
 }
 
+void gateway_refuse_calls(struct gateway *gateway)
+{
+    gateway->closing = true;
+}
+
 static void begin_closing_sessions(void *arg)
 {
     struct gateway *gateway = arg;
@@ -436,7 +446,8 @@ static void begin_gateway_shutdown(void *arg)
     struct gateway *gateway = arg;
 
     event_free(gateway->sweep);
-    gateway->closing = gateway->stopping = true;
+    gateway->closing = true;
+    gateway->stopping = true;
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         status_poll_cancel(&gateway->ensembles[i].status_polls[0]);
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);

@@ -53,7 +53,10 @@ typedef const char *gateway_admit_fn(void *arg,
  * 403 if admit refuses it. Call this function before http_start(). */
 void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
                       void *arg);
-/* Closes all sessions and refuses new ones. An in-process server calls this
+/* Answers all further calls with status 503, and lets the calls in progress
+ * continue. May be called from any thread. */
+void gateway_refuse_calls(struct gateway *gateway);
+/* Closes all sessions and refuses new calls. An in-process server calls this
  * while it can still process the close requests. May be called from any
  * thread. */
 void gateway_close(struct gateway *gateway);

@@ -74,7 +74,7 @@ struct gateway {
     gateway_admit_fn *admit; /* NULL admits every request */
     void *admit_arg;
     struct event *sweep;
-    bool closing; /* New sessions are refused. */
+    atomic_bool closing; /* New calls are refused. */
     bool stopping;
     void *stopped; /* the sem_t that gateway_stop() waits on */
 };

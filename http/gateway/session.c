@@ -147,11 +147,9 @@ static struct api_session *open_client(struct gateway *gateway,
     if (gateway->sessions_count >= gateway->sessions_max / 8 * 7) {
         evict_idle_session(gateway);
     }
-    if (gateway->sessions_count >= gateway->sessions_max || gateway->closing) {
+    if (gateway->sessions_count >= gateway->sessions_max) {
         http_error(request, 503, "BUSY",
-                   gateway->closing
-                       ? "the server is shutting down"
-                       : "too many open sessions; try again later");
+                   "too many open sessions; try again later");
         return NULL;
     }
     session = MEM_NEW(struct api_session);

@@ -11,14 +11,6 @@
  * frames left in a connection's inbox after its client has disconnected. */
 #define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
 
-/* Returns true if the connection's local session is being upgraded to a global
- * session (see local_sessions.c). */
-static bool is_upgrading(const struct conn *conn)
-{
-    return conn->state == CONN_OPEN && conn_is_local(conn) &&
-           session_closing(conn->session);
-}
-
 /* Returns true if a request on an open session can be served now. A connection
  * that opened its session before the leader was lost waits for a new leader,
  * even if the server has entered read-only mode. */
@@ -35,6 +27,11 @@ static bool can_serve_request(const struct replica *r,
 static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
                                         const struct client_frame *frame)
 {
+    enum frame_outcome outcome;
+
+    if (r->drain != DRAIN_NONE && drain_intercept_frame(r, conn, &outcome)) {
+        return outcome;
+    }
     if (frames_must_wait(r)) {
         return conn_wait(r, conn, tree_is_busy(r) ? WAIT_CPU : WAIT_SERVING);
     }
@@ -49,7 +46,7 @@ static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
             if (!can_serve_request(r, frame)) {
                 return conn_wait(r, conn, WAIT_SERVING);
             }
-            if (is_upgrading(conn)) {
+            if (conn_is_upgrading(conn)) {
                 return conn_wait(r, conn, WAIT_CONNECTION);
             }
             return conn->identity == r->identities.sole_identity &&
@@ -67,8 +64,8 @@ static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
 }
 
 /* Appends a frame to the connection's inbox. Also stops reading from the
- * connection, unless its frames are delayed only by fair queuing and the inbox
- * is still small. */
+ * connection, unless its frames are delayed only by fair queuing or a drain and
+ * the inbox is still small. */
 static void defer_frame(struct replica *r, struct conn *conn,
                         const struct client_frame *frame,
                         enum frame_outcome why)
@@ -148,7 +145,8 @@ void admit_frames_after_disconnect(struct replica *r, struct conn *conn)
         /* Queued reads are discarded with the connection, so they must not
          * delay its writes. */
         conn_clear_long_reads(r, conn);
-        taken = can_serve_request(r, &held->frame) && !is_upgrading(conn) &&
+        taken = can_serve_request(r, &held->frame) &&
+                !conn_is_upgrading(conn) &&
                 client_dispatch_request(r, conn, &held->frame) == FRAME_HANDLED;
         inbox_free_frame(r, conn, held);
     }

@@ -122,6 +122,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
 
         effect->conn_id = conn_id(conn);
         effect->why = why;
+        effect->linger = conn->lingers;
     }
     if (conn->sasl == SASL_CHECKING || conn->sasl == SASL_ONGOING) {
         struct replica_effect *effect = effect_push(r, REPLICA_AUTHENTICATE);
@@ -231,6 +232,7 @@ void conn_wake(struct replica *r, struct conn *conn)
  * paused, so that other clients' load does not penalize it. */
 void conn_inc_outstanding(struct replica *r, struct conn *conn)
 {
+    conn->pipelines |= conn->outstanding > 0;
     conn->outstanding++;
     r->conns.outstanding++;
     if (r->conns.outstanding >= r->config.outstanding_max &&

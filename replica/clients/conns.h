@@ -69,8 +69,9 @@ enum frame_outcome {
     /* The handler has called conn_wait(), and the caller must keep the frame in
      * the inbox. */
     FRAME_DEFERRED,
-    /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c) has delayed the
-     * frame, so the server keeps reading from the connection. */
+    /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c) or a drain
+     * (drain.h) has delayed the frame, so the server keeps reading from the
+     * connection. */
     FRAME_THROTTLED
 };
 
@@ -178,6 +179,8 @@ struct conn {
     bool has_read_only;
     /* True once closeSession has been received. Later frames are dropped. */
     bool close_received;
+    bool pipelines; /* True once two requests were outstanding together. */
+    bool lingers;   /* See replica_effect.linger. */
     /* True while a history query is in flight. Later frames wait for its
      * reply. */
     bool history_in_flight;
@@ -206,6 +209,14 @@ static inline uint64_t conn_id(const struct conn *conn)
 static inline bool conn_is_local(const struct conn *conn)
 {
     return conn->attachment == 0;
+}
+
+/* Returns true if the connection's local session is being upgraded to a global
+ * session (see local_sessions.c). */
+static inline bool conn_is_upgrading(const struct conn *conn)
+{
+    return conn->state == CONN_OPEN && conn_is_local(conn) &&
+           session_closing(conn->session);
 }
 
 /* Identifies the server, session and client request from which a write

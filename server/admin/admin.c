@@ -226,7 +226,7 @@ static bool start_job(struct admin_job *job)
         return false;
     }
     admin_inspect_server(job, &server);
-    if (!server.serving && !server.read_only &&
+    if (((!server.serving && !server.read_only) || server.draining) &&
         (job->command->flags & always) == 0) {
         set_job_error(job, 200, not_serving);
         return false;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "proto/server_id.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
@@ -71,6 +72,15 @@ static void check_disk(const struct admin_job *job,
     }
 }
 
+static void check_shutdown(const struct inspect_server *server,
+                           struct health_check *check)
+{
+    if (server->draining) {
+        (void)snprintf(check->problem, sizeof(check->problem),
+                       "the server is shutting down");
+    }
+}
+
 /* Removes the named check from the array. Returns false if there is no such
  * check. */
 static bool exclude_check(const char *name, struct health_check *checks,
@@ -130,15 +140,18 @@ bool admin_livez(struct admin_job *job, struct buf *out)
 
 bool admin_readyz(struct admin_job *job, struct buf *out)
 {
-    struct health_check checks[] = {
-        {.name = "quorum"}, {.name = "caught_up"}, {.name = "disk"}};
+    struct health_check checks[] = {{.name = "quorum"},
+                                    {.name = "caught_up"},
+                                    {.name = "disk"},
+                                    {.name = "shutdown"}};
     struct inspect_server server;
 
     admin_inspect_server(job, &server);
     check_quorum(job, &server, &checks[0]);
     check_caught_up(&server, &checks[1]);
     check_disk(job, &server, &checks[2]);
-    print_checks(job, "readyz", checks, 3, out);
+    check_shutdown(&server, &checks[3]);
+    print_checks(job, "readyz", checks, ARRAY_SIZE(checks), out);
     return true;
 }
 

@@ -187,13 +187,19 @@ int net_open_listeners(struct net_client *net)
     return err;
 }
 
-void net_close_listeners(struct net_client *net)
+void net_client_stop_listening(struct net_client *net)
 {
     set_accepting(net, false);
     (void)event_del(&net->pause);
     for (size_t i = 0; i < net->listeners_count; i++) {
         (void)close(event_get_fd(&net->listeners[i].event));
     }
+    net->listeners_count = 0;
+}
+
+void net_close_listeners(struct net_client *net)
+{
+    net_client_stop_listening(net);
     if (net->reserve_fd >= 0) {
         (void)close(net->reserve_fd);
     }

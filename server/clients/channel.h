@@ -40,8 +40,11 @@ enum message_type {
      * with CONN_OUTPUT_FULL or CONN_OUTPUT_DRAINED. */
     SOCKET_REPORT,
     SOCKET_FINISH, /* close after sending all output; `why` is the reason */
-    SOCKET_BREAK,  /* close immediately; `why` is the reason */
-    SOCKET_FREE,   /* free the socket, which is no longer referenced */
+    /* Makes the SOCKET_FINISH that follows only half-close the socket, and
+     * discard its input until the client closes the connection. */
+    SOCKET_LINGER,
+    SOCKET_BREAK, /* close immediately; `why` is the reason */
+    SOCKET_FREE,  /* free the socket, which is no longer referenced */
     /* Messages to the client_conn. */
     /* The connection is ready, and bytes holds the client's certificate
      * identity. After a TLS handshake, the socket waits for SOCKET_MOVE. */

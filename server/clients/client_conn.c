@@ -218,6 +218,25 @@ void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why)
     }
 }
 
+void net_client_linger(struct net_client *net, uint64_t conn_id)
+{
+    struct client_conn *conn = client_conn_find(net, conn_id);
+
+    if (conn != NULL) {
+        client_conn_send(conn, &(struct message){.type = SOCKET_LINGER});
+    }
+}
+
+bool net_client_is_closing(const struct net_client *net)
+{
+    for (size_t i = 0; i < net->slots.used; i++) {
+        if (net->slots.conns[i] != NULL && net->slots.conns[i]->closing) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause)
 {
     struct client_conn *conn = client_conn_find(net, conn_id);
@@ -495,6 +514,7 @@ void client_conn_handle_message(struct net_client *net,
         case SOCKET_RESUME:
         case SOCKET_REPORT:
         case SOCKET_FINISH:
+        case SOCKET_LINGER:
         case SOCKET_BREAK:
         case SOCKET_FREE:
             CHECK(false);

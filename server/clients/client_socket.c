@@ -463,6 +463,10 @@ static void handle_message(struct client_socket *sock,
             sock->why = message->why;
             begin_graceful_close(sock);
             break;
+        case SOCKET_LINGER:
+            sock->lingers = true;
+            client_socket_update_events(sock);
+            break;
         case SOCKET_BREAK:
             client_socket_close(sock, message->why);
             break;

@@ -149,6 +149,7 @@ struct client_socket {
     bool reports : 1;     /* a reply to SOCKET_REPORT is pending */
     bool output_full : 1; /* reading is paused because of unsent output */
     bool closing : 1;     /* the socket closes once all output is sent */
+    bool lingers : 1;     /* input is discarded; see SOCKET_LINGER */
     bool reads : 1;       /* the event is registered for reading */
     bool writes : 1;
     /* These fields are atomic because the loop thread also reads them. */
@@ -285,8 +286,8 @@ const char *client_socket_wrong_protocol(uint32_t first);
 
 static inline bool client_socket_may_read(const struct client_socket *sock)
 {
-    return !sock->held && !sock->got_command && !sock->closing &&
-           !sock->output_full;
+    return sock->lingers || (!sock->held && !sock->got_command &&
+                             !sock->closing && !sock->output_full);
 }
 /* Reads once from the socket, and returns the number of bytes received. */
 size_t client_socket_read(struct client_socket *sock);

@@ -37,6 +37,8 @@ bool net_client_listener(const struct net_client *net, size_t index,
                          struct sockaddr_storage *address, bool *tls_only);
 /* Starts accepting connections. */
 void net_client_start_accepting(struct net_client *net);
+/* Closes the listeners for good, so that clients try another server. */
+void net_client_stop_listening(struct net_client *net);
 /* Takes ownership of a connected socket and serves it as if a client had
  * connected from the given address. id is the client's certificate identity, or
  * NULL. */
@@ -57,6 +59,11 @@ void net_client_stop(struct net_client *net, uint64_t conn_id);
 /* Closes a connection after all its output is sent. why is a static string for
  * the log. */
 void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why);
+/* Makes the net_client_drop() that follows only half-close the connection, and
+ * discard its input until the client closes it. */
+void net_client_linger(struct net_client *net, uint64_t conn_id);
+/* Returns true if a dropped connection has unsent output or is lingering. */
+bool net_client_is_closing(const struct net_client *net);
 void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause);
 /* Records the memory that a connection's change feed subscriptions now use, and
  * enforces the memory limit. If bytes is not 0, loop_end_subscriptions() will

@@ -32,6 +32,16 @@ static void close_gracefully(struct client_socket *sock)
     client_socket_close(sock, sock->why);
 }
 
+/* Sends the end of the stream. The socket is closed when the client does the
+ * same. */
+static void half_close(struct client_socket *sock)
+{
+    tls_stream_destroy(sock->stream.tls);
+    sock->stream.tls = NULL;
+    (void)shutdown(sock->stream.fd, SHUT_WR);
+    client_socket_update_events(sock);
+}
+
 static void set_output_full(struct client_socket *sock)
 {
     const struct client_sockets *sockets = sock->sockets;
@@ -60,7 +70,11 @@ static void update_state_after_write(struct client_socket *sock)
 
     if (sock->closing && sock->output.unsent == 0 &&
         !stream_has_output(&sock->stream)) {
-        close_gracefully(sock);
+        if (sock->lingers) {
+            half_close(sock);
+        } else {
+            close_gracefully(sock);
+        }
         return;
     }
     if (sock->output.unsent == 0 && sock->output.first_item == 0) {

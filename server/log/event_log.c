@@ -63,6 +63,8 @@ const char *event_log_input_name(enum replica_input_type type)
         [REPLICA_AUTHENTICATED] = "authenticated",
         [REPLICA_HISTORY_ANSWER] = "history",
         [REPLICA_HISTORY_CHANGES] = "history",
+        [REPLICA_DRAIN] = "drain",
+        [REPLICA_DISCONNECT_CLIENTS] = "drain",
     };
 
     return names[type];

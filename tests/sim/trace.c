@@ -98,6 +98,8 @@ static uint64_t input_hash(const struct replica_input *input)
         case REPLICA_CLIENT_DRAINED:
         case REPLICA_CLIENT_UNREAD:
         case REPLICA_RESIGN:
+        case REPLICA_DRAIN:
+        case REPLICA_DISCONNECT_CLIENTS:
         case REPLICA_RESET_STATS:
         case REPLICA_RESET_CONN_STATS:
         case REPLICA_AUTHENTICATED:
@@ -174,6 +176,12 @@ static void input_line(struct sim *sim, const struct server *server,
             break;
         case REPLICA_RESIGN:
             put_format(sim, server, true, "> resign");
+            break;
+        case REPLICA_DRAIN:
+            put_format(sim, server, true, "> drain");
+            break;
+        case REPLICA_DISCONNECT_CLIENTS:
+            put_format(sim, server, true, "> disconnect clients");
             break;
         case REPLICA_CONTINUE:
         case REPLICA_CLIENT_UNREAD:

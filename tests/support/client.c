@@ -416,6 +416,12 @@ void test_client_take(struct test_client *client, struct slice packet)
         take_confirmation(client, slice_after(frame, ZK_REPLY_HEADER_SIZE));
         return;
     }
+    if (header.xid == ZK_XID_RESUME) {
+        client->notice =
+            resume_notice_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE));
+        client->notice_zxid = header.zxid;
+        return;
+    }
     client->answers++;
     CHECK(client_reply_decode(frame, answered_op(client, header.xid),
                               client->arena, &reply) == 0);

@@ -6,7 +6,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "proto/client.h"
+#include "proto/resume.h"
 
 #define TEST_CLIENT_OPS_MAX 4096
 
@@ -21,6 +21,9 @@ struct test_client {
     bool read_only;  /* The handshake allows a read-only server. */
     bool went_back;  /* A reply had a lower zxid than the previous one. */
     const char *why; /* why the server closed the connection */
+    bool lingers;    /* The server only half-closed the connection. */
+    enum resume_notice notice; /* the last notice, and its zxid */
+    zxid_t notice_zxid;
     /* The outstanding requests, in the order in which they were sent. */
     struct {
         int32_t xid;

@@ -21,6 +21,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_builder.c \
 	tests/unit/replica/test_confirm.c \
 	tests/unit/replica/test_digests.c \
+	tests/unit/replica/test_drain.c \
 	tests/unit/replica/test_ensemble.c \
 	tests/unit/replica/test_expire.c \
 	tests/unit/replica/test_observer_master.c \

@@ -103,6 +103,7 @@ static void carry_out(struct rig *rig)
                 if (client != NULL) {
                     client->closed = true;
                     client->why = effect->why;
+                    client->lingers = effect->linger;
                 }
                 break;
             case REPLICA_PAUSE_CLIENT:
