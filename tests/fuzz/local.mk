@@ -42,6 +42,7 @@ fuzz_parsers_sources = \
 	tests/fuzz/parsers/client_text.c \
 	tests/fuzz/parsers/migration.c \
 	tests/fuzz/parsers/sasl.c \
+	tests/fuzz/parsers/mediator.c \
 	tests/fuzz/parsers/server_text.c \
 	tests/fuzz/parsers/store_files.c \
 	tests/fuzz/parsers/targets.c tests/fuzz/parsers/targets.h \

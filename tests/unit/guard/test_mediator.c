@@ -1,0 +1,631 @@
+/* Tests the packets and deadlines of the state machine that moves a session. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "base/bytes.h"
+#include "proto/frame.h"
+#include "proto/keeper.h"
+#include "proto/resume.h"
+#include "tools/guard/in_flight.h"
+#include "tools/guard/mediator.h"
+#include "tools/guard/splitter.h"
+
+enum { START_MS = 1000, TIMEOUT_MS = 12000, SESSION = 7, START_ZXID = 100 };
+/* The xids of the mediator wrap around after the second request. */
+#define FIRST_XID (IN_FLIGHT_XID_MAX - 1)
+#define PASSWORD SLICE_LITERAL("0123456789abcdef")
+
+static struct mediator_shared shared;
+static struct mediator *mediator;
+static struct arena *arena;
+static int64_t now_ms;
+static enum mediator_action action;
+
+/* ---- Input ---- */
+
+static void poll_at(int64_t ms)
+{
+    now_ms = START_MS + ms;
+    action = mediator_poll(mediator, now_ms);
+}
+
+/* Passes and frees the bytes. Every frame arrives in two parts. */
+static void feed(void (*input)(struct mediator *, struct slice, int64_t),
+                 struct buf *bytes)
+{
+    input(mediator, slice_make(bytes->data, 3), now_ms);
+    input(mediator, slice_after(buf_bytes(bytes), 3), now_ms);
+    action = mediator_poll(mediator, now_ms);
+    buf_deinit(bytes);
+}
+
+static void client_sends(struct client_request request)
+{
+    struct buf bytes = {0};
+
+    client_request_encode(&request, &bytes);
+    feed(mediator_from_client, &bytes);
+}
+
+static void client_asks(int32_t xid, enum zk_op op, const char *path)
+{
+    struct client_request request = {.xid = xid, .op = op};
+
+    request.path.path = slice_from_text(path);
+    client_sends(request);
+}
+
+static void client_pings(void)
+{
+    client_asks(ZK_XID_PING, ZK_OP_PING, "");
+}
+
+static void server_sends(struct client_reply reply)
+{
+    struct buf bytes = {0};
+
+    client_reply_write(&reply, buf_extend(&bytes, client_reply_size(&reply)));
+    feed(mediator_from_server, &bytes);
+}
+
+/* Sends a reply without a body. */
+static void server_replies(int32_t xid, zxid_t zxid, int32_t code)
+{
+    server_sends((struct client_reply){
+        .xid = xid, .op = ZK_OP_PING, .zxid = zxid, .code = code});
+}
+
+static void server_notifies(enum resume_notice notice, zxid_t zxid)
+{
+    struct buf bytes = {0};
+
+    resume_notice_encode(notice, zxid, &bytes);
+    feed(mediator_from_server, &bytes);
+}
+
+static void server_fires(enum zk_event_type type, const char *path, zxid_t zxid)
+{
+    struct slice name = slice_from_text(path);
+    struct buf bytes = {0};
+
+    resume_event_write(
+        type, zxid, name, 0,
+        buf_extend(&bytes, client_event_size(name) + RESUME_EVENT_INDEX_SIZE));
+    feed(mediator_from_server, &bytes);
+}
+
+static void server_confirms(void)
+{
+    struct buf bytes = {0};
+
+    client_confirmation_encode(
+        &(struct zk_confirmation){.timeout = TIMEOUT_MS, .requested = true},
+        &bytes);
+    feed(mediator_from_server, &bytes);
+}
+
+/* ---- Output ---- */
+
+/* Removes the first frame from the output. */
+static struct slice take_frame(struct buf *out)
+{
+    struct slice frame;
+    size_t used;
+
+    cr_assert_eq(frame_next(buf_bytes(out), INT32_MAX, &frame, &used),
+                 FRAME_COMPLETE);
+    frame = arena_copy(arena, frame);
+    out->len -= used;
+    memmove(out->data, out->data + used, out->len);
+    return frame;
+}
+
+static struct client_request server_gets(enum zk_op op)
+{
+    struct client_request request;
+
+    cr_assert_eq(
+        client_request_decode(take_frame(&shared.to_server), arena, &request),
+        0);
+    cr_assert_eq(request.op, op, "the opcode is %d, not %d", request.op, op);
+    return request;
+}
+
+static struct resume_request server_gets_resume_request(void)
+{
+    struct slice frame = take_frame(&shared.to_server);
+    struct resume_request request;
+
+    cr_assert_eq((int32_t)bytes_load32(frame.ptr), ZK_XID_RESUME);
+    cr_assert_eq(resume_request_decode(frame, &request), 0);
+    return request;
+}
+
+/* Returns the body of the next packet, whose header must match. */
+static struct slice client_gets(int32_t xid, zxid_t zxid, int32_t code)
+{
+    struct slice frame = take_frame(&shared.to_client);
+    struct zk_reply_header header;
+
+    cr_assert_eq(client_reply_header_decode(frame, &header), 0);
+    cr_assert_eq(header.xid, xid, "the xid is %d, not %d", header.xid, xid);
+    cr_assert_eq(header.zxid, zxid);
+    cr_assert_eq(header.err, code);
+    return slice_after(frame, ZK_REPLY_HEADER_SIZE);
+}
+
+static void expect_no_output(void)
+{
+    cr_assert_eq(shared.to_client.len, 0);
+    cr_assert_eq(shared.to_server.len, 0);
+}
+
+/* ---- Scenarios ---- */
+
+static void connect_session(void)
+{
+    const struct zk_connect_response response = {
+        .timeout = TIMEOUT_MS, .session_id = SESSION, .password = PASSWORD};
+    struct buf bytes = {0};
+
+    arena = arena_create(4096);
+    shared.arena = arena_create(4096);
+    shared.refusals_max = 3;
+    now_ms = START_MS;
+    mediator = mediator_create(&shared, FIRST_XID - 1, now_ms);
+    client_connect_encode_reply(&response, true, false, &bytes);
+    feed(mediator_from_server, &bytes);
+    (void)take_frame(&shared.to_client);
+}
+
+static void activate_session(void)
+{
+    connect_session();
+    client_asks(1, ZK_OP_DELETE, "/");
+    cr_assert_eq(server_gets_resume_request().flags, 0);
+    cr_assert_eq(server_gets(ZK_OP_DELETE).xid, FIRST_XID);
+    server_notifies(RESUME_ACCEPTED, START_ZXID);
+    server_replies(FIRST_XID, START_ZXID, ZK_BAD_ARGUMENTS);
+    client_gets(1, START_ZXID, ZK_BAD_ARGUMENTS);
+    expect_no_output();
+}
+
+static void destroy_session(void)
+{
+    mediator_destroy(mediator);
+    arena_destroy(arena);
+    arena_destroy(shared.arena);
+    buf_deinit(&shared.to_client);
+    buf_deinit(&shared.to_server);
+}
+
+static void lose_server(void)
+{
+    cr_assert(mediator_on_disconnected(mediator, now_ms));
+    cr_assert_eq(mediator_poll(mediator, now_ms), MEDIATOR_RECONNECT);
+}
+
+static struct resume_request reconnect(void)
+{
+    mediator_on_reconnected(mediator, TIMEOUT_MS);
+    return server_gets_resume_request();
+}
+
+/* Moves a session without watches up to the start of the replay. */
+static struct resume_request begin_replay(void)
+{
+    struct resume_request request;
+
+    lose_server();
+    request = reconnect();
+    server_notifies(RESUME_ACCEPTED, 0);
+    server_gets(ZK_OP_REPLAY);
+    return request;
+}
+
+/* Completes a request that adds or removes a watch. */
+static void complete(struct client_request request, int32_t code)
+{
+    client_sends(request);
+    server_replies(server_gets(request.op).xid, START_ZXID, code);
+    client_gets(0, START_ZXID, code);
+}
+
+static void watch(enum zk_op op, const char *path, int32_t code)
+{
+    complete(
+        (struct client_request){.op = op,
+                                .path_watch = {slice_from_text(path), true}},
+        code);
+}
+
+static void change_watch(enum zk_op op, const char *path, int32_t type)
+{
+    complete(
+        (struct client_request){.op = op,
+                                .path_type = {slice_from_text(path), type}},
+        ZK_OK);
+}
+
+static void expect_one_path(const struct slice *paths, size_t count,
+                            const char *path)
+{
+    cr_assert_eq(count, 1);
+    cr_assert(slice_equal_text(paths[0], path));
+}
+
+TestSuite(mediator_start, .init = connect_session, .fini = destroy_session);
+TestSuite(mediator_move, .init = activate_session, .fini = destroy_session);
+TestSuite(mediator_time, .init = activate_session, .fini = destroy_session);
+
+/* ---- The start of a connection ---- */
+
+Test(mediator_start, an_old_server_answers_pings_itself)
+{
+    client_pings();
+    server_gets_resume_request();
+    server_replies(ZK_XID_PING, 5, ZK_OK);
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_PING);
+    expect_no_output();
+    server_replies(ZK_XID_PING, 6, ZK_OK);
+    client_gets(ZK_XID_PING, 6, ZK_OK);
+    cr_assert_eq(mediator_due_ms(mediator), INT64_MAX);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_start, a_client_that_resumes_by_itself_is_left_alone)
+{
+    client_asks(ZK_XID_RESUME, ZK_OP_PING, "");
+    client_asks(9, ZK_OP_SYNC, "/");
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_RESUME);
+    cr_assert_eq(server_gets(ZK_OP_SYNC).xid, 9);
+    server_notifies(RESUME_ACCEPTED, START_ZXID);
+    client_gets(ZK_XID_RESUME, START_ZXID, ZK_OK);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_start, keeper_mode_is_left_alone)
+{
+    client_asks(9, ZK_OP_GET_DATA, KEEPER_FEATURE_FLAGS_PATH);
+    cr_assert_eq(server_gets(ZK_OP_GET_DATA).xid, 9);
+    expect_no_output();
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_start, a_sasl_login_precedes_the_offer_and_prevents_a_move)
+{
+    client_asks(1, ZK_OP_SASL, "token");
+    cr_assert_eq(server_gets(ZK_OP_SASL).xid, 1);
+    server_replies(1, 0, ZK_OK);
+    client_gets(1, 0, ZK_OK);
+    expect_no_output();
+    client_pings();
+    server_gets_resume_request();
+    server_notifies(RESUME_ACCEPTED, START_ZXID);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+/* ---- Moves ---- */
+
+Test(mediator_move, results_are_forwarded_and_the_rest_is_resent)
+{
+    static const enum zk_op ops[] = {ZK_OP_GET_DATA, ZK_OP_SYNC, ZK_OP_MULTI,
+                                     ZK_OP_DELETE, ZK_OP_SET_DATA};
+    struct resume_request request;
+    int32_t xids[5];
+
+    for (int i = 0; i < 5; i++) {
+        if (ops[i] == ZK_OP_MULTI) {
+            client_sends((struct client_request){.xid = i, .op = ops[i]});
+        } else {
+            client_asks(i, ops[i], "/a");
+        }
+        xids[i] = server_gets(ops[i]).xid;
+    }
+    request = begin_replay();
+    cr_assert_eq(request.flags, RESUME_RESTORE | RESUME_RESULTS);
+    cr_assert_eq(request.writes_after, START_ZXID);
+    client_asks(5, ZK_OP_EXISTS, "/a");
+    server_replies(FIRST_XID, 101, ZK_OK); /* This request was answered. */
+    expect_no_output();
+
+    server_replies(xids[3], 102, ZK_OK);
+    client_gets(0, START_ZXID, ZK_CONNECTION_LOSS);
+    cr_assert(slice_ends_with(client_gets(1, START_ZXID, ZK_OK),
+                              SLICE_LITERAL("/a")));
+    /* Apache's C client reads the error of a multi from the body. */
+    cr_assert_gt(client_gets(2, START_ZXID, ZK_CONNECTION_LOSS).len, 0);
+    client_gets(3, 102, ZK_OK);
+    expect_no_output();
+
+    server_replies(ZK_XID_REPLAY, 103, ZK_OK);
+    cr_assert_eq(server_gets(ZK_OP_SET_DATA).xid, xids[4]);
+    server_gets(ZK_OP_EXISTS);
+    expect_no_output();
+    cr_assert_eq(shared.counts.moves, 1);
+    cr_assert_eq(shared.counts.overtaken, 2);
+}
+
+Test(mediator_move, only_untriggered_watches_are_restored)
+{
+    struct slice old = SLICE_LITERAL("/old");
+    struct zk_set_watches2_request set = {
+        .data = &old, .data_count = 1, .exist = &old, .child = &old};
+    struct resume_request request;
+
+    complete(
+        (struct client_request){.op = ZK_OP_SET_WATCHES, .set_watches = set},
+        ZK_OK);
+    watch(ZK_OP_EXISTS, "/missing", ZK_NO_NODE);
+    watch(ZK_OP_GET_DATA, "/failed", ZK_NO_NODE);
+    watch(ZK_OP_GET_DATA, "/both", ZK_OK);
+    watch(ZK_OP_GET_CHILDREN, "/both", ZK_OK);
+    watch(ZK_OP_GET_CHILDREN2, "/removed", ZK_OK);
+    change_watch(ZK_OP_REMOVE_WATCHES, "/removed", ZK_WATCHER_ANY);
+    change_watch(ZK_OP_ADD_WATCH, "/both", ZK_ADD_WATCH_PERSISTENT);
+    change_watch(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT_RECURSIVE);
+    server_fires(ZK_EVENT_DATA_CHANGED, "/both", 105);
+    cr_assert(slice_ends_with(client_gets(ZK_XID_NOTIFICATION, 105, ZK_OK),
+                              SLICE_LITERAL("/both")));
+
+    lose_server();
+    request = reconnect();
+    cr_assert_eq(request.flags,
+                 RESUME_RESTORE | RESUME_EVENTS | RESUME_EXACT_EVENTS);
+    cr_assert_eq(request.position.zxid, 105);
+    cr_assert_eq(request.position.events, 1);
+    expect_no_output();
+    server_notifies(RESUME_ACCEPTED, 0);
+    set = server_gets(ZK_OP_SET_WATCHES2).set_watches;
+    /* Transaction 105 may have further events. */
+    cr_assert_eq(set.relative_zxid, 104);
+    expect_one_path(set.data, set.data_count, "/old");
+    expect_one_path(set.exist, set.exist_count, "/missing");
+    expect_one_path(set.child, set.child_count, "/both");
+    expect_one_path(set.persistent, set.persistent_count, "/both");
+    expect_one_path(set.recursive, set.recursive_count, "/");
+    server_gets(ZK_OP_REPLAY);
+}
+
+Test(mediator_move, many_watches_are_restored_in_batches)
+{
+    char path[1001];
+
+    for (int i = 0; i < 200; i++) {
+        (void)snprintf(path, sizeof(path), "/%0999d", i);
+        watch(ZK_OP_EXISTS, path, ZK_OK);
+    }
+    lose_server();
+    reconnect();
+    server_notifies(RESUME_ACCEPTED, 0);
+    cr_assert_eq(server_gets(ZK_OP_SET_WATCHES2).set_watches.data_count, 131);
+    cr_assert_eq(server_gets(ZK_OP_SET_WATCHES2).set_watches.data_count, 69);
+    server_gets(ZK_OP_REPLAY);
+}
+
+Test(mediator_move, each_auth_request_is_repeated_and_answered_once)
+{
+    client_asks(ZK_XID_AUTH, ZK_OP_AUTH, "");
+    server_replies(ZK_XID_AUTH, 0, ZK_OK);
+    client_gets(ZK_XID_AUTH, 0, ZK_OK);
+    client_asks(8, ZK_OP_AUTH, ""); /* go-zookeeper uses an ordinary xid. */
+    buf_clear(&shared.to_server);
+    lose_server();
+    mediator_on_reconnected(mediator, TIMEOUT_MS);
+    cr_assert_eq(server_gets(ZK_OP_AUTH).xid, ZK_XID_AUTH);
+    cr_assert_eq(server_gets(ZK_OP_AUTH).xid, 8);
+    server_gets_resume_request();
+    server_replies(ZK_XID_AUTH, 0, ZK_OK);
+    server_replies(8, 0, ZK_OK);
+    client_gets(8, 0, ZK_OK);
+    expect_no_output();
+}
+
+Test(mediator_move, too_many_auth_requests_prevent_a_move)
+{
+    while (shared.to_server.len <= MEDIATOR_AUTH_BYTES_MAX) {
+        client_asks(ZK_XID_AUTH, ZK_OP_AUTH, "");
+    }
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_move, the_move_fails_when_every_server_has_refused)
+{
+    lose_server();
+    reconnect();
+    server_notifies(RESUME_LACKS_EVENTS, 0);
+    cr_assert_eq(action, MEDIATOR_RECONNECT);
+    reconnect();
+    server_replies(ZK_XID_PING, 200, ZK_OK); /* An older release. */
+    cr_assert_eq(action, MEDIATOR_RECONNECT);
+    cr_assert_eq(reconnect().position.zxid, START_ZXID);
+    server_notifies(RESUME_LACKS_RESULTS, 0);
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+    expect_no_output();
+}
+
+Test(mediator_move, a_request_reaches_at_most_three_leaders)
+{
+    client_asks(2, ZK_OP_DELETE, "/a");
+    server_gets(ZK_OP_DELETE);
+    for (int attempts = 1; attempts < RESUME_ATTEMPTS_MAX; attempts++) {
+        cr_assert_eq(begin_replay().attempts, attempts);
+        server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
+        server_gets(ZK_OP_DELETE);
+    }
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_move, a_gap_prevents_a_move)
+{
+    server_notifies(RESUME_GAP, START_ZXID);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+    expect_no_output();
+}
+
+Test(mediator_move, an_unrepeatable_request_prevents_a_move_until_its_reply)
+{
+    client_asks(2, ZK_OP_RECONFIG, "");
+    server_replies(server_gets(ZK_OP_RECONFIG).xid, START_ZXID, ZK_NO_AUTH);
+    begin_replay();
+    server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
+    client_asks(3, ZK_OP_RECONFIG, "");
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_move, a_large_request_is_streamed_without_interruption)
+{
+    struct buf bytes = {0};
+
+    client_request_encode(&(struct client_request){.op = ZK_OP_SET_DATA},
+                          &bytes);
+    bytes_store32(bytes.data, SPLITTER_FRAME_MAX + 1);
+    poll_at(TIMEOUT_MS / 6);
+    feed(mediator_from_client, &bytes);
+    cr_assert_eq(shared.to_server.len, 24); /* No confirmation is inserted. */
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_move, an_expired_session_closes_the_connection)
+{
+    lose_server();
+    mediator_on_reconnected(mediator, 0);
+    cr_assert_eq(mediator_poll(mediator, now_ms), MEDIATOR_CLOSE);
+    expect_no_output();
+}
+
+Test(mediator_move, close_session_is_resent_and_succeeds_if_it_was_applied)
+{
+    client_asks(2, ZK_OP_CLOSE_SESSION, "");
+    server_gets(ZK_OP_CLOSE_SESSION);
+    cr_assert_eq(begin_replay().flags, RESUME_RESTORE);
+    server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
+    server_gets(ZK_OP_CLOSE_SESSION);
+    lose_server();
+    mediator_on_reconnected(mediator, 0);
+    cr_assert_eq(mediator_poll(mediator, now_ms), MEDIATOR_CLOSE);
+    client_gets(2, START_ZXID, ZK_OK);
+}
+
+Test(mediator_move, a_newer_connection_with_the_password_ends_the_move)
+{
+    struct zk_connect_request request = {.session_id = SESSION};
+
+    lose_server();
+    mediator_on_other_handshake(mediator, &request);
+    cr_assert_eq(mediator_poll(mediator, now_ms), MEDIATOR_CONTINUE);
+    request.password = PASSWORD;
+    mediator_on_other_handshake(mediator, &request);
+    cr_assert_eq(mediator_poll(mediator, now_ms), MEDIATOR_CLOSE);
+}
+
+/* ---- Confirmations and deadlines ---- */
+
+Test(mediator_time, a_ping_needs_a_confirmation_that_was_requested_later)
+{
+    client_pings();
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    client_pings();
+    server_notifies(RESUME_POSITION, 200);
+    expect_no_output();
+    for (int i = 0; i < 2; i++) {
+        server_confirms();
+        client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
+        cr_assert_eq(shared.to_client.len, 0);
+    }
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    expect_no_output();
+}
+
+Test(mediator_time, a_refused_confirmation_is_replaced_by_a_sync)
+{
+    client_pings();
+    server_gets(ZK_OP_PING);
+    server_replies(ZK_XID_CONFIRM, 0, ZK_OK);
+    cr_assert_eq(shared.to_client.len, 0);
+    server_replies(server_gets(ZK_OP_SYNC).xid, 200, ZK_OK);
+    client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
+}
+
+Test(mediator_time, a_ping_survives_a_move)
+{
+    client_pings();
+    server_gets(ZK_OP_PING);
+    begin_replay();
+    server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    expect_no_output();
+    server_confirms();
+    client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
+}
+
+Test(mediator_time, a_move_takes_at_most_a_quarter_of_the_timeout)
+{
+    lose_server();
+    poll_at(TIMEOUT_MS / 8);
+    reconnect();
+    lose_server();
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS / 4);
+    poll_at(TIMEOUT_MS / 4 - 1);
+    cr_assert_eq(action, MEDIATOR_CONTINUE);
+    poll_at(TIMEOUT_MS / 4);
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+}
+
+Test(mediator_time, replies_from_an_isolated_server_do_not_delay_the_close)
+{
+    int64_t ms;
+
+    for (ms = 0; action == MEDIATOR_CONTINUE; poll_at(ms += 100)) {
+        client_asks(2, ZK_OP_EXISTS, "/");
+        server_replies(server_gets(ZK_OP_EXISTS).xid, START_ZXID, ZK_OK);
+        buf_clear(&shared.to_server);
+    }
+    cr_assert_eq(action, MEDIATOR_RECONNECT);
+    cr_assert_eq(ms, TIMEOUT_MS * 5 / 12);
+    /* A successful move is no confirmation either. */
+    reconnect();
+    server_notifies(RESUME_ACCEPTED, 0);
+    server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
+    server_notifies(RESUME_GAP, START_ZXID);
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS * 2 / 3);
+    poll_at(TIMEOUT_MS * 2 / 3);
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+    cr_assert_eq(shared.counts.unconfirmed, 1);
+}
+
+Test(mediator_time, a_silent_client_gets_no_confirmations)
+{
+    poll_at(TIMEOUT_MS / 3);
+    client_pings();
+    server_gets(ZK_OP_PING);
+    poll_at(TIMEOUT_MS / 3 + 500);
+    server_confirms();
+    client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
+    /* The deadline depends on the time of the request, not of the reply. */
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS);
+    poll_at(TIMEOUT_MS);
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+    expect_no_output();
+}
+
+Test(mediator_time, a_full_window_stops_the_input_but_not_the_confirmations)
+{
+    static const uint8_t data[1024 * 1024];
+    const struct client_request write = {.op = ZK_OP_SET_DATA,
+                                         .set_data.data = {data, sizeof(data)}};
+    int32_t oldest;
+
+    client_sends(write);
+    oldest = server_gets(ZK_OP_SET_DATA).xid;
+    for (size_t i = 1; i < MEDIATOR_WINDOW_BYTES / sizeof(data); i++) {
+        cr_assert(mediator_wants_input(mediator));
+        client_sends(write);
+    }
+    cr_assert_not(mediator_wants_input(mediator));
+    buf_clear(&shared.to_server);
+    poll_at(mediator_due_ms(mediator) - START_MS);
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    server_replies(oldest, 101, ZK_OK);
+    cr_assert(mediator_wants_input(mediator));
+}
