@@ -1,4 +1,4 @@
-/* The C client of tests/interop/test_leader_faults.py, which describes the
+/* The C client of tests/harness/busy_writers.py, which describes the
  * arguments, the commands and the requests. The program uses libcorral, or
  * Apache's C client if APACHE_CLIENT is defined. */
 #include <pthread.h>
@@ -19,7 +19,7 @@
 
 enum { SESSION_TIMEOUT_MS = 40000, CONNECTIONS_MAX = 16, PATH_SIZE = 256 };
 enum { NO_NODE = -101, BAD_VERSION = -103, NODE_EXISTS = -110 };
-enum request_kind { CREATE, CREATE_SEQUENTIAL, SET, DELETE, SYNC };
+enum request_kind { CREATE, CREATE_SEQUENTIAL, SET, DELETE, SYNC, EXISTS };
 
 struct connection {
     char name[64], host[64];
@@ -89,6 +89,9 @@ static int submit(void *client, enum request_kind kind, const char *path,
     if (kind == SET) {
         return zoo_aset(client, path, "", 0, 0, on_stat, request);
     }
+    if (kind == EXISTS) {
+        return zoo_aexists(client, path, 0, on_stat, request);
+    }
     if (kind == SYNC) {
         return zoo_async(client, path, on_path, request);
     }
@@ -131,6 +134,9 @@ static int submit(void *client, enum request_kind kind, const char *path,
     if (kind == SET) {
         return corral_set(client, path, "", 0, 0, on_result, request);
     }
+    if (kind == EXISTS) {
+        return corral_exists(client, path, NULL, on_result, request);
+    }
     if (kind == SYNC) {
         return corral_sync(client, path, on_result, request);
     }
@@ -147,7 +153,7 @@ static enum request_kind choose_request(const char *name, long number,
         case 9:
             snprintf(path, PATH_SIZE, "%s/%s.0/%ld-%010ld", root, name,
                      number + 1, number / 20 * 15 + 9);
-            return DELETE;
+            return getenv("READS") != NULL ? EXISTS : DELETE;
         case 11:
             return CREATE;
         case 14:

@@ -1,4 +1,4 @@
-"""The kazoo client of test_leader_faults.py, which describes the arguments,
+"""The kazoo client of busy_writers.py, which describes the arguments,
 the commands and the requests."""
 
 import functools
@@ -14,6 +14,7 @@ from kazoo.exceptions import ZookeeperError
 from kazoo.retry import KazooRetry
 
 REJECTIONS = -101, -103, -110  # NoNode, BadVersion and NodeExists
+READS = 'READS' in os.environ
 
 
 def say(line: str) -> None:
@@ -34,8 +35,9 @@ class Connection:
     def send(self, root: str, number: int) -> Any:
         parent, contended = root + '/' + self.stream, root + '/contended'
         if number % 20 == 9:
-            return self.client.delete_async('%s/%d-%010d' % (
-                parent, number + 1, number // 20 * 15 + 9))
+            call = self.client.get_async if READS else self.client.delete_async
+            return call('%s/%d-%010d' % (parent, number + 1,
+                                         number // 20 * 15 + 9))
         if number % 20 == 11:
             return self.client.create_async(contended)
         if number % 20 == 14:

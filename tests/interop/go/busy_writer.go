@@ -1,4 +1,4 @@
-// The Go client of test_leader_faults.py, which describes the arguments, the
+// The Go client of busy_writers.py, which describes the arguments, the
 // commands and the requests. go-zookeeper has only blocking calls, so a
 // connection with depth N is shared by N goroutines with separate streams.
 package main
@@ -51,8 +51,12 @@ func (c connection) request(root, stream string, number int) (string, error) {
 	parent, contended := root+"/"+stream, root+"/contended"
 	switch number % 20 {
 	case 9:
-		return "-", c.client.Delete(fmt.Sprintf("%s/%d-%010d", parent,
-			number+1, number/20*15+9), -1)
+		next := fmt.Sprintf("%s/%d-%010d", parent, number+1, number/20*15+9)
+		if os.Getenv("READS") != "" {
+			_, _, err := c.client.Get(next)
+			return "-", err
+		}
+		return "-", c.client.Delete(next, -1)
 	case 11:
 		return c.client.Create(contended, nil, 0, zk.WorldACL(zk.PermAll))
 	case 14:

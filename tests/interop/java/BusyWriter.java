@@ -1,4 +1,4 @@
-// The Java client of test_leader_faults.py, which describes the arguments, the
+// The Java client of busy_writers.py, which describes the arguments, the
 // commands and the requests.
 
 import java.io.BufferedReader;
@@ -17,6 +17,7 @@ import org.apache.zookeeper.ZooKeeper;
 public class BusyWriter {
     static final EnumSet<Code> EXPECTED_CODES =
         EnumSet.of(Code.OK, Code.NONODE, Code.BADVERSION, Code.NODEEXISTS);
+    static final boolean READS = System.getenv("READS") != null;
     static volatile boolean stopped;
 
     final String stream;
@@ -63,8 +64,15 @@ public class BusyWriter {
             (code, path, context) -> complete(number, code, "-");
         switch ((int) (number % 20)) {
         case 9:
-            client.delete(String.format("%s/%d-%010d", parent, number + 1,
-                                        number / 20 * 15 + 9), -1, done, null);
+            String next = String.format("%s/%d-%010d", parent, number + 1,
+                                        number / 20 * 15 + 9);
+            if (READS) {
+                client.getData(next, false,
+                               (code, path, context, data, stat) ->
+                                   complete(number, code, "-"), null);
+            } else {
+                client.delete(next, -1, done, null);
+            }
             break;
         case 11:
             create(contended, CreateMode.PERSISTENT, number);

@@ -15,7 +15,7 @@ from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_servers import each_server
 from harness.corral_server import CorralServer
-from harness.ensemble import NO_RESTART_WAIT, Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, NamedPorts
 from harness.guard_support import CorralProxy, Program
 from harness.kazoo_client import Kazoo
 from harness.programs import CORRAL
@@ -168,13 +168,7 @@ def test_only_corral_servers_can_hide_a_disconnection(s: Any) -> None:
 
 
 def test_the_configuration_does_not_reveal_client_addresses() -> None:
-    class WithClientPorts(Ensemble):
-        def server_lines(self) -> str:
-            return ''.join(
-                '%s;%s\n' % (line, member.hosts) for line, member in zip(
-                    super().server_lines().splitlines(), self.servers))
-
-    with WithClientPorts(config=NO_RESTART_WAIT) as e:
+    with NamedPorts(config=NO_RESTART_WAIT) as e:
         e.start().wait_serving()
         with CorralProxy(e.hosts) as proxy, Kazoo(proxy.hosts) as zk, \
                 Kazoo(e.hosts) as direct:
