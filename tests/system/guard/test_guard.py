@@ -406,7 +406,7 @@ def test_the_relay_applies_backpressure_if_the_server_stalls() -> None:
             equal(stream.read(4), b'\0\0\0\x2d')
             stream.read(45)
             # The relay's resume request precedes the client's first request.
-            equal(stream.read(40)[:8], zkwire.i32(36) + zkwire.i32(-19))
+            equal(stream.read(12), zkwire.request(-19, 'ping'))
             stream.read(len(piece))
             for _ in range(size // len(piece) - 1):
                 assert stream.read(len(piece)) == piece
