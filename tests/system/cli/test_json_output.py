@@ -96,7 +96,7 @@ ROWS = {
     'whoami': Row(),
     'config': Row('-s'),
     'word': Row('ruok'),
-    'proxy': Row('--listen 127.0.0.1:0', endless=True),
+    'proxy': Row('--listen 127.0.0.1:0 --user *', endless=True),
     'web': Row('--listen 127.0.0.1:0', endless=True),
     'sessions': Row(),
     'session end': Row('{session}'),
