@@ -385,7 +385,8 @@ static void continue_replica(struct loop *loop)
     do {
         loop_input(loop, &input);
     } while (in_burst && replica_has_long_work(loop->replica) &&
-             !loop->wakeup.half_full && !loop_peer_budget_exhausted(loop));
+             loop->failure == 0 && !loop->wakeup.half_full &&
+             !loop_peer_budget_exhausted(loop));
 }
 
 static void finish_wakeup(struct loop *loop, bool may_sync_inline)
