@@ -289,7 +289,8 @@ static size_t idle_limit(const struct cost_checker *checker,
 {
     return 2 * (checker->tree_bytes + checker->acl_bytes) + FIXED_BYTES +
            (size_t)2 * r->zab->config.history_bytes_max +
-           (size_t)4 * r->config.frame_size_max;
+           (size_t)4 * r->config.frame_size_max +
+           min_size(r->replay.bytes, r->config.replay_bytes);
 }
 
 static size_t busy_limit(const struct cost_checker *checker,

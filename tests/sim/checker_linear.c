@@ -47,17 +47,22 @@ static bool is_unique(const struct client_request *request)
 static void note_committed(struct clients *clients, struct client *client,
                            struct ask *ask, zxid_t zxid, const struct txn *txn)
 {
-    bool sure = client->first != 0 || is_unique(&ask->request);
+    bool answered = client->first != 0 || client->resume.tracker.accepted ||
+                    client->resume.phase == PHASE_OPENING ||
+                    client->state != CLIENT_OPEN;
+    bool sure = answered || is_unique(&ask->request);
 
     if (txn->op != ZK_OP_CLOSE_SESSION &&
         !replies_predict(clients, client, ask, zxid, txn)) {
-        if (client->first != 0) {
+        if (answered) {
             replies_fail(clients, client, ask, zxid,
                          "Committed: the model predicts another result");
         }
         return;
     }
-    if (ask->committed != 0 && !ask->doubtful) {
+    if (client->resume.tracker.drained) {
+        replies_fail(clients, client, ask, zxid, "Drained: done all the same");
+    } else if (ask->committed != 0 && !ask->doubtful) {
         replies_fail(clients, client, ask, zxid, "Twice: done again");
     } else if (sure && ask->serial <= client->committed_serial) {
         replies_fail(clients, client, ask, zxid,
@@ -87,6 +92,21 @@ static enum zk_op request_op_of(const struct client_request *request)
     return zk_op_is_translated(request->op) ? ZK_OP_MULTI : request->op;
 }
 
+/* Attributes the transaction to a request of a lost connection, if the client
+ * still waits for the result. */
+static void note_held_committed(struct clients *clients, struct client *client,
+                                zxid_t zxid, const struct txn *txn)
+{
+    for (uint32_t k = 0; k < client->resume.held_count; k++) {
+        struct ask *ask = &client->resume.held[k];
+
+        if (ask->request.xid == txn->cxid &&
+            request_op_of(&ask->request) == txn->request_op) {
+            note_committed(clients, client, ask, zxid, txn);
+        }
+    }
+}
+
 /* Each txn of a session must belong to a pending request on the client's
  * current connection, once that connection's handshake is complete
  * (ZOOKEEPER-417: a late request of the old connection). */
@@ -105,6 +125,10 @@ void linear_committed(void *context, zxid_t zxid, const struct txn *txn)
             txn->op == ZK_OP_CLOSE_SESSION && txn->origin_request == 0 &&
             slice_is_absent(txn->who)) {
             holder_check_expiry(clients, client, zxid);
+        }
+        if (client->session_id == txn->session_id &&
+            client->state != CLIENT_OPEN) {
+            note_held_committed(clients, client, zxid, txn);
         }
         if (client->session_id != txn->session_id ||
             client->state != CLIENT_OPEN || client->read_only) {

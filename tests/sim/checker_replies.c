@@ -8,9 +8,6 @@
 #include "tests/sim/client_internal.h"
 #include "tests/sim/model_write.h"
 
-/* The offset of the error code in an encoded reply, which follows the xid and
- * the zxid. */
-#define CODE_AT 12U
 /* A time that no checkFullStat expects. */
 #define TIME_UNKNOWN INT64_MIN
 
@@ -328,7 +325,7 @@ static enum zk_code fixed_error(const struct client *client,
 
     if (op == REPLICA_TOO_BIG || op == REPLICA_MULTI_TOO_BIG ||
         op == REPLICA_MULTI_READ_TOO_BIG || op == ZK_OP_CREATE_SESSION ||
-        op == ZK_OP_DELETE_CONTAINER) {
+        op == ZK_OP_DELETE_CONTAINER || op == ZK_OP_REPLAY) {
         return ZK_BAD_ARGUMENTS;
     }
     if (row == NULL || row->kind == ZK_OP_INTERNAL ||

@@ -10,8 +10,7 @@
 #include "proto/path.h"
 #include "tests/sim/client_internal.h"
 
-#define ONE_SHOT (WATCH_BIT_DATA | WATCH_BIT_CHILD)
-#define ALL_KINDS (ONE_SHOT | WATCH_BIT_PERSISTENT | WATCH_BIT_RECURSIVE)
+#define ALL_KINDS (ONE_SHOT_WATCHES | PERSISTENT_WATCHES)
 
 static void fail(struct clients *clients, const struct client *client,
                  const char *what, int32_t type, struct slice path, zxid_t zxid)
@@ -57,12 +56,11 @@ static unsigned kinds_reporting(const struct watch *watch,
                : 0;
 }
 
-/* Triggers the client's watches, and records whether the event is due. */
-static void trigger(const struct clients *clients, struct client *client,
-                    const struct model_event *event)
+void watches_trigger(const struct clients *clients, struct client *client,
+                     const struct model_event *event)
 {
     struct watches *watches = &client->watches;
-    struct due_event due = {.type = event->type, .path = event->node->path};
+    struct due_event due = {.event = *event};
     unsigned set = 0, possible = 0;
     enum visibility least, most;
 
@@ -72,9 +70,9 @@ static void trigger(const struct clients *clients, struct client *client,
 
         set |= watch->set & kinds;
         possible |= watch->possible & kinds;
-        if ((watch->set & kinds & ONE_SHOT) != 0) {
+        if ((watch->set & kinds & ONE_SHOT_WATCHES) != 0) {
             due.watch = i;
-            due.fired = watch->set & kinds & ONE_SHOT;
+            due.fired = watch->set & kinds & ONE_SHOT_WATCHES;
             watch->set &= ~due.fired;
         }
     }
@@ -110,8 +108,8 @@ static void require_due_events(struct clients *clients, struct client *client,
         const struct due_event *due = &watches->due[i];
 
         if (!due->received && !due->optional) {
-            fail(clients, client, "misses an event", (int32_t)due->type,
-                 due->path, watches->current);
+            fail(clients, client, "misses an event", (int32_t)due->event.type,
+                 due->event.node->path, watches->current);
         }
     }
 }
@@ -145,7 +143,7 @@ static void advance(struct clients *clients, struct client *client, zxid_t zxid)
         watches->current = txn->zxid;
         watches->unordered = txn->unordered;
         for (size_t i = 0; i < txn->events_count; i++) {
-            trigger(clients, client, &txn->events[i]);
+            watches_trigger(clients, client, &txn->events[i]);
         }
     }
 }
@@ -168,8 +166,8 @@ static bool receive(struct clients *clients, struct client *client,
     for (size_t i = 0; i < watches->due_count; i++) {
         struct due_event *due = &watches->due[i];
 
-        if (due->received || (int32_t)due->type != event->type ||
-            !slice_equal(due->path, event->path)) {
+        if (due->received || (int32_t)due->event.type != event->type ||
+            !slice_equal(due->event.node->path, event->path)) {
             continue;
         }
         if (found == NULL) {
@@ -225,8 +223,9 @@ void watches_event(struct clients *clients, struct client *client, zxid_t zxid,
         expected = keep_late_event(clients, client, event);
     } else {
         advance(clients, client, zxid);
-        expected =
-            zxid == client->watches.current && receive(clients, client, event);
+        expected = zxid == client->watches.current &&
+                   (zxid == client->watches.unpredictable ||
+                    receive(clients, client, event));
         client->passed = zxid > client->passed ? zxid : client->passed;
     }
     if (!expected) {
@@ -237,9 +236,8 @@ void watches_event(struct clients *clients, struct client *client, zxid_t zxid,
 
 /* ---- Events without a zxid */
 
-/* Removes a received event from the list. Returns false if there is none. */
-static bool take_late_event(struct watches *watches, enum zk_event_type type,
-                            struct slice path)
+bool watches_take_late_event(struct watches *watches, enum zk_event_type type,
+                             struct slice path)
 {
     for (size_t i = 0; i < watches->late_count; i++) {
         struct late_event *late = &watches->late[i];
@@ -289,10 +287,8 @@ static void check_withheld(struct clients *clients, struct client *client,
     }
 }
 
-/* Returns the event that setWatches must send for a change after `seen`, or 0.
- * `absent` is true for the list of watches on missing znodes. */
-static int missed_event(const struct model_state *state, enum watch_bit kind,
-                        bool absent, zxid_t seen)
+int watches_missed_event(const struct model_state *state, enum watch_bit kind,
+                         bool absent, zxid_t seen)
 {
     if (absent) {
         return state->exists ? ZK_EVENT_CREATED : 0;
@@ -321,8 +317,8 @@ static void set_one_shot(struct clients *clients, struct client *client,
     const struct model_state *state =
         model_state(model_lookup(view, path), view->zxid);
     struct watch *watch = watches_add(&client->watches, path);
-    int type = missed_event(state, list->kind, list->absent,
-                            ask->request.set_watches.relative_zxid);
+    int type = watches_missed_event(state, list->kind, list->absent,
+                                    ask->request.set_watches.relative_zxid);
 
     if (!model_fences_allow(view, path, ZK_PERM_READ)) {
         watch->possible |= list->kind;
@@ -330,15 +326,16 @@ static void set_one_shot(struct clients *clients, struct client *client,
         watch->set |= list->kind;
         /* The zxid in the request came from a header, which must not have been
          * ahead of the events. The empty path never gets an event. */
-        type = missed_event(state, list->kind, list->absent, watch->since);
+        type =
+            watches_missed_event(state, list->kind, list->absent, watch->since);
         if (type != 0 && (watch->saved & list->kind) != 0 && path.len > 0) {
             fail(clients, client, "has lost an event between connections", type,
                  path, watch->since);
         }
     } else if ((!state->exists ||
                 model_acl_allows(view, state->acl, ZK_PERM_READ)) &&
-               !take_late_event(&client->watches, (enum zk_event_type)type,
-                                path)) {
+               !watches_take_late_event(&client->watches,
+                                        (enum zk_event_type)type, path)) {
         fail(clients, client, "misses an event for setWatches", type, path,
              view->zxid);
     }
@@ -369,7 +366,7 @@ static enum zk_code set_watches(struct clients *clients, struct client *client,
     }
     for (const struct watch_list *list = lists; list < end; list++) {
         for (size_t i = 0; i < list->count && !has_null; i++) {
-            if ((list->kind & ONE_SHOT) != 0) {
+            if ((list->kind & ONE_SHOT_WATCHES) != 0) {
                 set_one_shot(clients, client, ask, view, list, list->paths[i]);
             } else {
                 watches_add(&client->watches, list->paths[i])->set |=

@@ -75,6 +75,8 @@ struct clients *clients_create(struct sim *sim,
         draw_habits(client);
         generated_init(clients, client);
         if (!client->idle) {
+            client->resume.enabled =
+                !client->reads_flags && !client_draw(client, 5);
             client_later(clients, client, START_US);
         }
     }
@@ -91,7 +93,9 @@ void clients_destroy(struct clients *clients)
 
         for (size_t k = 0; k < ASKS_MAX; k++) {
             arena_destroy(client->asks[k].arena);
+            arena_destroy(client->resume.held[k].arena);
         }
+        mem_free(client->resume.progress.events);
         watches_deinit(&client->watches);
         buf_deinit(&client->follow_up);
         buf_deinit(&client->inbox);
@@ -155,6 +159,7 @@ void clients_outlive(struct clients *clients, struct model *model)
             client->lingering = 0;
         }
         client_hang_up(clients, client);
+        resume_forget(client);
         client->lost = client->session_id != 0;
         client->zxid = 0;
         if (!client->lost) { /* else the process keeps what it has seen */
@@ -216,10 +221,12 @@ static uint64_t timeout_us(const struct clients *clients,
 
 /* ---- behaviour of a client */
 
-/* The outcome of its pending requests is unknown. */
+/* The outcome of its pending requests is unknown, unless a replay follows. */
 static void go_down(struct clients *clients, struct client *client,
                     uint64_t dial_in_us)
 {
+    bool was_open = client->state == CLIENT_OPEN;
+
     client->state = CLIENT_DOWN;
     client->conn_id = 0;
     for (uint32_t i = 0; i < client->asks_count; i++) {
@@ -229,6 +236,10 @@ static void go_down(struct clients *clients, struct client *client,
         if (op != NULL && op->kind == ZK_OP_WRITE) {
             client->wrote_to = client->server;
         }
+    }
+    if (was_open && client->resume.enabled) {
+        resume_on_disconnect(client);
+        watches_save_progress(client);
     }
     client->asks_count = 0;
     buf_clear(&client->inbox);
@@ -258,6 +269,7 @@ static void wander(struct clients *clients, struct client *client, bool linger)
 
 static void new_process(struct client *client)
 {
+    resume_forget(client);
     client->xid = 0;
     client->zxid_process = 0;
     watches_clear(&client->watches);
@@ -272,8 +284,8 @@ static void race_close(struct clients *clients)
         struct client *other = &clients->items[i];
 
         if (other->state == CLIENT_OPEN && !other->ends &&
-            now_us >= other->until_us && now_us >= other->quiet_us &&
-            other->asks_count <= other->depth) {
+            !resume_blocks_work(other) && now_us >= other->until_us &&
+            now_us >= other->quiet_us && other->asks_count <= other->depth) {
             generated_race_close(clients, other);
             client_say(clients, other);
         }
@@ -365,7 +377,8 @@ static void open_wake(struct clients *clients, struct client *client)
 {
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t patience_us = timeout_us(clients, client) * 2 / 3;
-    bool waits = client->asks_count > 0 || client->pings > 0;
+    bool waits = client->asks_count > 0 || client->pings > 0 ||
+                 resume_blocks_work(client);
     uint64_t serial = client->serial;
 
     if (now_us < client->until_us) { /* it is silent */
@@ -375,6 +388,10 @@ static void open_wake(struct clients *clients, struct client *client)
     if (waits && now_us - client->heard_us > patience_us &&
         now_us - client->said_us > patience_us / 2) {
         client_hang_up(clients, client);
+        return;
+    }
+    if (resume_blocks_work(client)) {
+        client_later(clients, client, SILENT_FIRST_US);
         return;
     }
     buf_clear(&clients->out);
@@ -611,6 +628,7 @@ void client_hang_up(struct clients *clients, struct client *client)
 
 void client_session_ended(struct client *client)
 {
+    resume_forget(client);
     client->session_id = 0;
     client->wrote_to = 0;
     client->holder.alive_ms = 0;
@@ -655,7 +673,7 @@ void client_opened(struct clients *clients, struct client *client)
     holder_on_open(client);
     buf_clear(&clients->out);
     auth_begin(clients, client);
-    watches_restore(clients, client);
+    resume_begin(clients, client);
     if (client->reads_flags) {
         keeper_begin(clients, client);
     }

@@ -168,6 +168,17 @@ void auth_begin(struct clients *clients, struct client *client)
     }
 }
 
+uint64_t auth_hash(const struct client *client)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < client->ids.sent; i++) {
+        hash += model_hash(client->ids.items[i].scheme) ^
+                model_hash(client->ids.items[i].id);
+    }
+    return hash;
+}
+
 /* Appends the names of all IDs of one scheme. No name in the simulator contains
  * printable multibyte characters, which the server would not escape. */
 static void append_names(struct buf *text, const struct identity_list *ids,

@@ -1,6 +1,6 @@
 /* The state of the simulated clients, for client*.c, checker_linear.c,
- * checker_replies.c and checker_watches.c. The comments above the declarations
- * at the end of this file describe the job of each file. */
+ * checker_replies.c, checker_resume.c and checker_watches.c. The comments above
+ * the declarations at the end of this file describe the job of each file. */
 #ifndef CORRAL_TESTS_SIM_CLIENT_INTERNAL_H
 #define CORRAL_TESTS_SIM_CLIENT_INTERNAL_H
 
@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "client-lib/liveness.h"
+#include "client-lib/resume_tracker.h"
 #include "proto/client.h"
 #include "tests/sim/client.h"
 #include "tests/sim/model_read.h"
@@ -21,6 +22,9 @@
 #define NAMES_MAX 4U
 #define REGISTERS 6U
 #define EPHEMERALS 3U
+/* The offset of the error code in an encoded reply, which follows the xid and
+ * the zxid. */
+#define CODE_AT 12U
 
 /* A request that was sent on the current connection and is not answered yet. */
 struct ask {
@@ -35,6 +39,12 @@ struct ask {
     zxid_t committed; /* zxid of its txn; 0: none so far */
     /* The encoded reply that the model predicts for the committed request. */
     struct slice expected;
+    /* For a client that resumes without a gap: the encoded request, the state
+     * of the tracker when the request was first sent, and the number of times
+     * that a learner has forwarded the request to a leader. */
+    struct slice frame;
+    struct resume_stamp stamp;
+    unsigned leaders;
     /* Committed may belong to another request with the same xid. */
     bool doubtful;
     bool by_hand, last; /* last: the final write of a run */
@@ -48,6 +58,9 @@ enum watch_bit {
     WATCH_BIT_PERSISTENT = 4,
     WATCH_BIT_RECURSIVE = 8,
 };
+#define ONE_SHOT_WATCHES ((unsigned)(WATCH_BIT_DATA | WATCH_BIT_CHILD))
+#define PERSISTENT_WATCHES \
+    ((unsigned)(WATCH_BIT_PERSISTENT | WATCH_BIT_RECURSIVE))
 
 /* A client's watches on one path. */
 struct watch {
@@ -66,8 +79,7 @@ struct watch {
 
 /* An event that the server must or may send for the current transaction. */
 struct due_event {
-    enum zk_event_type type;
-    struct slice path;
+    struct model_event event;
     bool optional, received;
     size_t watch; /* the index of the watch with the one-shot bits `fired` */
     unsigned fired;
@@ -91,6 +103,8 @@ struct watches {
     /* The transaction whose events are arriving, or 0. */
     zxid_t current;
     bool unordered;
+    /* A transaction whose events are not checked (checker_resume.c), or 0. */
+    zxid_t unpredictable;
     struct due_event *due;
     size_t due_count, due_capacity;
     struct late_event *late;
@@ -134,6 +148,38 @@ struct holder {
     int64_t alive_ms;
     int64_t handshake_ms;
     int timeout_ms;
+};
+
+/* The point at which the prediction of events stopped on a lost connection. */
+struct watch_progress {
+    size_t next_txn;
+    zxid_t complete, current;
+    /* The events of the current transaction that the client has yet to receive.
+     * The list is exact only if it is predictable and the IDs are the same. */
+    struct model_event *events;
+    size_t count, capacity;
+    bool predictable;
+    uint64_t ids; /* The auth_hash() of the connection. */
+};
+
+enum resume_phase {
+    PHASE_NONE,
+    /* The resume request is unanswered, in a new or in an existing session. */
+    PHASE_OPENING,
+    PHASE_ASKING,
+    PHASE_REPLAYING,
+};
+
+/* The state of a client that resumes its session without a gap. */
+struct resumption {
+    bool enabled;
+    enum resume_phase phase;
+    bool exact; /* The last request had the flag RESUME_EXACT_EVENTS. */
+    struct resume_tracker tracker;
+    /* The unanswered requests of earlier connections, oldest first. */
+    struct ask held[ASKS_MAX];
+    uint32_t held_count;
+    struct watch_progress progress;
 };
 
 enum client_state { CLIENT_DOWN, CLIENT_DIALING, CLIENT_SHAKING, CLIENT_OPEN };
@@ -184,6 +230,7 @@ struct client {
     struct identity_list ids;
     struct keeper_state keeper;
     struct holder holder;
+    struct resumption resume;
     struct watches watches;
     struct request_gen gen;
     struct model_walk walk;
@@ -264,6 +311,12 @@ static inline struct ask *ask_at(struct client *client, uint32_t index)
     return &client->asks[(client->asks_first + index) % ASKS_MAX];
 }
 
+/* Returns true if the client must not send requests yet. */
+static inline bool resume_blocks_work(const struct client *client)
+{
+    return client->resume.phase >= PHASE_ASKING;
+}
+
 /* ---- client.c: connections, sessions and timers */
 /* Returns the client's view of the model with the first ids_count IDs. */
 struct model_view client_view(const struct clients *clients,
@@ -289,6 +342,8 @@ struct ask *send_request(struct clients *clients, struct client *client,
 /* Sends a generated request, which may be malformed or have any opcode. */
 struct ask *send_generated(struct clients *clients, struct client *client,
                            const struct client_request *request);
+/* Sends the request that has been moved to the first free slot of the ring. */
+void send_again(struct clients *clients, struct client *client);
 void send_ping(struct clients *clients, struct client *client);
 void send_close(struct clients *clients, struct client *client);
 
@@ -302,6 +357,8 @@ void auth_send(struct clients *clients, struct client *client,
                const struct client_request *request);
 void auth_take_reply(struct clients *clients, struct client *client,
                      int32_t code);
+/* Returns a hash of the connection's IDs. */
+uint64_t auth_hash(const struct client *client);
 /* Returns the author that the server must record for a write (proto/txn.h). */
 struct slice auth_author(const struct client *client, struct arena *arena);
 
@@ -334,6 +391,22 @@ void holder_take_reply(struct clients *clients, struct client *client,
 /* Checks the transaction that expires the client's session. */
 void holder_check_expiry(struct clients *clients, const struct client *client,
                          zxid_t zxid);
+
+/* ---- client_resume.c: resuming a session without a gap */
+/* Sends the resume request on a new connection, or restores the watches of a
+ * client that does not use the extension. */
+void resume_begin(struct clients *clients, struct client *client);
+/* Holds the unanswered requests of an open connection that has ended. */
+void resume_on_disconnect(struct client *client);
+/* Forgets the requests and the position when the session or process ends. */
+void resume_forget(struct client *client);
+/* Observes a packet, and returns true if it needs no further handling. */
+bool resume_take_packet(struct clients *clients, struct client *client,
+                        const struct zk_reply_header *header,
+                        struct slice frame);
+/* Sometimes breaks the connection after an event or during a replay. */
+void resume_maybe_break(struct clients *clients, struct client *client,
+                        int32_t xid);
 
 /* ---- client_work.c: the mix of requests, and simple reads and writes */
 void work_draw(struct clients *clients, struct client *client);
@@ -405,6 +478,28 @@ void watches_event(struct clients *clients, struct client *client, zxid_t zxid,
  * concerns only watches. Returns false for other reads. */
 bool watches_take_read(struct clients *clients, struct client *client,
                        const struct ask *ask, const struct client_reply *reply);
+
+/* Triggers the client's watches, and records whether the event is due. */
+void watches_trigger(const struct clients *clients, struct client *client,
+                     const struct model_event *event);
+/* Removes a received event without a zxid. Returns false if there is none. */
+bool watches_take_late_event(struct watches *watches, enum zk_event_type type,
+                             struct slice path);
+/* Returns the event that setWatches must send for a change after `seen`, or 0.
+ * `absent` is true for the list of watches on missing znodes. */
+int watches_missed_event(const struct model_state *state, enum watch_bit kind,
+                         bool absent, zxid_t seen);
+
+/* ---- checker_resume.c: watch events across a hidden disconnection */
+/* Records how far a connection has got. Call it before watches_save(). */
+void watches_save_progress(struct client *client);
+/* Handles the reply to the setWatches request that precedes a replay. */
+void watches_on_restored(struct clients *clients, struct client *client,
+                         const struct ask *ask);
+/* Checks that all events up to a replayed result have been received. */
+void watches_on_result(struct clients *clients, struct client *client,
+                       zxid_t zxid);
+void watches_on_replay_done(struct client *client);
 
 /* ---- client_text.c: the requests and replies of scenarios */
 void text_flush(struct clients *clients, struct client *client);

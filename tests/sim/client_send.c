@@ -1,4 +1,5 @@
 /* Encodes the requests of a client, and keeps them until they are answered. */
+#include "base/bytes.h"
 #include "base/check.h"
 #include "tests/sim/client_internal.h"
 
@@ -42,7 +43,8 @@ static struct ask *record(struct clients *clients, struct client *client,
                         .sent_us = sim_now_us(clients->sim),
                         .seen = model_zxid(clients->model),
                         .seen_here = client->zxid,
-                        .ids_count = client->ids.sent};
+                        .ids_count = client->ids.sent,
+                        .stamp = resume_tracker_stamp(&client->resume.tracker)};
     if (request->xid == 0) {
         ask->request.xid = ++client->xid;
     }
@@ -53,12 +55,24 @@ static struct ask *record(struct clients *clients, struct client *client,
     return ask;
 }
 
+/* Keeps a copy of the frame that begins at this offset of clients->out. */
+static void keep_frame(const struct clients *clients,
+                       const struct client *client, struct ask *ask, size_t at)
+{
+    if (client->resume.enabled) {
+        ask->frame =
+            arena_copy(ask->arena, slice_after(buf_bytes(&clients->out), at));
+    }
+}
+
 struct ask *send_request(struct clients *clients, struct client *client,
                          const struct client_request *request)
 {
     struct ask *ask = record(clients, client, request);
+    size_t frame_at = clients->out.len + sizeof(int32_t);
 
     client_request_encode(&ask->request, &clients->out);
+    keep_frame(clients, client, ask, frame_at);
     return ask;
 }
 
@@ -73,7 +87,22 @@ struct ask *send_generated(struct clients *clients, struct client *client,
     ask->malformed =
         client_request_decode(slice_after(buf_bytes(&clients->out), frame_at),
                               ask->arena, &decoded) != 0;
+    keep_frame(clients, client, ask, frame_at);
     return ask;
+}
+
+void send_again(struct clients *clients, struct client *client)
+{
+    struct ask earlier = *ask_at(client, client->asks_count);
+    struct ask *ask = record(clients, client, &earlier.request);
+
+    ask->frame = earlier.frame;
+    ask->stamp = earlier.stamp;
+    ask->leaders = earlier.leaders;
+    ask->malformed = earlier.malformed;
+    bytes_store32(buf_extend(&clients->out, sizeof(int32_t)),
+                  (uint32_t)ask->frame.len);
+    buf_append(&clients->out, ask->frame);
 }
 
 void send_ping(struct clients *clients, struct client *client)

@@ -207,6 +207,39 @@ static void take_answer(struct clients *clients, struct client *client,
     }
 }
 
+static void dispatch_packet(struct clients *clients, struct client *client,
+                            const struct zk_reply_header *header,
+                            struct slice frame)
+{
+    if (header->xid == ZK_XID_NOTIFICATION) {
+        take_event(clients, client, header, frame);
+        return;
+    }
+    if ((header->xid == ZK_XID_AUTH || header->xid == ZK_XID_CONFIRM ||
+         header->xid == LIVENESS_XID_SYNC) &&
+        header->zxid > client->aside) {
+        client->aside = header->zxid;
+    }
+    /* Replies to auth packets and pings overtake other replies. */
+    if (header->xid == ZK_XID_AUTH) {
+        auth_take_reply(clients, client, header->err);
+        return;
+    }
+    if (header->xid == ZK_XID_CONFIRM || header->xid == LIVENESS_XID_SYNC) {
+        if (client->resume.tracker.accepted && header->zxid != 0) {
+            watches_header(clients, client, header->zxid);
+        }
+        holder_take_reply(clients, client, header, frame);
+        return;
+    }
+    linear_header(clients, client, header);
+    if (header->xid == ZK_XID_PING) {
+        take_ping(clients, client, header);
+    } else {
+        take_answer(clients, client, frame, header);
+    }
+}
+
 void take_packet(struct clients *clients, struct client *client,
                  struct slice frame)
 {
@@ -222,28 +255,8 @@ void take_packet(struct clients *clients, struct client *client,
                  client->index);
         return;
     }
-    if (header.xid == ZK_XID_NOTIFICATION) {
-        take_event(clients, client, &header, frame);
-        return;
+    if (!resume_take_packet(clients, client, &header, frame)) {
+        dispatch_packet(clients, client, &header, frame);
     }
-    if ((header.xid == ZK_XID_AUTH || header.xid == ZK_XID_CONFIRM ||
-         header.xid == LIVENESS_XID_SYNC) &&
-        header.zxid > client->aside) {
-        client->aside = header.zxid;
-    }
-    /* Replies to auth packets and pings overtake other replies. */
-    if (header.xid == ZK_XID_AUTH) {
-        auth_take_reply(clients, client, header.err);
-        return;
-    }
-    if (header.xid == ZK_XID_CONFIRM || header.xid == LIVENESS_XID_SYNC) {
-        holder_take_reply(clients, client, &header, frame);
-        return;
-    }
-    linear_header(clients, client, &header);
-    if (header.xid == ZK_XID_PING) {
-        take_ping(clients, client, &header);
-    } else {
-        take_answer(clients, client, frame, &header);
-    }
+    resume_maybe_break(clients, client, header.xid);
 }

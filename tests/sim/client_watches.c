@@ -5,8 +5,6 @@
 #include "base/mem.h"
 #include "tests/sim/client_internal.h"
 
-#define ONE_SHOT (WATCH_BIT_DATA | WATCH_BIT_CHILD)
-
 size_t watches_find(const struct watches *watches, struct slice path)
 {
     for (size_t i = 0; i < watches->count; i++) {
@@ -91,7 +89,7 @@ void watches_save(struct clients *clients, struct client *client)
         const struct late_event *late = &watches->late[i];
 
         watches->items[late->watch].saved &=
-            ~(watches_triggered_by(late->type) & ONE_SHOT);
+            ~(watches_triggered_by(late->type) & ONE_SHOT_WATCHES);
     }
     for (size_t i = 0; i < watches->count; i++) {
         struct watch *watch = &watches->items[i];
@@ -108,6 +106,7 @@ void watches_save(struct clients *clients, struct client *client)
     }
     watches->due_count = watches->late_count = 0;
     watches->current = watches->complete = watches->read_zxid = 0;
+    watches->unpredictable = 0;
     watches->read_ids_count = 1;
     watches->started = false;
     watches_drop_unused(watches);

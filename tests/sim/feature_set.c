@@ -18,6 +18,8 @@ static uint32_t draw_limit(struct gen_source *source, uint64_t times,
 void features_draw(struct sim_options *options)
 {
     static const unsigned percents[] = {0, 10, 25, 25, 40, 40, 60, 80};
+    static const uint32_t replay_sizes[] = {0,     300,     1000,    4000,
+                                            16000, 1 << 16, 1 << 20, 1 << 24};
     struct sim_features *features = &options->features;
     struct prng prng;
     struct gen_source source = {.prng = &prng};
@@ -44,6 +46,7 @@ void features_draw(struct sim_options *options)
     features->same_release = gen_one_in(&source, 3);
     features->rolls_back = gen_one_in(&source, 2);
     features->inline_acls = gen_one_in(&source, 2);
+    features->replay_bytes = replay_sizes[gen_below(&source, 8)];
 }
 
 void features_apply(struct sim_options *options, struct replica_config *config)
@@ -79,6 +82,7 @@ void features_apply(struct sim_options *options, struct replica_config *config)
     config->reply_size_max = features_reply_size_max(features);
     config->multi_read.keeper_reply_max = FEATURES_KEEPER_REPLY_MAX;
     config->slow_request_ms = features->slow_request_ms;
+    config->replay_bytes = features->replay_bytes;
     if (features->audit) {
         config->audit_user = SLICE_LITERAL("corral");
     }

@@ -34,6 +34,7 @@ struct sim_features {
     /* For these settings of struct replica_config, 0 selects the default. */
     uint32_t children_max, children_bytes_max, ephemerals_max, reply_size_max;
     uint32_t slow_request_ms;
+    uint32_t replay_bytes; /* 0 turns off the replay buffer. */
 };
 
 static inline uint32_t features_ephemerals_max(const struct sim_features *f)

@@ -14,6 +14,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/checker_peer.c \
 	tests/sim/checker_recovery.c \
 	tests/sim/checker_replies.c \
+	tests/sim/checker_resume.c \
 	tests/sim/checker_session.c \
 	tests/sim/checker_sync.c \
 	tests/sim/checker_watches.c \
@@ -22,6 +23,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/client_generated.c \
 	tests/sim/client_holder.c client-lib/liveness.c \
 	tests/sim/client_keeper.c \
+	tests/sim/client_resume.c client-lib/resume_tracker.c \
 	tests/sim/client_send.c \
 	tests/sim/client_take.c \
 	tests/sim/client_text.c \

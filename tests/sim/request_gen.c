@@ -690,7 +690,7 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_FIRST_CHILDREN 10, draw_first_children
 #define GENERATE_RESTORE_ZNODE 50, gen_restore_znode
 #define GENERATE_GET_ZNODE 20, draw_path
-#define GENERATE_REPLAY 0, draw_nothing
+#define GENERATE_REPLAY 1, draw_nothing
 
 static const struct generator {
     int32_t weight;

@@ -99,6 +99,10 @@ void server_add_marks(const struct server *server, uint64_t *marks)
         for (int i = 0; i < RESEND_MARKS_COUNT; i++) {
             marks[ZAB_MARKS_COUNT + i] += server->replica->resend.marks[i];
         }
+        marks += ZAB_MARKS_COUNT + RESEND_MARKS_COUNT;
+        for (int i = 0; i < RESUME_MARKS_COUNT; i++) {
+            marks[i] += server->replica->resume.marks[i];
+        }
     }
 }
 
@@ -346,6 +350,11 @@ static void stepped(struct sim *sim, struct server *server,
 
     checker_step(sim->checker, server->id, server->replica, input,
                  count == 0 ? NULL : server->effects.items + from, count);
+    if (input->type == REPLICA_PEER_MESSAGE &&
+        input->message->type == PEER_REQUEST && server->replica->role.leading) {
+        clients_note_forwarded(sim->clients, input->message->request.session_id,
+                               blob_bytes(input->message->payloads[0]));
+    }
     trace_role(sim, server);
     look_ahead(sim, server, from);
     wake_when_due(sim, server);
@@ -567,6 +576,9 @@ void server_start(struct sim *sim, struct server *server)
     /* Releases up to 0.3.0 close the connections that have a request in flight.
      */
     config.never_resends = server->version < PEER_VERSION_KEEPER;
+    if (server->version < PEER_VERSION_RESUME) {
+        config.replay_bytes = 0;
+    }
     for (size_t i = 0; i < sizeof(config.entropy); i += 8) {
         bytes_store64(config.entropy + i, prng_next(&server->prng));
     }

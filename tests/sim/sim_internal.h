@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "base/ring.h"
+#include "replica/clients/resume.h"
 #include "replica/write/resend.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/checker_cost.h"
@@ -24,8 +25,9 @@
 #define COUNTERS_MAX 256
 #define LINE_MAX 512
 /* The coverage marks of zab, followed by those of the replica. */
-#define SIM_MARK_MAP(X) ZAB_MARK_MAP(X) RESEND_MARK_MAP(X)
-#define SIM_MARKS_COUNT ((size_t)ZAB_MARKS_COUNT + RESEND_MARKS_COUNT)
+#define SIM_MARK_MAP(X) ZAB_MARK_MAP(X) RESEND_MARK_MAP(X) RESUME_MARK_MAP(X)
+#define SIM_MARKS_COUNT \
+    ((size_t)ZAB_MARKS_COUNT + RESEND_MARKS_COUNT + RESUME_MARKS_COUNT)
 
 enum event_kind {
     EVENT_TICK,   /* server */
