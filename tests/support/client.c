@@ -408,6 +408,11 @@ void test_client_take(struct test_client *client, struct slice packet)
         return;
     }
     CHECK(client_reply_header_decode(frame, &header) == 0);
+    if (client->on_packet != NULL) {
+        client->answers++;
+        client->on_packet(client, &header, frame);
+        return;
+    }
     if (header.xid == ZK_XID_NOTIFICATION) {
         take_event(client, &header, slice_after(frame, ZK_REPLY_HEADER_SIZE));
         return;

@@ -34,6 +34,10 @@ struct test_client {
     struct buf text;        /* one line per received packet */
     bool quiet;             /* only count, without writing lines */
     struct arena *arena;
+    /* If not NULL, handles every packet after the handshake instead. Each such
+     * packet counts as an answer. */
+    void (*on_packet)(struct test_client *client,
+                      const struct zk_reply_header *header, struct slice frame);
 };
 
 void test_client_init(struct test_client *client, uint64_t conn_id);

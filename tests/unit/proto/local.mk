@@ -25,6 +25,7 @@ tests_unit_proto_SOURCES = \
 	tests/unit/proto/test_pb_quick.c \
 	tests/unit/proto/test_peer.c \
 	tests/unit/proto/test_record.c \
+	tests/unit/proto/test_resume.c \
 	tests/unit/proto/test_server_line.c \
 	tests/unit/proto/test_fence.c \
 	tests/unit/proto/test_session_file.c \

@@ -52,6 +52,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_resend.c \
 	tests/unit/replica/test_restart.c \
 	tests/unit/replica/test_restore.c \
+	tests/unit/replica/test_resume.c \
 	tests/unit/replica/test_role.c \
 	tests/unit/replica/test_samples.c \
 	tests/unit/replica/test_scheduler.c \

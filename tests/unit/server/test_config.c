@@ -48,6 +48,7 @@ Test(server_config, config_file_uses_zookeepers_defaults)
     cr_expect_eq(config.conns_per_address_max, 60);
     cr_expect_eq(config.frame_size_max, 1048575);
     cr_expect_eq(config.output_max, 32 * 1024 * 1024);
+    cr_expect_eq(config.replay_bytes, 16 * 1024 * 1024);
     cr_expect(config_four_letter_allowed(&config, "srvr"));
     cr_expect_not(config_four_letter_allowed(&config, "ruok"));
     config_deinit(&config);

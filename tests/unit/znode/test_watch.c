@@ -396,3 +396,59 @@ Test(znode_watch, memory_accounting_counts_only_open_connections)
     cr_assert(watch_remove_conn(table, 2, 100));
     cr_assert_eq(watch_bytes(table), 0);
 }
+
+/* Returns 0 if the event triggers no watch of connection 1, 2 if it triggers a
+ * one-shot watch, and otherwise 1. */
+static int fire_for_first(enum zk_event_type type, const char *path)
+{
+    bool one_shot;
+
+    return watch_fire_for_conn(table, type, text(path), 1, arena, &one_shot) +
+           one_shot;
+}
+
+Test(znode_watch, suspended_watches_are_skipped_and_kept)
+{
+    for (uint64_t conn = 1; conn <= 2; conn++) {
+        add(WATCH_DATA, "/a", conn);
+        add(WATCH_PERSISTENT_RECURSIVE, "/", conn);
+    }
+    watch_suspend_conn(table, 1, true);
+    cr_assert_str_eq(fire(ZK_EVENT_DATA_CHANGED, "/a"), "2");
+    cr_assert_eq(watch_skipped_count(table), 2);
+    cr_assert_eq(watch_count_for_conn(table, 1), 2);
+    watch_suspend_conn(table, 1, false);
+    cr_assert_str_eq(fire(ZK_EVENT_DATA_CHANGED, "/a"), "1 2");
+    cr_assert_eq(watch_skipped_count(table), 0);
+}
+
+Test(znode_watch, the_one_shot_watches_of_one_connection_fire_once)
+{
+    add(WATCH_DATA, "/a", 1);
+    add(WATCH_CHILD, "/a", 1);
+    add(WATCH_CHILD, "/b", 1);
+    add(WATCH_DATA, "/a", 2);
+    watch_suspend_conn(table, 1, true);
+    cr_assert_eq(fire_for_first(ZK_EVENT_DATA_CHANGED, "/b"), 0);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CHILDREN_CHANGED, "/b"), 2);
+    cr_assert_eq(fire_for_first(ZK_EVENT_DELETED, "/a"), 2);
+    cr_assert_eq(fire_for_first(ZK_EVENT_DELETED, "/a"), 0);
+    cr_assert_str_eq(fire(ZK_EVENT_DELETED, "/a"), "2");
+}
+
+Test(znode_watch, the_persistent_watches_of_one_connection_cover_their_paths)
+{
+    add(WATCH_PERSISTENT, "/p", 1);
+    add(WATCH_PERSISTENT_RECURSIVE, "/r", 1);
+    add(WATCH_PERSISTENT_RECURSIVE, "/s/t", 1);
+    add(WATCH_PERSISTENT_RECURSIVE, "/", 2);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CHILDREN_CHANGED, "/p"), 1);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/p/a"), 0);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/r"), 1);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/r/a/b"), 1);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/s/t/a"), 1);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CHILDREN_CHANGED, "/r"), 0);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/rr"), 0);
+    cr_assert_eq(fire_for_first(ZK_EVENT_CREATED, "/s"), 0);
+    cr_assert_eq(fire_for_first(ZK_EVENT_DATA_CHANGED, "/"), 0);
+}
