@@ -3,7 +3,7 @@
  * round-trip. */
 #include "base/arena.h"
 #include "base/check.h"
-#include "proto/client.h"
+#include "proto/resume.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/client_samples.h"
 #include "tests/support/client_vectors.h"
@@ -65,6 +65,8 @@ static void check_event(struct slice body)
     struct zk_watcher_event event, again;
     struct buf out = {0};
 
+    CHECK(resume_event_index(body) >= -1);
+    CHECK(resume_notice_decode(body) <= RESUME_GAP);
     if (client_event_decode(body, &event) != 0 ||
         event.state != ZK_STATE_CONNECTED) {
         return;
@@ -77,6 +79,33 @@ static void check_event(struct slice body)
     CHECK(again.type == event.type);
     CHECK(slice_equal(again.path, event.path));
     buf_deinit(&out);
+}
+
+/* Treats the frame as the replayed result of each sample request that becomes a
+ * multi. A converted result must be a valid reply to that request. */
+static void check_result(struct slice frame)
+{
+    struct arena *arena = arena_create(4096);
+    struct buf sent = {0}, out = {0};
+    struct client_reply reply;
+
+    for (size_t i = 0; i < client_sample_requests_count; i++) {
+        const struct client_request *request = &client_sample_requests[i];
+
+        if (!zk_op_becomes_multi(request->op)) {
+            continue;
+        }
+        buf_clear(&sent);
+        buf_clear(&out);
+        client_request_encode(request, &sent);
+        CHECK(resume_result_to_reply(slice_after(buf_bytes(&sent), 4), frame,
+                                     arena, &out) != 0 ||
+              client_reply_decode(slice_after(buf_bytes(&out), 4), request->op,
+                                  arena, &reply) == 0);
+    }
+    buf_deinit(&sent);
+    buf_deinit(&out);
+    arena_destroy(arena);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
@@ -93,6 +122,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         check_event(frame);
     } else {
         check_reply(frame, ops[bytes[0] % OPS_COUNT]);
+        if (ops[bytes[0] % OPS_COUNT] == ZK_OP_MULTI) {
+            check_result(frame);
+        }
     }
     return 0;
 }

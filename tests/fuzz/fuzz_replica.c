@@ -11,6 +11,7 @@
 #include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "proto/resume.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/fuzz_replica_ensemble.h"
 #include "tests/sim/load_requests.h"
@@ -291,6 +292,44 @@ static void disconnect(struct run *run, struct connection *conn)
     conn->id = 0;
 }
 
+/* Asks for the results and events of recent transactions, which the client may
+ * or may not have missed. */
+static void send_resumption(struct run *run, struct connection *conn,
+                            zxid_t zxid)
+{
+    struct resume_request resume = {.flags = (int32_t)choose(run, 16),
+                                    .position = {0, RESUME_ALL_EVENTS}};
+    struct slice root = SLICE_LITERAL("/");
+    struct client_request request = {.op = ZK_OP_SET_WATCHES2,
+                                     .set_watches = {.data = &root,
+                                                     .exist = &root,
+                                                     .child = &root,
+                                                     .child_count = 1,
+                                                     .persistent = &root,
+                                                     .recursive = &root,
+                                                     .recursive_count = 1}};
+
+    resume.position.zxid = zxid - choose(run, 8);
+    resume.writes_after = zxid - choose(run, 8);
+    resume.attempts = (int32_t)choose(run, 5) - 1;
+    if (one_in(run, 2)) {
+        resume.position.events = (int32_t)choose(run, 5) - 1;
+    }
+    buf_clear(&run->frame);
+    resume_request_encode(&resume, &run->frame);
+    send_frame(run, conn);
+    if (can_send(run, conn)) {
+        send_request(run, conn, &request, false);
+    }
+    if (one_in(run, 2)) {
+        send_any_request(run, conn);
+    }
+    if (can_send(run, conn)) {
+        send_request(run, conn, &(struct client_request){.op = ZK_OP_REPLAY},
+                     false);
+    }
+}
+
 /* Connects to a server, and resumes the session of `earlier` if it has one. */
 static void connect_to(struct run *run, struct connection *conn,
                        unsigned server, struct connection earlier)
@@ -322,6 +361,8 @@ static void connect_to(struct run *run, struct connection *conn,
     if (one_in(run, 3)) {
         send_discovery(run, conn, GEN_KEEPER_FLAGS);
         send_discovery(run, conn, GEN_KEEPER_SIZE);
+    } else if (one_in(run, 2) && can_send(run, conn)) {
+        send_resumption(run, conn, earlier.zxid);
     }
 }
 
@@ -515,6 +556,7 @@ static void choose_config(struct run *run, unsigned scale)
     config->output_mark = one_in(run, 4) ? 100 : 65536;
     config->checkpoint_records = one_in(run, 2) ? 8 : 10000;
     config->lazy_after_ms = config->commit_wait_ms = 20 * choose(run, 2);
+    config->replay_bytes = one_in(run, 2) ? 2048 : 1024 * 1024;
     config->read_only = one_in(run, 2);
     config->local_sessions = one_in(run, 4);
     config->linearizable_reads = one_in(run, 4);

@@ -389,6 +389,7 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
                               for path in ('/wide', '/names', '')],
     'restoreZnode': restores,
     'getZnode': lambda: reads('getZnode'),
+    'replay': lambda: [raw('replay')],
     'backup': lambda: [raw('backup', i32(1))],
     'restore': lambda: [raw('restore', i32(1) + blob(b'x' * FRAME))],
     'members': lambda: [raw('members', i32(1) + blob(servers(50000)) +
@@ -425,6 +426,7 @@ ERRORS: Dict[str, List[int]] = {
     'checkFullStat': [zkwire.BAD_ARGUMENTS],
     'tryRemove': [zkwire.BAD_ARGUMENTS],  # the empty path
     'restoreZnode': [zkwire.MARSHALLING_ERROR] * 2 + [zkwire.BAD_ARGUMENTS],
+    'replay': [],
     'largestMulti': [zkwire.BAD_ARGUMENTS],
     'largestMultiRead': [],
     'largestReadFrame': [],
@@ -437,11 +439,25 @@ def check_errors(name: str, codes: List[int]) -> None:
     assert errors == ERRORS.get(name, errors), (name, codes)
 
 
+def miss_events(client: Client) -> None:
+    """Prepares the replay of many events on znodes with large ACLs and on a
+    deep znode."""
+    client.sock.sendall(request('sync', path='/'))
+    zxid, = struct.unpack_from('>q', client.frame(), 4)
+    client.sock.sendall(zkwire.resume_request(zxid))
+    assert client.frame()[16:] == zkwire.RESUME_ACCEPTED
+    client.must([*[multi('setData', ['/acl0', '/acl1'] * 10)] * 20,
+                 *[multi('setData', [DEEP] * 10)] * 20,
+                 request('setWatches2', recursive=['/acl0', '/acl1', '/d'])])
+
+
 def connect(name: str, address: Address) -> Client:
     """Returns a client that is ready for the requests of this row."""
     client = Client(address)
     if name in ('closeSession', 'getEphemerals'):
         own_ephemerals(client)
+    if name == 'replay':
+        miss_events(client)
     return client
 
 

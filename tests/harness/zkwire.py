@@ -337,6 +337,15 @@ def parse_reply(data, op_of_xid):
     return Reply(xid, zxid, err, body)
 
 
+RESUME_ACCEPTED = i32(1)
+
+
+def resume_request(zxid):
+    """Returns a request to replay all results and events after zxid."""
+    return frame(i32(-19) + i32(OPS['ping']) + i32(15) + i64(zxid) +
+                 i32(2 ** 31 - 1) + i64(zxid) + i32(0))
+
+
 class Conn:
     """One raw connection with a session."""
 

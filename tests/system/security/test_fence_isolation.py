@@ -121,6 +121,22 @@ def watches_from_before_the_fence(asker: Asker) -> Any:
         return client.events
 
 
+def replayed_events(asker: Asker) -> Any:
+    """Asks for the events of changes that preceded the watches."""
+    with asker.client() as client:
+        client.must('sync', path='/')
+        client.link.send_request(2, 'exists', path=BELL)
+        zxid = client.link.read_raw_reply().zxid
+        asker.world.stir()
+        client.link.send(zkwire.resume_request(zxid))
+        equal(client.link.read_raw_reply().body, zkwire.RESUME_ACCEPTED)
+        client.must('setWatches2', zxid=zxid, data=PATHS, child=PARENTS,
+                    persistent=PATHS, recursive=('/',))
+        reply = client.send('replay', b'')
+        assert client.events, 'the change to BELL was not replayed'
+        return reply, client.events
+
+
 def children_pages(name: str, argument: bytes) -> Ask:
     def page(error: int, body: bytes) -> Any:
         return error or zkwire.parse_body('getChildren2', zkwire.Reader(body))
@@ -253,6 +269,7 @@ PROTOCOL = {
     'setWatches': Row(set_watches('setWatches', 'data', 'exist', 'child')),
     'setWatches2': Row(set_watches('setWatches2', 'data', 'exist', 'child',
                                    'persistent', 'recursive')),
+    'replay': Row(replayed_events),
     'checkWatches': Row(with_watch('checkWatches')),
     'removeWatches': Row(with_watch('removeWatches')),
     'notification': Row(watches_from_before_the_fence),
