@@ -353,6 +353,20 @@ static void ask_auth(struct clients *clients, struct client *client)
     auth_send(clients, client, &request);
 }
 
+/* Adds a persistent watch on znodes that all clients change. */
+static void ask_persistent_watch(struct clients *clients, struct client *client)
+{
+    static const char *const paths[] = {"/", "/l", "/q", "/r0"};
+    struct client_request request = {.op = ZK_OP_ADD_WATCH};
+
+    (void)send_begin(client);
+    request.path_type.path = gen_text(paths[prng_below(&client->prng, 4)]);
+    request.path_type.type = client_draw(client, 4)
+                                 ? ZK_ADD_WATCH_PERSISTENT
+                                 : ZK_ADD_WATCH_PERSISTENT_RECURSIVE;
+    (void)send_request(clients, client, &request);
+}
+
 static void draw_one(struct clients *clients, struct client *client)
 {
     uint64_t die = prng_below(&client->prng, 100);
@@ -379,6 +393,8 @@ static void draw_one(struct clients *clients, struct client *client)
         ask_auth(clients, client);
     } else if (die < 4) {
         send_ping(clients, client);
+    } else if (die < 7 && client->resume.enabled && client->watches_much) {
+        ask_persistent_watch(clients, client);
     } else if (die < syncs && room(client, 2)) {
         ask_what_is_new(clients, client);
     } else if (die < syncs + (client->writes_much ? 60U : 30U)) {
