@@ -46,7 +46,7 @@ Test(proto_resume, a_request_is_a_ping_with_a_body)
     for (size_t len = 0; len < frame().len; len++) {
         cr_assert_eq(
             resume_request_decode(slice_make(frame().ptr, len), &request),
-            ERR_MALFORMED);
+            len == ZK_REQUEST_HEADER_SIZE ? 0 : ERR_MALFORMED);
     }
     request = (struct resume_request){0};
     cr_assert_eq(resume_request_decode(frame(), &request), 0);
@@ -55,6 +55,17 @@ Test(proto_resume, a_request_is_a_ping_with_a_body)
     cr_assert_eq(request.position.events, 3);
     cr_assert_eq(request.writes_after, 0x100000001);
     cr_assert_eq(request.attempts, 2);
+}
+
+Test(proto_resume, a_request_without_flags_is_a_bare_ping)
+{
+    struct resume_request request = {0};
+
+    resume_request_encode(&request, &bytes);
+    cr_assert_eq(frame().len, ZK_REQUEST_HEADER_SIZE);
+    request.flags = RESUME_RESTORE;
+    cr_assert_eq(resume_request_decode(frame(), &request), 0);
+    cr_assert_eq(request.flags, 0);
 }
 
 Test(proto_resume, unknown_and_truncated_notices_are_ignored)

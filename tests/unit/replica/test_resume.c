@@ -696,7 +696,8 @@ Test(replica_resume, a_truncated_or_repeated_request_is_an_ordinary_ping)
 {
     serve();
     buf_clear(&rig->frame);
-    resume_request_encode(&(struct resume_request){0}, &rig->frame);
+    resume_request_encode(&(struct resume_request){.flags = RESUME_RESTORE},
+                          &rig->frame);
     rig->frame.len--;
     send_frame();
     rig_expect(client, "ping\n");
