@@ -195,6 +195,19 @@ static void crash(struct sim *sim, struct prng *prng)
     }
 }
 
+/* Sends SIGTERM, usually to the leader. */
+static void terminate(struct sim *sim, struct prng *prng)
+{
+    struct server *server = sim_leader(sim) != 0 && prng_below(prng, 3) != 0
+                                ? server_of(sim, sim_leader(sim))
+                                : any(sim, prng, true);
+
+    if (server != NULL) {
+        shutdown_begin(sim, server);
+        sim->events++;
+    }
+}
+
 static void restart(struct sim *sim, struct prng *prng)
 {
     struct server *server = any(sim, prng, false);
@@ -307,10 +320,7 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             sim->events++;
             break;
         case FAULT_RESIGN:
-            if (sim_leader(sim) != 0) {
-                server_resign(sim, server_of(sim, sim_leader(sim)));
-                sim->events++;
-            }
+            terminate(sim, &prng);
             break;
         case FAULT_TRAP:
             trap(sim, &prng);

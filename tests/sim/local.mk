@@ -74,6 +74,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/runs.c tests/sim/runs.h \
 	tests/sim/server.c \
 	tests/sim/settle.c \
+	tests/sim/shutdown.c \
 	tests/sim/slow.c \
 	tests/sim/sim.c tests/sim/sim.h tests/sim/sim_internal.h \
 	tests/sim/simfs.c tests/sim/simfs.h tests/sim/simfs_internal.h \

@@ -18,7 +18,6 @@
 #define WAKE_US_MAX 300
 #define WORK_US_MAX 200
 #define DUE_US_MAX 3000
-#define RESIGN_US_MAX (2 * SIM_SECOND)
 #define SASL_US_MAX (5 * SIM_MS)
 #define HISTORY_US_MAX (5 * SIM_MS)
 
@@ -687,22 +686,6 @@ static void resume(struct sim *sim, struct server *server)
     server->held_count = 0;
 }
 
-void server_resign(struct sim *sim, struct server *server)
-{
-    struct replica_input input = {.type = REPLICA_RESIGN};
-
-    if (!server->up || server->dying) {
-        return;
-    }
-    sim_trace(sim, server->id, "! SIGTERM");
-    server->dying = true;
-    sim_schedule(sim, sim->now_us + prng_below(&server->prng, RESIGN_US_MAX),
-                 EVENT_DIE, server->id, 0, server->incarnation);
-    if (!server->paused) {
-        server_input(sim, server, &input);
-    }
-}
-
 /* The connection may have closed, or belong to an earlier process. */
 static void authenticated(struct sim *sim, struct server *server,
                           const struct event *event)
@@ -781,4 +764,5 @@ void server_event(struct sim *sim, const struct event *event)
     } else if (event->kind == EVENT_HISTORY) {
         answer_history_query(sim, server, event);
     }
+    shutdown_advance(sim, server);
 }

@@ -466,7 +466,7 @@ void sim_disk_hold(struct sim *sim, unsigned server, bool hold)
 
 void sim_resign(struct sim *sim, unsigned server)
 {
-    server_resign(sim, server_of(sim, server));
+    shutdown_begin(sim, server_of(sim, server));
 }
 
 void sim_heal_all(struct sim *sim)

@@ -47,7 +47,7 @@ struct sim_faults {
     /* A server's monotonic clock is up to 5 % off, by an amount drawn once; 0
      * or not 0. */
     uint32_t skew;
-    uint32_t resign; /* SIGTERM of the leader */
+    uint32_t resign; /* SIGTERM, usually of the leader */
     /* The next message of some type triggers a fault: its reader or sender
      * ends, or their link, or all links of the reader. */
     uint32_t trap;

@@ -153,6 +153,14 @@ struct server {
     bool fed; /* an observer that followers feed */
     struct sim_traffic sent;
     bool up, paused, accepting, serving, dying, wake_scheduled, fatal;
+    /* The phase of a server that is dying, and the time limit of that phase. */
+    enum {
+        SHUTDOWN_SIGNALED,
+        SHUTDOWN_DRAINING,
+        SHUTDOWN_RESIGNING,
+        SHUTDOWN_DISCONNECTED,
+    } shutdown;
+    uint64_t shutdown_due_us;
     uint64_t incarnation;
     uint32_t version; /* highest protocol version of this process */
     struct replica *replica;
@@ -357,7 +365,10 @@ void server_pause(struct sim *sim, struct server *server, uint64_t for_us);
 void server_event(struct sim *sim, const struct event *event);
 void server_input(struct sim *sim, struct server *server,
                   struct replica_input *input);
-void server_resign(struct sim *sim, struct server *server);
+/* Send SIGTERM to a server, and continue its shutdown if a phase has ended
+ * (shutdown.c). */
+void shutdown_begin(struct sim *sim, struct server *server);
+void shutdown_advance(struct sim *sim, struct server *server);
 int64_t server_wall_ms(const struct sim *sim, const struct server *server);
 /* Makes the leader propose a membership without validation, for scenarios. */
 void server_change(struct sim *sim, struct server *server,
