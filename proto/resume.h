@@ -17,8 +17,8 @@
  * A result carries the xid of its write. A client must therefore number its
  * requests with increasing positive xids across all of its connections, and
  * must ignore the results of writes for which it no longer waits. A process
- * that takes over a session must not send a write before it knows its position,
- * because the results of the previous process may have the same xids. */
+ * that takes over a session must start at a random xid, because it can also
+ * receive the results of the previous process. */
 #ifndef CORRAL_PROTO_RESUME_H
 #define CORRAL_PROTO_RESUME_H
 
