@@ -85,6 +85,8 @@ void resume_begin(struct clients *clients, struct client *client)
         continue_without_extension(client);
         watches_restore(clients, client);
     } else if (client->keeper.eligible) { /* The session is new. */
+        /* Any saved watches belonged to a read-only session. */
+        watches_clear(&client->watches);
         resume->phase = PHASE_OPENING;
         resume_request_encode(&(struct resume_request){0}, &clients->out);
     } else {
