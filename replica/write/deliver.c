@@ -30,6 +30,7 @@ static void release_delivery(struct replica *r)
     blob_unref(r->delivery.audit.kept);
     r->delivery.audit.kept = NULL;
     write_timing_clear(r);
+    arena_reset(r->delivery.arena);
     r->delivery.active = false;
 }
 
@@ -46,7 +47,6 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     set_applying_zxid(r, zxid);
     CHECK(!d->active);
     CHECK(zxid > r->zxid_delivered);
-    arena_reset(r->delivery.arena);
     d->active = true;
     d->reads_done = false;
     d->waits_for_job = false;
