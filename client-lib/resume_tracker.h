@@ -18,7 +18,9 @@ struct resume_tracker {
     /* True if the watches have missed no event before `position`, so that a
      * replay of events makes sense. The client must clear this flag when it
      * continues on a connection without such a replay, including one to a
-     * server that lacks the extension. */
+     * server that lacks the extension. It must also clear the flag if it has
+     * credentials that the previous connection did not confirm, because a
+     * subtree ACL may have withheld events from that connection. */
     bool position_is_valid;
     /* No unanswered write was applied at or before this zxid. */
     zxid_t settled;

@@ -91,6 +91,7 @@ static void on_credentials_changed(struct replica *r, struct conn *conn)
     r->conns.held -= conn->auth_bytes;
     conn->auth_bytes = auth_list_bytes(&conn->auth);
     r->conns.held += conn->auth_bytes;
+    missed_events_on_credentials(r, conn);
 }
 
 /* Sends a reply with zxid 0 in its header, because clients record any positive

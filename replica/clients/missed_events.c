@@ -241,6 +241,10 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
                                        .which = which,
                                        .zxid_seen = zxid_seen},
                          path);
+        /* The previous server may have withheld the event before zxid_seen. */
+        if (conn->replay != NULL) {
+            missed_events_withhold(r, conn, ZK_EVENT_DATA_CHANGED, path, false);
+        }
         return;
     }
     if (resume_restore_watch(r, conn, kind, path)) {
@@ -318,21 +322,31 @@ static void move_to_end(struct map *by_conn, struct backlog *backlog)
     map_add_number(by_conn, &backlog->link, id);
 }
 
-static bool must_reconnect(struct replica *r, const struct backlog *backlog,
-                           const struct conn *conn)
+/* Reports what a client that tracks its position has missed. Returns false if
+ * may_pause is set and the budget is exhausted first. */
+static bool announce(struct replica *r, struct backlog *backlog,
+                     struct conn *conn, bool may_pause)
 {
-    LIST_EACH (&backlog->notes, at, after) {
-        const struct note *note = LIST_ENTRY(at, struct note, link);
-
-        budget_charge(&r->budget, 1);
-        if (note->action != RECONNECT) {
-            break;
-        }
-        if (fence_permits(r, conn, note->path, ZK_PERM_READ)) {
-            return true;
-        }
+    if (conn == NULL || !conn->resumable) {
+        return true;
     }
-    return false;
+    if (!process_backlog(r, backlog, conn, may_pause)) {
+        return false;
+    }
+    if (backlog->reconnect) {
+        resume_notify(r, conn, RESUME_GAP);
+    }
+    return true;
+}
+
+void missed_events_on_credentials(struct replica *r, struct conn *conn)
+{
+    struct backlog *backlog =
+        backlog_from_link(map_find_number(&r->missed.by_conn, conn_id(conn)));
+
+    if (backlog != NULL && !tree_is_busy(r) && r->job.type == JOB_NONE) {
+        (void)announce(r, backlog, conn, false);
+    }
 }
 
 bool missed_events_announce_gaps(struct replica *r)
@@ -348,14 +362,10 @@ bool missed_events_announce_gaps(struct replica *r)
             backlog_from_link(map_first(&missed->by_conn));
         struct conn *conn = conn_find(r, backlog->link.key.number);
 
-        if (budget_exhausted(&r->budget)) {
+        if (budget_exhausted(&r->budget) || !announce(r, backlog, conn, true)) {
             return false;
         }
         budget_charge(&r->budget, 1);
-        if (conn != NULL && conn->resumable &&
-            must_reconnect(r, backlog, conn)) {
-            resume_notify(r, conn, RESUME_GAP);
-        }
         move_to_end(&missed->by_conn, backlog);
     }
     return true;

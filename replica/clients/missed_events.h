@@ -53,11 +53,14 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
  * function before each read, because an old event would otherwise trigger the
  * watch that the read sets. */
 void missed_events_send_before_read(struct replica *r, struct conn *conn);
-/* Sends RESUME_GAP to the clients that regain access through the transaction
- * that has just been applied. The notice must precede every packet with that
- * zxid, or else the client could resume on a server that knows of no gap.
- * Returns false if the budget is exhausted first. */
+/* Sends the stored events or RESUME_GAP to the clients that track their
+ * positions and regain access through the transaction that has just been
+ * applied. These packets must precede every packet with that zxid, or else the
+ * client could resume on a server that knows of no gap. Returns false if the
+ * budget is exhausted first. */
 bool missed_events_announce_gaps(struct replica *r);
+/* Does the same for one connection that has added credentials. */
+void missed_events_on_credentials(struct replica *r, struct conn *conn);
 /* Notifies the connections that have regained access. If one of them must be
  * closed, stops and returns that connection for the caller to close. Otherwise,
  * returns NULL. */

@@ -530,6 +530,43 @@ Test(replica_resume, a_gap_is_reported_when_the_client_regains_access)
     }
 }
 
+/* Makes a subtree ACL withhold the event of a one-shot watch. */
+static void withhold_event(void)
+{
+    serve_with_fence();
+    lift_fence();
+    send_resume((struct resume_request){0});
+    rig_ask(rig, client, request_watch(ZK_OP_EXISTS, "/shop/a", true));
+    make_with_acl(SHOP_FENCE, &only_bob);
+    make("/shop/a");
+    mark_position();
+}
+
+Test(replica_resume, a_withheld_event_precedes_the_zxid_that_grants_access)
+{
+    withhold_event();
+    lift_fence();
+    rig_ask(rig, client, request_plain(ZK_OP_PING));
+    rig_expect(client, "created /shop/a\nping +1\n");
+}
+
+Test(replica_resume, a_withheld_event_precedes_the_reply_to_credentials)
+{
+    withhold_event();
+    rig_ask(rig, client, request_auth("digest", "bob:secret"));
+    rig_expect(client, "created /shop/a\nok\n");
+}
+
+Test(replica_resume, an_event_that_another_connection_withheld_is_a_gap)
+{
+    withhold_event();
+    resume(RESUME_EVENTS);
+    restore("/shop", NULL);
+    replay();
+    lift_fence();
+    rig_expect(client, "accepted\nok\ndone +0\ngap +0\n");
+}
+
 Test(replica_resume, watches_may_overlap_a_limited_number_of_denied_subtrees)
 {
     char path[64];
