@@ -196,8 +196,9 @@ struct conn {
     bool position_is_partial;
     uint8_t resume_requests; /* The number of resume requests received. */
     /* The number of leaders to which earlier connections may have sent the
-     * first writes of this connection. */
+     * writes that arrive before resends_end_ms. */
     uint8_t earlier_attempts;
+    int64_t resends_end_ms;
 };
 
 static inline uint64_t conn_id(const struct conn *conn)

@@ -213,10 +213,6 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
     if (conn == NULL) {
         return;
     }
-    /* The inbox may hold more of the requests that the client has resent. */
-    if (list_empty(&conn->inbox)) {
-        conn->earlier_attempts = 0;
-    }
     if (conn->redaction != NULL) {
         save_redaction_result(r, conn, reply);
         return;

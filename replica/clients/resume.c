@@ -12,6 +12,8 @@
  * a short buffer. With many such clients, each gets fewer updates. */
 #define POSITIONS_INTERVAL_MS 200
 #define POSITIONS_AT_ONCE 200
+/* A client resends its requests within this time after a replay. */
+#define RESENDS_MS 1000
 /* The number of records or events that are skipped for one unit of budget. */
 #define SKIPS_PER_UNIT 16
 /* The most unreadable subtrees that the watches of one replay may overlap. */
@@ -385,6 +387,7 @@ static void finish_replay(struct replica *r, struct conn *conn,
                                  .op = ZK_OP_REPLAY,
                                  .zxid = r->zxid_delivered};
 
+    conn->resends_end_ms = r->now_ms + RESENDS_MS;
     resume_free_replay(conn);
     watch_suspend_conn(r->watches, conn_id(conn), false);
     replies_send_in_order(r, conn, &reply, frame->received_ms);

@@ -77,9 +77,11 @@ static struct blob *register_pending_request(
                                      .bytes = (uint32_t)frame->bytes.len,
                                      .auth_count = (uint32_t)conn->auth.count,
                                      .op = frame->op->op,
-                                     .kind = kind,
-                                     .resends = conn->earlier_attempts};
+                                     .kind = kind};
 
+    if (frame->received_ms < conn->resends_end_ms) {
+        wait.resends = conn->earlier_attempts;
+    }
     /* A forwarded write carries a copy of the connection's credentials. The
      * leader counts them too, because it forwards the write after a leader
      * change. */

@@ -683,15 +683,14 @@ Test(replica_resume, a_position_follows_the_last_event)
     rig_expect(client, "changed / #0 +1\nposition +1\n");
 }
 
-/* Resumes on a follower, and sends a write that `attempts` leaders have had. */
-static void resend_write(int32_t attempts)
+/* Resumes on a follower, with requests that `attempts` leaders have had. */
+static void resume_after(int32_t attempts)
 {
     follow();
     send_resume(
         (struct resume_request){.flags = RESUME_RESTORE, .attempts = attempts});
     replay();
     mark_position();
-    rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
 }
 
 static void fail_over(uint64_t leader)
@@ -705,7 +704,8 @@ static void fail_over(uint64_t leader)
 
 Test(replica_resume, earlier_connections_count_toward_the_limit_of_leaders)
 {
-    resend_write(1);
+    resume_after(1);
+    rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
     fail_over(1);
     rig_expect(client, "leader lost +0\n");
     cr_assert_not(client->closed);
@@ -716,12 +716,9 @@ Test(replica_resume, earlier_connections_count_toward_the_limit_of_leaders)
 
 Test(replica_resume, new_writes_do_not_inherit_the_earlier_attempts)
 {
-    struct txn txn;
-
-    resend_write(2);
-    txn = peers_create(&peers, "/a");
-    peers_deliver(&peers, &txn);
-    rig_send(rig, client, request_create("/b", "", ZK_PERSISTENT));
+    resume_after(2);
+    peers_pass(&peers, 1000);
+    rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
     fail_over(1);
     fail_over(2);
     cr_assert_not(client->closed);
