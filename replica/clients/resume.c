@@ -42,11 +42,13 @@ struct replay {
 void resume_init(struct replica *r)
 {
     ring_init(&r->resume.watchers, sizeof(uint64_t));
+    ring_init(&r->resume.recipients, sizeof(uint64_t));
 }
 
 void resume_deinit(struct replica *r)
 {
     ring_deinit(&r->resume.watchers);
+    ring_deinit(&r->resume.recipients);
 }
 
 void resume_free_replay(struct conn *conn)
@@ -87,6 +89,36 @@ void resume_on_persistent_watch(struct replica *r, struct conn *conn)
         conn->receives_positions = true;
         *(uint64_t *)ring_push(&r->resume.watchers) = conn_id(conn);
     }
+}
+
+void resume_on_first_event(struct replica *r, struct conn *conn)
+{
+    if (r->delivery.result.unordered && conn->receives_positions &&
+        conn_tracks_position(conn)) {
+        *(uint64_t *)ring_push(&r->resume.recipients) = conn_id(conn);
+    }
+}
+
+bool resume_end_events(struct replica *r)
+{
+    struct ring *recipients = &r->resume.recipients;
+
+    for (; recipients->count > 0; ring_pop(recipients)) {
+        struct conn *conn = conn_find(r, *(uint64_t *)ring_at(recipients, 0));
+
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
+        budget_charge(&r->budget, COST_EVENT);
+        if (conn != NULL) {
+            conn->position_is_partial = false;
+            buf_clear(&r->scratch);
+            resume_notice_encode(RESUME_POSITION, r->delivery.zxid,
+                                 &r->scratch);
+            packet_send_copy(r, conn, buf_bytes(&r->scratch));
+        }
+    }
+    return true;
 }
 
 void resume_tick(struct replica *r)

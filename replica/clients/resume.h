@@ -35,6 +35,9 @@ struct resume {
      * their next notices. */
     struct ring watchers;
     int64_t positions_due_ms;
+    /* The IDs of those connections that have received events of the current
+     * transaction, if that transaction is unordered. */
+    struct ring recipients;
     zxid_t zxid_fences; /* No subtree ACL has changed after this zxid. */
     uint64_t marks[RESUME_MARKS_COUNT];
 };
@@ -52,6 +55,13 @@ bool resume_restore_watch(struct replica *r, struct conn *conn,
                           enum watch_kind kind, struct slice path);
 /* Reports that the connection has added a persistent watch. */
 void resume_on_persistent_watch(struct replica *r, struct conn *conn);
+/* Reports that the connection is about to receive its first event of the
+ * current transaction. */
+void resume_on_first_event(struct replica *r, struct conn *conn);
+/* Sends RESUME_POSITION after the events of an unordered transaction, because
+ * no server can continue within such a transaction. Returns false if the budget
+ * is exhausted first. */
+bool resume_end_events(struct replica *r);
 /* Handles a replay request, which may take many steps. */
 enum frame_outcome resume_replay(struct replica *r, struct conn *conn,
                                  const struct client_frame *frame);

@@ -139,6 +139,7 @@ static bool send_event_to_watchers(struct replica *r,
              * and conn_awaits_events() holds back the replies. */
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;
+                resume_on_first_event(r, conn);
             }
             if (!conn_tracks_position(conn)) {
                 packet_send(r, conn, slice_make(packet, size));
@@ -414,7 +415,8 @@ static bool advance_delivery(struct replica *r)
         !audit_continue_logging_multi(r, &d->audit)) {
         return false;
     }
-    if (!missed_events_announce_gaps(r) || !send_watch_events(r)) {
+    if (!missed_events_announce_gaps(r) || !send_watch_events(r) ||
+        !resume_end_events(r)) {
         return false;
     }
     complete_delivery(r);

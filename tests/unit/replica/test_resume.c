@@ -683,6 +683,19 @@ Test(replica_resume, a_position_follows_the_last_event)
     rig_expect(client, "changed / #0 +1\nposition +1\n");
 }
 
+Test(replica_resume, a_position_follows_an_unordered_transaction_at_once)
+{
+    const struct client_request ops[] = {
+        request_create("/b", "", ZK_EPHEMERAL),
+        request_create("/a", "", ZK_EPHEMERAL)};
+
+    serve();
+    rig_ask(rig, other, request_multi(ZK_OP_MULTI, ops, 2));
+    watch_everything();
+    rig_ask(rig, other, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_expect(client, "deleted /b #0 +1\ndeleted /a #2 +1\nposition +1\n");
+}
+
 /* Resumes on a follower, with requests that `attempts` leaders have had. */
 static void resume_after(int32_t attempts)
 {
