@@ -390,11 +390,13 @@ static void open_wake(struct clients *clients, struct client *client)
         client_hang_up(clients, client);
         return;
     }
+    buf_clear(&clients->out);
     if (resume_blocks_work(client)) {
+        resume_continue(clients, client);
+        client_say(clients, client);
         client_later(clients, client, SILENT_FIRST_US);
         return;
     }
-    buf_clear(&clients->out);
     if (client->read_only) {
         if (clients->winding || client_draw(client, 20)) {
             client_hang_up(clients, client);

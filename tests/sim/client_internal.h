@@ -174,7 +174,8 @@ enum resume_phase {
 struct resumption {
     bool enabled;
     enum resume_phase phase;
-    bool exact; /* The last request had the flag RESUME_EXACT_EVENTS. */
+    bool exact;         /* The last request had the flag RESUME_EXACT_EVENTS. */
+    bool replay_is_due; /* The replay request has not been sent yet. */
     struct resume_tracker tracker;
     /* The unanswered requests of earlier connections, oldest first. */
     struct ask held[ASKS_MAX];
@@ -396,6 +397,8 @@ void holder_check_expiry(struct clients *clients, const struct client *client,
 /* Sends the resume request on a new connection, or restores the watches of a
  * client that does not use the extension. */
 void resume_begin(struct clients *clients, struct client *client);
+/* Sends the replay request if the client has postponed it. */
+void resume_continue(struct clients *clients, struct client *client);
 /* Holds the unanswered requests of an open connection that has ended. */
 void resume_on_disconnect(struct client *client);
 /* Forgets the requests and the position when the session or process ends. */

@@ -95,6 +95,18 @@ void resume_begin(struct clients *clients, struct client *client)
     }
 }
 
+void resume_continue(struct clients *clients, struct client *client)
+{
+    if (client->resume.phase == PHASE_REPLAYING &&
+        client->resume.replay_is_due) {
+        client->resume.replay_is_due = false;
+        (void)send_begin(client);
+        (void)send_request(
+            clients, client,
+            &(struct client_request){.xid = ZK_XID_REPLAY, .op = ZK_OP_REPLAY});
+    }
+}
+
 /* ---- Packets from the server */
 
 static void on_accepted(struct clients *clients, struct client *client)
@@ -104,11 +116,12 @@ static void on_accepted(struct clients *clients, struct client *client)
         return;
     }
     client->resume.phase = PHASE_REPLAYING;
+    client->resume.replay_is_due = true;
     watches_restore(clients, client);
-    (void)send_begin(client);
-    (void)send_request(
-        clients, client,
-        &(struct client_request){.xid = ZK_XID_REPLAY, .op = ZK_OP_REPLAY});
+    /* Otherwise, transactions are applied while the watches are suspended. */
+    if (client_draw(client, 2)) {
+        resume_continue(clients, client);
+    }
 }
 
 /* Tries another server, or asks this server for less. */

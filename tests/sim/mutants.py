@@ -41,6 +41,7 @@ BY_TESTS = {
     105: ('unit-replica', 'replica_keeper_versions/*'),
     107: ('unit-replica', 'replica_session_confirmation/*'),
     113: ('unit-replica', 'replica_resume/*'),
+    114: ('unit-replica', 'replica_drain/*'),
     81: ('unit-replica', 'replica_author/*'),
     86: ('unit-history', 'history_access/*'),
     **dict.fromkeys((71, 76, 77, 78, 92, 93),
