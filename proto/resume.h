@@ -25,7 +25,8 @@
 #include "proto/client.h"
 
 /* The number of leaders that may receive one request. Without a limit, a
- * request that triggers a crash would terminate every new leader. */
+ * request that triggers a crash would terminate every new leader. A leader is
+ * not counted if its RESUME_LEADER_LOST is lost with the connection. */
 #define RESUME_ATTEMPTS_MAX 3
 
 #define RESUME_ALL_EVENTS INT32_MAX

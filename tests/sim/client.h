@@ -29,9 +29,9 @@ void clients_listen(struct clients *clients, clients_listener *listener,
 /* Tells the listener, if there is one, about a request of another client. */
 void clients_report_author(struct clients *clients, uint64_t session_id,
                            int32_t xid, struct slice who);
-/* Records that a leader has received a client's write from a learner. */
-void clients_note_forwarded(struct clients *clients, uint64_t session_id,
-                            struct slice frame);
+/* Records that a server has forwarded its client's write to a leader. */
+void clients_note_forwarded(struct clients *clients, unsigned server,
+                            uint64_t session_id, struct slice frame);
 /* Allows the servers to reject writes that add data from now on. */
 void clients_note_low_disk(struct clients *clients);
 /* Allows the servers, from now on, to withhold and reject the writes that a

@@ -45,6 +45,7 @@ struct ask {
     struct slice frame;
     struct resume_stamp stamp;
     unsigned leaders;
+    unsigned announced; /* The earlier leaders of which the client knows. */
     /* Committed may belong to another request with the same xid. */
     bool doubtful;
     bool by_hand, last; /* last: the final write of a run */

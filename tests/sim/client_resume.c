@@ -41,6 +41,8 @@ void resume_on_disconnect(struct client *client)
         if (extended && client->session_id != 0 && ask->request.xid > 0 &&
             resume_can_repeat(ask->request.op) &&
             ask->request.op != ZK_OP_CLOSE_SESSION) {
+            /* The client cannot count a leader whose notice was lost. */
+            ask->leaders = (unsigned)min_size(ask->leaders, ask->announced + 1);
             move_ask(&resume->held[resume->held_count++], ask);
         }
     }
@@ -208,6 +210,10 @@ static void on_notice(struct clients *clients, struct client *client,
         on_refused(clients, client, notice);
     } else if (notice == RESUME_DRAINED) {
         on_drained(clients, client);
+    } else if (notice == RESUME_LEADER_LOST) {
+        for (uint32_t i = 0; i < client->asks_count; i++) {
+            ask_at(client, i)->announced++;
+        }
     }
 }
 
@@ -338,30 +344,24 @@ void resume_maybe_break(struct clients *clients, struct client *client,
 
 /* ---- The limit on leaders */
 
-static void count_leader(struct clients *clients, const struct client *client,
-                         struct ask *ask, struct slice frame)
-{
-    if (slice_equal(ask->frame, frame) &&
-        ++ask->leaders > RESUME_ATTEMPTS_MAX) {
-        replies_fail(clients, client, ask, 0,
-                     "Attempts: too many leaders have received the request");
-    }
-}
-
-void clients_note_forwarded(struct clients *clients, uint64_t session_id,
-                            struct slice frame)
+void clients_note_forwarded(struct clients *clients, unsigned server,
+                            uint64_t session_id, struct slice frame)
 {
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
-        if (client->session_id != session_id || !client->resume.enabled) {
+        if (client->session_id != session_id || client->server != server ||
+            !client->resume.tracker.accepted) {
             continue;
         }
         for (uint32_t k = 0; k < client->asks_count; k++) {
-            count_leader(clients, client, ask_at(client, k), frame);
-        }
-        for (uint32_t k = 0; k < client->resume.held_count; k++) {
-            count_leader(clients, client, &client->resume.held[k], frame);
+            struct ask *ask = ask_at(client, k);
+
+            if (slice_equal(ask->frame, frame) &&
+                ++ask->leaders > RESUME_ATTEMPTS_MAX) {
+                replies_fail(clients, client, ask, 0,
+                             "Attempts: sent to too many leaders");
+            }
         }
     }
 }

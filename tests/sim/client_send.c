@@ -98,7 +98,7 @@ void send_again(struct clients *clients, struct client *client)
 
     ask->frame = earlier.frame;
     ask->stamp = earlier.stamp;
-    ask->leaders = earlier.leaders;
+    ask->leaders = ask->announced = earlier.leaders;
     ask->malformed = earlier.malformed;
     bytes_store32(buf_extend(&clients->out, sizeof(int32_t)),
                   (uint32_t)ask->frame.len);

@@ -207,6 +207,11 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             if (!e->feeds && e->message.observer != 0) {
                 sim_count(sim, "messages of observers through followers");
             }
+            if (e->message.type == PEER_REQUEST && e->message.observer == 0) {
+                clients_note_forwarded(sim->clients, server->id,
+                                       e->message.request.session_id,
+                                       blob_bytes(e->message.payloads[0]));
+            }
             damage_on_message(sim, server, &e->message);
             checker_sent(sim->checker, server->id, e);
             sim_peer_send_effect(sim, server, e, index);
@@ -349,11 +354,6 @@ static void stepped(struct sim *sim, struct server *server,
 
     checker_step(sim->checker, server->id, server->replica, input,
                  count == 0 ? NULL : server->effects.items + from, count);
-    if (input->type == REPLICA_PEER_MESSAGE &&
-        input->message->type == PEER_REQUEST && server->replica->role.leading) {
-        clients_note_forwarded(sim->clients, input->message->request.session_id,
-                               blob_bytes(input->message->payloads[0]));
-    }
     trace_role(sim, server);
     look_ahead(sim, server, from);
     wake_when_due(sim, server);
