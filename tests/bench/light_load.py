@@ -3,6 +3,7 @@
 
     light_load.py [--apache] [--against OLD_CORRALD]
     light_load.py --only set-1000 --rounds 3 --seconds 1 --against OLD_CORRALD
+    light_load.py --floor [--against OLD_CORRALD]
     light_load.py --calls
 
 The CPU time is the total of all servers per operation. Each round measures
@@ -10,12 +11,16 @@ every ensemble, and the order changes every round. The figures and the ratios
 are medians of the rounds. With --against, the script exits with status 1 if a
 target is missed.
 
+With --floor, one client sends 1,000 writes per second to the leader, and each
+round also runs floor.c, the cheapest possible implementation of that work.
+
 With --calls, the script instead counts the system calls of each server per
 operation. This uses perf, and needs root or kernel.perf_event_paranoid=-1."""
 
 import argparse
 import contextlib
 import json
+import operator
 import os
 import re
 import subprocess
@@ -23,11 +28,13 @@ import sys
 from typing import Dict, List, NamedTuple, Tuple
 
 import rig
+import services
 from benchlib import (BAAB, Options, Table, bench_command, compare, cpu_us,
                       p50_us, p99_us, times)
 from harness.ensemble import Ensemble
 
 WARMUP_S = 0.3
+FLOOR_RATE = 1000
 FIGURES = {'CPU us': cpu_us, 'p50 us': p50_us, 'p99 us': p99_us}
 
 
@@ -95,6 +102,27 @@ def print_figures(ensembles: Dict[str, Ensemble], names: List[str],
     return verdict.status()
 
 
+def print_floor_ratios(ensembles: Dict[str, Ensemble],
+                       args: argparse.Namespace) -> int:
+    def run(side: str, _: int) -> Dict[str, float]:
+        if side == 'floor':
+            return services.measure_floor(FLOOR_RATE, args.seconds)
+        e = ensembles[side]
+        report = rig.bench([e.leader()], 'set -c 1 -r %d' % FLOOR_RATE,
+                           e.servers, args.seconds, WARMUP_S)
+        return {'cpu_us': cpu_us(report), 'p50_us': p50_us(report),
+                'p99_us': p99_us(report)}
+
+    results = compare(['floor', *ensembles], run, args.rounds, BAAB)
+    table = Table('figure', *results,
+                  *(name + ' / floor' for name in ensembles))
+    for name in 'cpu_us', 'p50_us', 'p99_us':
+        values = results.map(operator.itemgetter(name))
+        table.row(name, *values.medians(),
+                  *(times(values.ratio('floor', side)) for side in ensembles))
+    return 0
+
+
 def count(e: Ensemble, work: Work, seconds: float) -> Dict[str, List[float]]:
     """Maps each system call to its count per operation on each server."""
     owner = {int(thread): column for column, m in enumerate(e.servers)
@@ -140,6 +168,7 @@ def main() -> int:
     parser = Options(__doc__, against=None, rounds=5, seconds=3.0, warm=10.0)
     parser.add('only', '', 'a comma-separated subset of ' + ', '.join(WORKS))
     parser.add('apache', False, 'also measure Apache ZooKeeper')
+    parser.add('floor', False, 'compare with floor.c')
     parser.add('calls', False, 'count system calls')
     args = parser.parse_args()
     names = args.only.split(',') if args.only else list(WORKS)
@@ -147,6 +176,8 @@ def main() -> int:
         parser.error('--only accepts ' + ', '.join(WORKS))
     with contextlib.ExitStack() as stack:
         ensembles = start(stack, args)
+        if args.floor:
+            return print_floor_ratios(ensembles, args)
         status = (print_calls if args.calls else print_figures)(
             ensembles, names, args)
     return status
