@@ -6,6 +6,7 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -90,9 +91,12 @@ bool peer_user_lookup(int fd, uid_t *user)
                                                        : EPROTO;
         return false;
     }
-    /* Some kernels report root as the owner of a socket that has been
-     * closed. */
-    if (reply.body.socket.idiag_inode == 0) {
+    /* Some kernels report root as the owner of a socket that has been closed.
+     * If the peer is on another machine, the kernel falls back to a local
+     * listener that happens to have the peer's port. */
+    if (reply.body.socket.idiag_inode == 0 ||
+        reply.body.socket.idiag_state == TCP_LISTEN ||
+        reply.body.socket.id.idiag_dport != request.socket.id.idiag_dport) {
         errno = ENOENT;
         return false;
     }

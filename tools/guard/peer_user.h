@@ -8,7 +8,7 @@
 
 /* Stores the owner of the socket at the other end of fd in *user. Returns false
  * with errno set if the owner is unknown. ENOENT means that the peer has
- * already closed its socket. */
+ * already closed its socket, or is on another machine. */
 bool peer_user_lookup(int fd, uid_t *user);
 
 #endif
