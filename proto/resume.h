@@ -80,8 +80,8 @@ enum resume_notice {
      * requests that it has not answered. */
     RESUME_DRAINED,
     /* The server is about to close the connection because the client's watches
-     * have missed events, or because another connection has resumed the
-     * session. The application must see the disconnection. */
+     * have missed events, or because the session has ended or belongs to
+     * another connection. The application must see the disconnection. */
     RESUME_GAP,
 };
 

@@ -321,6 +321,7 @@ static void close_session(struct replica *r, const struct txn *txn)
         conn->state = CONN_CLOSING;
         reply_to_client(r, txn);
     } else {
+        resume_notify(r, conn, RESUME_GAP);
         conn_close(r, conn, "session expired");
     }
 }
