@@ -22,6 +22,7 @@ BUILT_SOURCES =
 CLEANFILES =
 MOSTLYCLEANFILES =
 EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
+	contrib/docker/sidecar.yaml \
 	contrib/grafana/corral.json contrib/kubernetes/corral-pod \
 	contrib/kubernetes/corral.yaml contrib/kubernetes/chart \
 	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \

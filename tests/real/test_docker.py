@@ -12,13 +12,16 @@ import glob
 import os
 import re
 import shutil
+import sys
 import tempfile
 import time
 from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import docker_compose  # This import makes the modules below available.
+import yaml  # type: ignore
 from harness import apache_server, certificates, named_tests
 from harness.checks import wait_for
+from harness.guard_support import HOLDER, Program
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
@@ -101,6 +104,32 @@ def test_bundled_compose_file_keeps_data_across_restarts() -> None:
         run('curl', '--fail', 'http://localhost:8080/readyz')
     finally:
         run(*compose, 'down', '--volumes')
+
+
+def test_the_sidecar_example_hides_restarts_from_kazoo() -> None:
+    with open(os.path.join(SOURCE, 'contrib/docker/sidecar.yaml')) as file:
+        services = yaml.safe_load(file)['services']
+    with open(os.path.join(SOURCE, 'compose.yaml')) as file:
+        services.update(yaml.safe_load(file)['services'])
+    with Project(services) as project:
+        project.compose('up', '--detach')
+        proxy, app, *servers = project.servers
+        for service in *servers, proxy:
+            service.wait_healthy()
+        wait_for(lambda: app.inspect()['State']['Health']['Status'] ==
+                 'healthy', 'the application', 120)
+        network = '--net=/proc/%d/ns/net' % proxy.inspect()['State']['Pid']
+        with Program('nsenter', network, sys.executable, HOLDER, '/held',
+                     env={'CORRAL_SERVERS': '127.0.0.1:2181'}) as kazoo:
+            kazoo.held()
+            for server in servers:
+                server.stop()
+                server.up().wait_healthy()
+                kazoo.ask()
+            kazoo.process.kill()
+            # kazoo logs every disconnection.
+            assert kazoo.errors() == ''
+        assert proxy.stop() == 0
 
 
 # ---- volumes ----
