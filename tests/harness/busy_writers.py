@@ -245,7 +245,8 @@ class Load:
         for client in self.clients:
             client.wait_idle()
 
-    def check_data(self, root: str) -> None:
+    def check_data(self, root: str, exact: bool = False) -> None:
+        """If exact is set, no failed request may have been applied."""
         with self.session() as conn:
             for connection in self.connections:
                 for stream, replies in connection.streams.items():
@@ -261,5 +262,8 @@ class Load:
         outcomes = collections.Counter(
             (number % PERIOD, reply.code) for replies in streams
             for number, reply in replies.items())
-        check_contended(outcomes, root_stat['cversion'] - len(streams))
+        certain = collections.Counter({
+            key: count for key, count in outcomes.items() if key[1] == 0})
+        check_contended(certain if exact else outcomes,
+                        root_stat['cversion'] - len(streams))
         self.outcomes.update(outcomes)

@@ -42,8 +42,8 @@ class Latches(LineProcess):
 
 
 def count_overtaken(name: str, replies: Replies) -> int:
-    """Returns the number of failed requests. Only a read or a write that may be
-    rejected can fail, and only if a later request succeeded."""
+    """Returns the number of failed requests. Only a read or a write that may
+    be rejected can fail, and only if a later request succeeded."""
     may_fail = {READ, CREATE, SET, DELETE} | (
         {SYNC} if name.startswith('node') else set())
     failed = [number for number, reply in replies.items()
@@ -75,7 +75,7 @@ class Campaign(Load):
             equal(server.stop(), 0)
         self.wait_for_progress([self.proxy])
         self.stop_load()
-        self.check_data(root)
+        self.check_data(root, exact=True)
         failures = sum(count_overtaken(name, replies) for c in self.connections
                        for name, replies in c.streams.items())
         assert crash or failures == 0, 'requests failed after a restart'

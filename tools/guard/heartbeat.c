@@ -6,10 +6,11 @@ static int64_t later(int64_t a_ms, int64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-int64_t heartbeat_stale_ms(const struct heartbeat *heartbeat)
+/* Returns the time from which activity triggers a confirmation. */
+static int64_t heartbeat_stale_ms(const struct heartbeat *heartbeat)
 {
     return later(heartbeat->alive_ms, heartbeat->liveness.asked_ms) +
-           heartbeat->timeout_ms / 12;
+           heartbeat->guaranteed_ms / 12;
 }
 
 int64_t heartbeat_unresponsive_ms(const struct heartbeat *heartbeat)
@@ -20,12 +21,31 @@ int64_t heartbeat_unresponsive_ms(const struct heartbeat *heartbeat)
     }
     /* Leaving sooner would not give the server all the time that is safe,
      * because a move may take only a quarter of the timeout. */
-    return later(heartbeat_lost_ms(heartbeat) - heartbeat->timeout_ms / 4,
+    return later(heartbeat_lost_ms(heartbeat) - heartbeat->guaranteed_ms / 4,
                  heartbeat_stale_ms(heartbeat));
 }
 
-void heartbeat_on_activity(struct heartbeat *heartbeat, int64_t now_ms)
+int64_t heartbeat_assumed_activity_ms(const struct heartbeat *heartbeat,
+                                      bool is_blocked)
 {
+    int64_t stale_ms = heartbeat_stale_ms(heartbeat);
+    int64_t ping_ms = heartbeat->packet_ms + heartbeat->timeout_ms / 3;
+    bool pings_rarely = heartbeat->guaranteed_ms < heartbeat->timeout_ms;
+
+    if (heartbeat->wanted) {
+        return INT64_MAX;
+    }
+    if (is_blocked || (pings_rarely && stale_ms <= ping_ms)) {
+        return stale_ms;
+    }
+    /* kazoo postpones its ping whenever it receives an event. */
+    return heartbeat->sent_event && stale_ms <= ping_ms ? ping_ms : INT64_MAX;
+}
+
+void heartbeat_on_packet(struct heartbeat *heartbeat, int64_t now_ms)
+{
+    heartbeat->packet_ms = now_ms;
+    heartbeat->sent_event = false;
     heartbeat->wanted |= now_ms >= heartbeat_stale_ms(heartbeat);
 }
 
@@ -51,11 +71,8 @@ uint64_t heartbeat_on_reply(struct heartbeat *heartbeat,
 {
     struct liveness *liveness = &heartbeat->liveness;
     bool was_outstanding = liveness->phase != LIVENESS_IDLE;
-    /* Ignore a shorter guaranteed timeout, because the application would still
-     * send its pings at the interval that the handshake implied. */
-    int guaranteed_ms = heartbeat->timeout_ms;
-    int64_t alive_ms =
-        liveness_on_frame(liveness, header, body, now_ms, &guaranteed_ms);
+    int64_t alive_ms = liveness_on_frame(liveness, header, body, now_ms,
+                                         &heartbeat->guaranteed_ms);
     uint64_t pings = heartbeat->pings_covered;
 
     heartbeat->alive_ms = later(heartbeat->alive_ms, alive_ms);

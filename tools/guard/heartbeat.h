@@ -15,7 +15,9 @@
  * the time that the proxy hides is not added to their read timeouts.
  *
  * A confirmation extends the session, so only the application's activity
- * triggers one. Otherwise, a frozen application would keep its locks. */
+ * triggers one. Otherwise, a frozen application would keep its locks. The
+ * proxy assumes activity for at most T/3 after the application's last packet.
+ */
 #ifndef CORRAL_TOOLS_GUARD_HEARTBEAT_H
 #define CORRAL_TOOLS_GUARD_HEARTBEAT_H
 
@@ -23,9 +25,14 @@
 
 struct heartbeat {
     struct liveness liveness;
-    int timeout_ms;
-    int64_t alive_ms; /* The time C. */
-    bool wanted;      /* A confirmation must be requested. */
+    /* The negotiated timeout, which determines the interval of the
+     * application's pings, and the time T, which is shorter if the session was
+     * created with a shorter timeout. */
+    int timeout_ms, guaranteed_ms;
+    int64_t packet_ms; /* The time of the application's last packet. */
+    bool sent_event;   /* The application has received an event since then. */
+    int64_t alive_ms;  /* The time C. */
+    bool wanted;       /* A confirmation must be requested. */
     /* The numbers of unanswered pings that arrived before and after the
      * outstanding request for a confirmation. */
     uint64_t pings_covered, pings_waiting;
@@ -34,15 +41,18 @@ struct heartbeat {
 /* Returns the time at which the application's connection must be closed. */
 static inline int64_t heartbeat_lost_ms(const struct heartbeat *heartbeat)
 {
-    return liveness_lost_ms(heartbeat->alive_ms, heartbeat->timeout_ms);
+    return liveness_lost_ms(heartbeat->alive_ms, heartbeat->guaranteed_ms);
 }
 
-/* Returns the time from which activity triggers a confirmation. */
-int64_t heartbeat_stale_ms(const struct heartbeat *heartbeat);
+/* Returns when to set `wanted` for an application that has sent nothing, or
+ * INT64_MAX. is_blocked means that the application's packets are not being
+ * read. */
+int64_t heartbeat_assumed_activity_ms(const struct heartbeat *heartbeat,
+                                      bool is_blocked);
 /* Returns the time at which the server counts as unresponsive, or INT64_MAX. */
 int64_t heartbeat_unresponsive_ms(const struct heartbeat *heartbeat);
 
-void heartbeat_on_activity(struct heartbeat *heartbeat, int64_t now_ms);
+void heartbeat_on_packet(struct heartbeat *heartbeat, int64_t now_ms);
 void heartbeat_on_ping(struct heartbeat *heartbeat);
 /* Appends a request for a confirmation to out, if one is wanted and none is
  * outstanding. */

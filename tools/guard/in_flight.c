@@ -34,8 +34,7 @@ void in_flight_deinit(struct in_flight *queue)
  * older than the position from which the next server would replay events. */
 static bool can_repeat(int32_t op)
 {
-    return resume_can_repeat(op) && op != ZK_OP_SET_WATCHES &&
-           op != ZK_OP_SET_WATCHES2;
+    return resume_can_repeat(op) && !is_set_watches(op);
 }
 
 const struct sent_request *in_flight_add(struct in_flight *queue,

@@ -32,6 +32,11 @@ static inline struct slice sent_request_packet(const struct sent_request *sent)
     return slice_make(sent->packet, sent->size);
 }
 
+static inline bool is_set_watches(int32_t op)
+{
+    return op == ZK_OP_SET_WATCHES || op == ZK_OP_SET_WATCHES2;
+}
+
 /* The random number selects the first xid, so that the results of an earlier
  * connection of the same session are not mistaken for results of this one. */
 void in_flight_init(struct in_flight *queue, uint64_t random);

@@ -31,6 +31,8 @@
 #define ANSWER_MS 1000
 /* Time limit for starting to relay. Clients give up sooner than this. */
 #define BEGIN_MS 60000
+/* The minimum time that a server gets to answer the handshake of a client. */
+#define HANDSHAKE_MIN_MS 1500
 #define PAUSE_MS 200 /* delay before trying the next server */
 /* The path for a dummy delete that tests whether the session has moved. The
  * znode does not exist, so nothing changes. The leader rejects a write for a
@@ -179,7 +181,9 @@ static void start_relaying(struct link *link)
 {
     struct buf answer = link->answer, first = link->first;
 
-    (void)event_del(link->timer);
+    if (link->raw) {
+        (void)event_del(link->timer);
+    }
     link->answer = link->first = (struct buf){0};
     set_phase(link, LINK_RELAYING);
     forward(link, buf_bytes(&answer), buf_bytes(&first));
@@ -477,6 +481,20 @@ static void record_session_server(const struct link *link, size_t server)
     }
 }
 
+/* A client divides its timeout among the addresses that it knows. It knows only
+ * the relay, so it would wait for one unresponsive server until its session has
+ * expired. Closing the connection makes the client try the next server. */
+static void limit_handshake(const struct link *link)
+{
+    int64_t count = (int64_t)link->links->servers_count;
+    int64_t share_ms = link->requested_timeout_ms / count;
+
+    if (count > 1) {
+        timer_set(link->timer,
+                  share_ms > HANDSHAKE_MIN_MS ? share_ms : HANDSHAKE_MIN_MS);
+    }
+}
+
 static void on_dial_done(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
@@ -499,6 +517,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
         return;
     }
     if (!link->raw) {
+        limit_handshake(link);
         forwarding_create_mediator(link);
         send_handshake(link);
     }
@@ -553,7 +572,7 @@ static void drop_superseded_links(const struct link *link,
  * or as raw data, and then connects to a server. */
 static void handle_first_client_bytes(struct link *link, struct slice bytes)
 {
-    struct client_connect connect;
+    struct client_connect connect = {0};
     struct slice frame;
     size_t used;
     const char *word;
@@ -581,6 +600,7 @@ static void handle_first_client_bytes(struct link *link, struct slice bytes)
                 drop_superseded_links(link, &connect.request);
                 links_add_resumed_session(link->links, &connect.request);
             }
+            link->requested_timeout_ms = connect.request.timeout;
             inspect_client_frames(link, buf_bytes(&link->first));
             break;
     }
@@ -627,7 +647,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (link->phase == LINK_RELAYING) {
+    if (link->phase == LINK_RELAYING && link->server.frames.count > 0) {
         link->mediator_due_ms = 0;
         forward(link, no_bytes, no_bytes);
     } else if (link->phase == LINK_RESUMING) {

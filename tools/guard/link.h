@@ -46,7 +46,7 @@ struct link {
     uint64_t requested_session;  /* the session that the client wants to resume,
                                     or 0 */
     uint64_t session; /* session ID, or 0 if there is none or it is unknown */
-    int32_t timeout_ms;
+    int32_t requested_timeout_ms, timeout_ms;
     struct event *timer;
 };
 

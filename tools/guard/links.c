@@ -6,16 +6,24 @@
 #define SESSIONS_FEW 64
 #define SAVE_MS 50
 
-struct saved_session *links_find_session(const struct links *links, uint64_t id)
+struct saved_session *links_find_session(struct links *links, uint64_t id)
 {
-    return links->state == NULL ? NULL
-                                : session_file_find(&links->state->file, id);
+    struct saved_session *recent = &links->recent[id % LINKS_RECENT];
+
+    if (links->state != NULL) {
+        return session_file_find(&links->state->file, id);
+    }
+    return id != 0 && recent->id == id ? recent : NULL;
 }
 
 void links_add_session(struct links *links, const struct saved_session *session)
 {
-    links->save_failed =
-        links->state != NULL && state_add_session(links->state, session) != 0;
+    if (links->state != NULL) {
+        links->save_failed = state_add_session(links->state, session) != 0;
+    } else {
+        links->recent[session->id % LINKS_RECENT] = (struct saved_session){
+            .id = session->id, .server = session->server};
+    }
 }
 
 void links_save_state_file(struct links *links)

@@ -9,12 +9,18 @@
 #include "tools/guard/login.h"
 #include "tools/guard/mediator.h"
 
+#define LINKS_RECENT 1024
+
 struct links {
     struct list all;
     struct event_base *base;
     struct servers *servers;
     /* NULL if the relay never closes sessions. */
     struct state *state;
+    /* Without a state file, the last servers of recent sessions, indexed by
+     * session ID. */
+    struct saved_session recent[LINKS_RECENT];
+    size_t servers_count;
     struct mediator_shared mediation;
     const struct credentials *credentials;
     struct event *changed; /* activated when a link changes its phase */
@@ -27,9 +33,8 @@ struct links {
 
 /* Writes the state file, which must exist. */
 void links_save_state_file(struct links *links);
-/* Returns the state file's entry for a session, or NULL. */
-struct saved_session *links_find_session(const struct links *links,
-                                         uint64_t id);
+/* Returns the entry for a session, or NULL. */
+struct saved_session *links_find_session(struct links *links, uint64_t id);
 void links_add_session(struct links *links,
                        const struct saved_session *session);
 /* Adds the session that a client is resuming, if the session is missing. */

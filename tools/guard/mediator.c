@@ -12,6 +12,7 @@
 #include "tools/guard/watch_mirror.h"
 
 #define PREFIX SPLITTER_PREFIX_SIZE
+#define PING_REPLY_SIZE (PREFIX + ZK_REPLY_HEADER_SIZE)
 
 enum state {
     STARTING,    /* The application has sent at most authentication. */
@@ -32,6 +33,8 @@ struct mediator {
     bool has_handshake_reply;
     bool pinned;  /* The session can no longer move. */
     bool closing; /* The application has sent closeSession. */
+    /* The application has offered the extension after its first request. */
+    bool handing_over;
     uint64_t session_id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     struct splitter client, server;
@@ -46,10 +49,13 @@ struct mediator {
      * has seen answered, and the number that this server has answered. */
     struct buf auths;
     size_t auths_answered, auths_answered_here;
+    /* The last request that precedes an auth request. The request cannot be
+     * resent, because it would gain an identity. */
+    int32_t xid_before_auth;
     /* The state of a move. */
     int64_t move_until_ms;
     size_t refusals;
-    struct buf held; /* The input that arrived during the move. */
+    struct buf held; /* The input that arrived during a move or a handover. */
 };
 
 struct mediator *mediator_create(struct mediator_shared *shared,
@@ -87,7 +93,10 @@ bool mediator_is_moving(const struct mediator *m)
 
 bool mediator_wants_input(const struct mediator *m)
 {
-    return m->in_flight.bytes + m->held.len < MEDIATOR_WINDOW_BYTES;
+    uint64_t pings = m->heartbeat.pings_covered + m->heartbeat.pings_waiting;
+
+    return m->in_flight.bytes + m->held.len + pings * PING_REPLY_SIZE <
+           MEDIATOR_WINDOW_BYTES;
 }
 
 /* Returns NULL if no request is in flight. */
@@ -175,6 +184,7 @@ static void forward_authentication(struct mediator *m, int32_t op,
                  m->client.remaining > 0;
     if (!m->pinned) {
         buf_append(&m->auths, packet);
+        m->xid_before_auth = m->in_flight.last_xid;
     }
     buf_append(&m->shared->to_server, packet);
 }
@@ -188,7 +198,7 @@ static bool needs_no_mediation(const struct mediator *m,
     struct client_request request;
 
     if (header->type == ZK_OP_PING) {
-        return header->xid == ZK_XID_RESUME;
+        return header->xid == ZK_XID_RESUME || header->xid == ZK_XID_CONFIRM;
     }
     return header->type == ZK_OP_GET_DATA &&
            decode_request(m, packet, &request) &&
@@ -205,8 +215,7 @@ static void forward_request(struct mediator *m, int32_t op, struct slice packet)
     m->closing |= op == ZK_OP_CLOSE_SESSION;
     /* A history query can leave a subscription on the server. */
     m->pinned |= op == ZK_OP_HISTORY;
-    if ((op == ZK_OP_SET_WATCHES || op == ZK_OP_SET_WATCHES2) &&
-        is_mirroring(m)) {
+    if (is_set_watches(op) && is_mirroring(m)) {
         if (decode_request(m, packet, &request)) {
             watch_mirror_on_set_watches(&m->watches, &request.set_watches);
         } else {
@@ -226,7 +235,7 @@ static void handle_request(struct mediator *m, struct slice packet,
         buf_append(out, packet);
         return;
     }
-    heartbeat_on_activity(&m->heartbeat, now_ms);
+    heartbeat_on_packet(&m->heartbeat, now_ms);
     if (header.type == ZK_OP_AUTH || header.type == ZK_OP_SASL) {
         forward_authentication(m, header.type, packet);
         return;
@@ -244,6 +253,9 @@ static void handle_request(struct mediator *m, struct slice packet,
         forward_request(m, header.type, packet);
     } else if (m->state == UNSUPPORTED || m->client.remaining > 0) {
         buf_append(out, packet);
+    } else if (header.xid == ZK_XID_RESUME &&
+               packet.len == PREFIX + ZK_REQUEST_HEADER_SIZE) {
+        m->handing_over = true;
     } else {
         heartbeat_on_ping(&m->heartbeat);
     }
@@ -255,17 +267,50 @@ void mediator_from_client(struct mediator *m, struct slice bytes,
     enum piece_kind kind;
     struct slice piece;
 
-    if (mediator_is_moving(m)) {
-        buf_append(&m->held, bytes);
-        return;
-    }
-    while ((kind = splitter_next(&m->client, &bytes, &piece)) != PIECE_NONE) {
+    while (!mediator_is_moving(m) && !m->handing_over &&
+           (kind = splitter_next(&m->client, &bytes, &piece)) != PIECE_NONE) {
         if (kind == PIECE_REST || m->state == TRANSPARENT) {
             buf_append(&m->shared->to_server, piece);
         } else {
             handle_request(m, piece, now_ms);
         }
     }
+    buf_append(&m->held, bytes);
+}
+
+static void release_held_input(struct mediator *m, int64_t now_ms)
+{
+    struct buf held = m->held;
+
+    m->held = (struct buf){0};
+    mediator_from_client(m, buf_bytes(&held), now_ms);
+    buf_wipe(&held);
+}
+
+/* Leaves the connection to libcorral, which offers the extension only after its
+ * first request. The server has already accepted the mediator's offer, so the
+ * mediator answers as soon as it expects no more replies of its own. */
+static void continue_handover(struct mediator *m, int64_t now_ms)
+{
+    const struct heartbeat *heartbeat = &m->heartbeat;
+    const struct resume_position *position = &m->tracker.position;
+
+    if (m->state == UNSUPPORTED) {
+        heartbeat_on_ping(&m->heartbeat);
+    } else if (m->state == ACTIVE && oldest_request(m) == NULL &&
+               m->server.remaining == 0 &&
+               heartbeat->liveness.phase == LIVENESS_IDLE &&
+               heartbeat->pings_covered + heartbeat->pings_waiting == 0) {
+        resume_notice_encode(
+            RESUME_ACCEPTED,
+            position->events == RESUME_ALL_EVENTS ? position->zxid : 0,
+            &m->shared->to_client);
+        m->state = TRANSPARENT;
+    } else {
+        return;
+    }
+    m->handing_over = false;
+    release_held_input(m, now_ms);
 }
 
 /* ---- Moving the session ---- */
@@ -275,6 +320,7 @@ static bool can_move(const struct mediator *m)
     const struct sent_request *oldest = oldest_request(m);
 
     return m->state >= ACTIVE && !m->pinned && m->in_flight.unrepeatable == 0 &&
+           !in_flight_contains(&m->in_flight, m->xid_before_auth) &&
            m->client.remaining == 0 && m->server.remaining == 0 &&
            (m->watches.persistent == 0 || m->tracker.position_is_valid) &&
            (oldest == NULL ||
@@ -431,8 +477,7 @@ static void finish_move(struct mediator *m, int64_t now_ms)
         buf_append(&m->shared->to_server,
                    sent_request_packet(ring_at(&m->in_flight.requests, i)));
     }
-    mediator_from_client(m, buf_bytes(&m->held), now_ms);
-    buf_wipe(&m->held);
+    release_held_input(m, now_ms);
 }
 
 /* ---- Packets from the server ---- */
@@ -451,7 +496,7 @@ static void handle_handshake_reply(struct mediator *m, struct slice packet)
         return;
     }
     m->session_id = response.session_id;
-    m->heartbeat.timeout_ms = response.timeout;
+    m->heartbeat.timeout_ms = m->heartbeat.guaranteed_ms = response.timeout;
     memcpy(m->password, response.password.ptr, sizeof(m->password));
 }
 
@@ -470,6 +515,7 @@ static void forward_event(struct mediator *m, struct slice packet,
         out->len = offset + size;
         bytes_store32(out->data + offset, (uint32_t)(size - PREFIX));
         watch_mirror_on_event(&m->watches, &event);
+        m->heartbeat.sent_event = true;
     }
 }
 
@@ -484,11 +530,14 @@ static void forward_reply(struct mediator *m, int32_t code, struct slice packet)
         if (is_mirroring(m)) {
             watch_mirror_on_reply(&m->watches, &request, code);
         }
-        if (config_filter_applies(&request)) {
+        if (config_filter_applies(&request) &&
+            (m->state != UNSUPPORTED || m->shared->filters_any_config)) {
             packet = config_filter_reply(packet, m->shared->arena);
         }
     }
+    /* The mirror is wrong if the server has rejected a setWatches. */
     m->pinned |= sent->op == ZK_OP_CLOSE_SESSION ||
+                 (is_set_watches(sent->op) && code != ZK_OK) ||
                  code == ZK_SESSION_EXPIRED || code == ZK_SESSION_MOVED;
     buf_append(&m->shared->to_client, packet);
     complete_oldest(m, offset);
@@ -631,13 +680,18 @@ static int64_t leave_ms(const struct mediator *m)
                : INT64_MAX;
 }
 
-/* Returns when to request a confirmation for an application whose pings are not
- * being read because the window is full. */
-static int64_t blocked_activity_ms(const struct mediator *m)
+static int64_t assumed_activity_ms(const struct mediator *m)
 {
-    return mediator_wants_input(m) || m->heartbeat.wanted
-               ? INT64_MAX
-               : heartbeat_stale_ms(&m->heartbeat);
+    return m->state == ACTIVE ? heartbeat_assumed_activity_ms(
+                                    &m->heartbeat, !mediator_wants_input(m))
+                              : INT64_MAX;
+}
+
+/* The deadline also applies during the negotiation, which holds back pings. */
+static bool has_deadline(const struct mediator *m)
+{
+    return m->state >= ACTIVE ||
+           (m->state == NEGOTIATING && m->heartbeat.timeout_ms > 0);
 }
 
 static int64_t earlier(int64_t a_ms, int64_t b_ms)
@@ -647,13 +701,13 @@ static int64_t earlier(int64_t a_ms, int64_t b_ms)
 
 int64_t mediator_due_ms(const struct mediator *m)
 {
-    if (m->state < ACTIVE) {
+    if (!has_deadline(m)) {
         return INT64_MAX;
     }
     return earlier(heartbeat_lost_ms(&m->heartbeat),
                    mediator_is_moving(m)
                        ? m->move_until_ms
-                       : earlier(leave_ms(m), blocked_activity_ms(m)));
+                       : earlier(leave_ms(m), assumed_activity_ms(m)));
 }
 
 static void check_deadlines(struct mediator *m, int64_t now_ms)
@@ -669,8 +723,8 @@ static void check_deadlines(struct mediator *m, int64_t now_ms)
         if (!leave_server(m, now_ms)) {
             fail_move(m);
         }
-    } else if (now_ms >= blocked_activity_ms(m)) {
-        heartbeat_on_activity(&m->heartbeat, now_ms);
+    } else if (now_ms >= assumed_activity_ms(m)) {
+        m->heartbeat.wanted = true;
     }
 }
 
@@ -678,7 +732,10 @@ enum mediator_action mediator_poll(struct mediator *m, int64_t now_ms)
 {
     enum mediator_action action;
 
-    if (m->state >= ACTIVE && m->action != MEDIATOR_CLOSE) {
+    if (m->handing_over) {
+        continue_handover(m, now_ms);
+    }
+    if (has_deadline(m) && m->action != MEDIATOR_CLOSE) {
         check_deadlines(m, now_ms);
     }
     action = m->action;

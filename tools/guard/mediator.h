@@ -8,7 +8,8 @@
  *
  * The mediator offers the extension to the server just before the first request
  * other than authentication. If the server lacks the extension, or if the
- * application uses the extension itself, the session never moves. */
+ * application offers the extension itself, the mediator never moves the
+ * session. */
 #ifndef CORRAL_TOOLS_GUARD_MEDIATOR_H
 #define CORRAL_TOOLS_GUARD_MEDIATOR_H
 
@@ -37,6 +38,8 @@ struct mediator_shared {
     struct mediator_counts counts;
     /* The number of servers that may refuse one move before the move fails. */
     size_t refusals_max;
+    /* Applies config_filter.h even if the server lacks the extension. */
+    bool filters_any_config;
 };
 
 enum mediator_action {

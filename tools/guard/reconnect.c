@@ -14,6 +14,10 @@
 /* One server gets this fraction of the session's timeout, so that an
  * unresponsive server does not use up the quarter that a move may take. */
 #define ATTEMPTS_PER_TIMEOUT 12
+/* A server that is not serving yet holds a handshake for up to a second. If the
+ * attempt were abandoned sooner, that server could later take the session away
+ * from the connection that has replaced the attempt. */
+#define ATTEMPT_MIN_MS 1500
 
 struct reconnect {
     struct reconnect_settings settings;
@@ -161,12 +165,14 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
 
 static void start_attempt(struct reconnect *reconnect)
 {
+    int limit_ms = reconnect->settings.timeout_ms / ATTEMPTS_PER_TIMEOUT;
+
     end_attempt(reconnect);
     reconnect->dial = dial_start_avoiding_server(reconnect->settings.servers,
                                                  reconnect->server_index,
                                                  on_dial_done, reconnect);
     timer_set(reconnect->timer,
-              reconnect->settings.timeout_ms / ATTEMPTS_PER_TIMEOUT);
+              limit_ms > ATTEMPT_MIN_MS ? limit_ms : ATTEMPT_MIN_MS);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *reconnect)

@@ -20,8 +20,9 @@ from harness import apache_server, kerberos, named_tests, zkwire
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.guard_support import (Client, Guard, Program, holder, process_ids,
-                                   saved, state_file, wait_gone)
+from harness.guard_support import (Client, CorralProxy, Guard, Program,
+                                   holder, process_ids, saved, state_file,
+                                   wait_gone)
 from harness.kazoo_client import Kazoo
 from harness.processes import next_line
 from harness.programs import CORRAL
@@ -124,6 +125,20 @@ def test_the_relay_adds_tls_and_authentication() -> None:
             ['digest:alice', 'digest:carol', 'ip:127.0.0.1', 'sasl:bob',
              'x509:CN=me'])
         equal(ids(s.plain, place().sasl), ['ip:127.0.0.1', 'sasl:bob'])
+
+
+def test_a_move_repeats_tls_and_authentication() -> None:
+    with contextlib.closing(Proxy(('127.0.0.1', strict('corral').port))
+                            ) as network, CorralProxy(
+            network.hosts, *place().tls, *place().sasl, *AUTH, '--user',
+            str(os.getuid())) as proxy, \
+            zkwire.open_session(proxy.address, 'carol:hers') as conn:
+        before = conn.must('whoAmI').body
+        for name in 'CN=me', 'bob', 'alice', 'carol':
+            assert name in str(before), before
+        network.cut()
+        equal(conn.must('whoAmI').body, before)
+        equal(proxy.metrics()['moves_total'], 1)
 
 
 def test_the_guard_reads_credentials_from_the_environment() -> None:

@@ -122,8 +122,8 @@ def test_kazoo_is_suspended_before_its_session_expires() -> None:
         zk.add_listener(seen.append)
         direct.exists('/lock', watch=lambda _: seen.append('released'))
         network.hold()
-        wait_for(lambda: zk.exists_async('/') and 'released' in seen,
-                 'the expiry of the session')
+        wait_for(lambda: seen or not zk.exists_async('/'), 'a state change')
+        wait_for(lambda: 'released' in seen, 'the expiry of the session')
         equal(seen, ['SUSPENDED', 'released'])
         network.allow()
         network.cut()
@@ -152,6 +152,44 @@ def test_a_session_that_another_client_resumed_is_not_taken_back() -> None:
                         assert conn.at_end()
                         other.must('sync', path='/')
             equal(proxy.metrics()['moves_total'], 0)
+
+
+def test_libcorral_moves_its_session_by_itself() -> None:
+    words = '4lw.commands.whitelist=*'
+    with breakable(words) as (server, network, proxy), Program(
+            CORRAL, '-s', proxy.hosts, 'watch', '-R', '/') as watcher:
+        wait_for(lambda: server.metrics()['zk_watch_count'] != '0',
+                 'the watch')
+        with zkwire.open_session(server.address) as other:
+            other.must('create', path='/before')
+            while '/before' not in watcher.line():
+                pass
+            network.refuse()
+            other.must('create', path='/missed')
+            network.allow()
+        line = watcher.line()
+        assert '/missed' in line, line
+        equal(proxy.metrics()['moves_total'], 0)
+
+
+def test_a_handshake_skips_an_unresponsive_server() -> None:
+    with CorralServer() as server, \
+            contextlib.closing(Proxy(server.address)) as silent, \
+            CorralProxy('%s,%s' % (silent.hosts, server.hosts)) as proxy, \
+            zkwire.open_session(server.address, timeout=40000) as first:
+        silent.hold()
+        results = []
+        for _ in range(2):
+            with zkwire.Conn(proxy.address) as conn:
+                results.append(conn.handshake(
+                    timeout=3000, session=first.session,
+                    password=first.password))
+            # Other connections do not affect the choice of the next server.
+            with zkwire.Conn(proxy.address) as conn:
+                conn.send(zkwire.connect())
+                wait_for(lambda: proxy.metrics()['handshakes_total'] ==
+                         2 * len(results), 'the other handshake')
+        equal(sorted(results), [False, True])
 
 
 @each_server

@@ -94,12 +94,12 @@ static void server_fires(enum zk_event_type type, const char *path, zxid_t zxid)
     feed(mediator_from_server, &bytes);
 }
 
-static void server_confirms(void)
+static void server_confirms(int timeout_ms)
 {
     struct buf bytes = {0};
 
     client_confirmation_encode(
-        &(struct zk_confirmation){.timeout = TIMEOUT_MS, .requested = true},
+        &(struct zk_confirmation){.timeout = timeout_ms, .requested = true},
         &bytes);
     feed(mediator_from_server, &bytes);
 }
@@ -284,6 +284,31 @@ Test(mediator_start, a_client_that_resumes_by_itself_is_left_alone)
     cr_assert_not(mediator_on_disconnected(mediator, now_ms));
 }
 
+Test(mediator_start, a_later_offer_waits_for_the_earlier_replies)
+{
+    client_asks(8, ZK_OP_DELETE, "/a");
+    client_asks(ZK_XID_RESUME, ZK_OP_PING, "");
+    client_asks(9, ZK_OP_SYNC, "/");
+    server_gets_resume_request();
+    server_gets(ZK_OP_DELETE);
+    server_notifies(RESUME_ACCEPTED, START_ZXID);
+    expect_no_output();
+    server_replies(FIRST_XID, 101, ZK_OK);
+    client_gets(8, 101, ZK_OK);
+    cr_assert_eq(resume_notice_decode(client_gets(ZK_XID_RESUME, 101, ZK_OK)),
+                 RESUME_ACCEPTED);
+    cr_assert_eq(server_gets(ZK_OP_SYNC).xid, 9);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_start, an_unanswered_offer_has_a_deadline)
+{
+    client_asks(1, ZK_OP_EXISTS, "/");
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS * 2 / 3);
+    poll_at(TIMEOUT_MS * 2 / 3);
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+}
+
 Test(mediator_start, keeper_mode_is_left_alone)
 {
     client_asks(9, ZK_OP_GET_DATA, KEEPER_FEATURE_FLAGS_PATH);
@@ -421,6 +446,20 @@ Test(mediator_move, each_auth_request_is_repeated_and_answered_once)
     expect_no_output();
 }
 
+Test(mediator_move, a_request_is_not_resent_with_a_later_identity)
+{
+    client_asks(2, ZK_OP_DELETE, "/a");
+    client_asks(ZK_XID_AUTH, ZK_OP_AUTH, "");
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
+Test(mediator_move, a_rejected_set_watches_prevents_a_move)
+{
+    complete((struct client_request){.op = ZK_OP_SET_WATCHES},
+             ZK_BAD_ARGUMENTS);
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
 Test(mediator_move, too_many_auth_requests_prevent_a_move)
 {
     while (shared.to_server.len <= MEDIATOR_AUTH_BYTES_MAX) {
@@ -529,7 +568,7 @@ Test(mediator_time, a_ping_needs_a_confirmation_that_was_requested_later)
     server_notifies(RESUME_POSITION, 200);
     expect_no_output();
     for (int i = 0; i < 2; i++) {
-        server_confirms();
+        server_confirms(TIMEOUT_MS);
         client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
         cr_assert_eq(shared.to_client.len, 0);
     }
@@ -555,7 +594,7 @@ Test(mediator_time, a_ping_survives_a_move)
     server_replies(ZK_XID_REPLAY, START_ZXID, ZK_OK);
     cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
     expect_no_output();
-    server_confirms();
+    server_confirms(TIMEOUT_MS);
     client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
 }
 
@@ -600,13 +639,47 @@ Test(mediator_time, a_silent_client_gets_no_confirmations)
     client_pings();
     server_gets(ZK_OP_PING);
     poll_at(TIMEOUT_MS / 3 + 500);
-    server_confirms();
+    server_confirms(TIMEOUT_MS);
     client_gets(ZK_XID_PING, START_ZXID, ZK_OK);
     /* The deadline depends on the time of the request, not of the reply. */
     cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS);
     poll_at(TIMEOUT_MS);
     cr_assert_eq(action, MEDIATOR_CLOSE);
     expect_no_output();
+}
+
+Test(mediator_time, events_earn_one_confirmation_for_a_postponed_ping)
+{
+    poll_at(TIMEOUT_MS / 4);
+    server_fires(ZK_EVENT_CREATED, "/a", 101);
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS / 3);
+    poll_at(TIMEOUT_MS / 3);
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    server_confirms(TIMEOUT_MS);
+    server_fires(ZK_EVENT_CREATED, "/b", 102);
+    cr_assert_eq(mediator_due_ms(mediator), START_MS + TIMEOUT_MS);
+}
+
+Test(mediator_time, a_shorter_guarantee_is_renewed_until_the_next_ping_is_due)
+{
+    enum { SHORT_MS = TIMEOUT_MS / 10 };
+
+    client_pings();
+    while (action == MEDIATOR_CONTINUE) {
+        cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+        server_confirms(SHORT_MS);
+        poll_at(mediator_due_ms(mediator) - START_MS);
+    }
+    cr_assert_eq(action, MEDIATOR_CLOSE);
+    cr_assert_eq(now_ms, START_MS + TIMEOUT_MS / 3 + SHORT_MS * 2 / 3);
+}
+
+Test(mediator_time, unanswered_pings_fill_the_window)
+{
+    for (size_t bytes = 0; bytes < MEDIATOR_WINDOW_BYTES; bytes += 20) {
+        client_pings();
+    }
+    cr_assert_not(mediator_wants_input(mediator));
 }
 
 Test(mediator_time, a_full_window_stops_the_input_but_not_the_confirmations)
