@@ -127,7 +127,8 @@ def test_no_client_is_disconnected_and_no_valid_write_fails() -> str:
                    metrics['overtaken_requests_total']),
                   (handshakes, LATCHES + len(campaign.connections),
                    campaign.failures), str(metrics))
-        return campaign.summary()
+        summary = campaign.summary()
+    return summary
 
 
 if __name__ == '__main__':
