@@ -31,6 +31,9 @@ tests_client_claims_LDADD = $(client_libs)
 # Compiled by tests/harness/lock_holder.py, against this build or a release.
 EXTRA_DIST += tests/client/lock_holder.c
 
+# Compiled by tests/system/client/test_restarts.py.
+EXTRA_DIST += tests/client/restart_load.c
+
 # The test of Apache's clients over TLS.
 EXTRA_DIST += tests/client/tls_event.c
 
