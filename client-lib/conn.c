@@ -35,6 +35,8 @@
 #define QUICK_MS 1000
 #define QUICK_PAUSE_MS 25
 #define QUICK_PAUSE_DOUBLINGS 6
+/* The limit while the servers could discard what the client has missed. */
+#define URGENT_PAUSE_DOUBLINGS 3
 #define CLOSE_MS 1000
 /* The part of that time that struct close_cleanup may use. */
 #define CLOSE_CLEANUP_DIVISOR 4
@@ -491,6 +493,10 @@ static void schedule_reconnect(struct conn *conn, int64_t now_ms)
     if (now_ms - conn->link.up_since_ms >= QUICK_MS) {
         search->quick_breaks = 0;
     } else {
+        if (search->quick_breaks > URGENT_PAUSE_DOUBLINGS &&
+            resume_is_urgent(conn)) {
+            search->quick_breaks = URGENT_PAUSE_DOUBLINGS;
+        }
         if (search->quick_breaks > 0) {
             pause_ms = QUICK_PAUSE_MS << search->quick_breaks;
             pause_ms -=

@@ -245,6 +245,14 @@ void resume_on_close(struct conn *conn, int64_t now_ms)
     }
 }
 
+bool resume_is_urgent(const struct conn *conn)
+{
+    struct resume_needs needs = find_needs(conn);
+
+    return conn->resumption.support == REPLAY_SUPPORTED &&
+           (needs.writes || needs.persistent_watches);
+}
+
 bool resume_keep_requests(struct conn *conn)
 {
     const struct request_queue *sent = &conn->outbox.sent;

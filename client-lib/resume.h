@@ -81,6 +81,9 @@ bool resume_awaits_result(const struct conn *conn, int32_t xid);
 
 /* Updates the state before a connection's state is discarded. */
 void resume_on_close(struct conn *conn, int64_t now_ms);
+/* Returns true if the client needs results or events that the servers keep only
+ * for a short time. */
+bool resume_is_urgent(const struct conn *conn);
 /* Prepares the queued requests for the next connection after an established
  * connection was closed. Returns false if all of them must fail instead. */
 bool resume_keep_requests(struct conn *conn);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "client-lib/client.h"
 #include "client-lib/report.h"
 #include "client-lib/server_kind.h"
@@ -615,4 +616,18 @@ Test(resume, no_replay_disables_the_extension)
     cr_assert_eq(a.in_at, a.in.len, "a resume request follows the write");
     fake_hang_up(&a);
     expect_done(0, CORRAL_CONNECTION_LOSS);
+}
+
+Test(resume, the_backoff_stays_short_while_events_can_be_missed)
+{
+    struct conn *conn;
+
+    start(2);
+    add_persistent_watch();
+    conn = &a.client->conn;
+    conn->search.quick_breaks = 6;
+    conn->link.up_since_ms = clock_boot_ms();
+    fake_hang_up(&a);
+    fake_until(&a, CORRAL_STATE_CONNECTING);
+    cr_assert_leq(conn->search.idle_until_ms, clock_boot_ms() + 200);
 }
