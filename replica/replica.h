@@ -382,7 +382,7 @@ bool replica_is_backlogged(const struct replica *replica);
  * completed log appends until it has another input for the replica. */
 bool replica_can_defer_append_results(const struct replica *replica);
 /* Returns true if a drain has no more requests to wait for, because they have
- * been answered or because there is no leader to complete them. */
+ * been answered, are only slow reads, or have no leader to complete them. */
 bool replica_is_drained(const struct replica *replica);
 /* Returns true if REPLICA_DISCONNECT_CLIENTS has not taken effect yet. */
 bool replica_is_disconnecting(const struct replica *replica);

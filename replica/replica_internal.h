@@ -125,6 +125,7 @@ struct replica {
     struct operators operators;
     struct conns conns;
     enum drain_phase drain;
+    int64_t drain_began_ms;
     struct identities identities;
     struct fair_queue fair_queue;
     struct linear linear;

@@ -5,26 +5,32 @@
 /* Requests that lost their leader are awaited for long enough for an election.
  */
 #define LEADERLESS_MS_MAX 1000
+/* Reads can be repeated, so one client's long or unread replies must not delay
+ * the other clients for longer than this. */
+#define READS_MS_MAX 100
 /* A client is assumed to have read the replies that are older than this. */
 #define UNREAD_MS_MAX 1000
+
+/* Returns true if the client has not received the outcome of a request that may
+ * change something. The reply to an applied write never waits for a read. */
+static bool has_write_in_progress(const struct conn *conn)
+{
+    struct reply_queue_head head;
+    size_t index = 0;
+    uint64_t request;
+
+    return conn->state == CONN_HANDSHAKE || conn->redaction != NULL ||
+           conn_is_upgrading(conn) ||
+           (conn->replies != NULL && reply_queue_head(conn->replies, &head) &&
+            (head.type == REPLY_QUEUE_REPLY ||
+             reply_queue_next_placeholder(conn->replies, &index, &request)));
+}
 
 /* Returns true if the server has started a request and not yet answered it. */
 static bool has_request_in_progress(const struct conn *conn)
 {
-    return conn->state == CONN_HANDSHAKE || !conn_reply_queue_is_empty(conn) ||
-           conn->history_in_flight || conn->redaction != NULL ||
-           conn_is_upgrading(conn);
-}
-
-/* Returns true if the remaining replies wait only for the client to read its
- * output. Such a client must not delay the other clients. */
-static bool waits_for_client(const struct replica *r, const struct conn *conn)
-{
-    size_t index = 0;
-    uint64_t request;
-
-    return conn->output >= r->config.output_mark && conn->replies != NULL &&
-           !reply_queue_next_placeholder(conn->replies, &index, &request);
+    return !conn_reply_queue_is_empty(conn) || conn->history_in_flight ||
+           has_write_in_progress(conn);
 }
 
 /* Returns true if the client may still be sending requests when replies to
@@ -42,6 +48,7 @@ static bool needs_lingering_close(const struct replica *r,
 void drain_begin(struct replica *r)
 {
     r->drain = DRAIN_HOLDING;
+    r->drain_began_ms = r->now_ms;
     CONNS_EACH (r, conn, after) {
         conn->lingers = needs_lingering_close(r, conn);
     }
@@ -67,12 +74,15 @@ bool drain_intercept_frame(struct replica *r, struct conn *conn,
 
 bool replica_is_drained(const struct replica *r)
 {
+    bool awaits_reads = r->now_ms - r->drain_began_ms < READS_MS_MAX;
+
     if (!r->service.serving &&
         r->now_ms - r->service.leaderless_since_ms >= LEADERLESS_MS_MAX) {
         return true;
     }
     CONNS_EACH (r, conn, after) {
-        if (has_request_in_progress(conn) && !waits_for_client(r, conn)) {
+        if (awaits_reads ? has_request_in_progress(conn)
+                         : has_write_in_progress(conn)) {
             return false;
         }
     }

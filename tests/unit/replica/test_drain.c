@@ -156,7 +156,7 @@ Test(replica_drain, a_server_without_a_leader_waits_only_for_an_election)
     cr_assert_not(client->closed);
 }
 
-Test(replica_drain, a_client_that_does_not_read_delays_nobody)
+Test(replica_drain, queued_reads_are_awaited_only_briefly)
 {
     struct test_client *client;
 
@@ -170,6 +170,8 @@ Test(replica_drain, a_client_that_does_not_read_delays_nobody)
     step(REPLICA_DRAIN);
     cr_assert_not(replica_is_drained(rig->replica));
     rig_settle(rig);
+    cr_assert_not(replica_is_drained(rig->replica));
+    peers_pass(&peers, 100);
     cr_assert_lt(client->answers, 11);
     cr_assert(replica_is_drained(rig->replica));
     step(REPLICA_DISCONNECT_CLIENTS);
