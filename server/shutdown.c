@@ -53,6 +53,16 @@ static void begin_phase(struct loop *loop, enum shutdown_phase phase)
     }
 }
 
+/* A call of the HTTP API can be between two of its requests. */
+static bool is_drained(const struct loop *loop)
+{
+    struct inspect_server server;
+
+    inspect_server(loop->replica, &server);
+    return !(server.serving && web_is_writing(loop->web)) &&
+           replica_is_drained(loop->replica);
+}
+
 /* A leader resigns when its learners have its entire log, and the RESIGN
  * message must reach them before the process exits. */
 static bool has_handed_over(const struct loop *loop)
@@ -68,7 +78,7 @@ static bool phase_is_complete(const struct loop *loop)
 {
     switch (loop->shutdown.phase) {
         case SHUTDOWN_DRAIN:
-            return replica_is_drained(loop->replica);
+            return is_drained(loop);
         case SHUTDOWN_CLOSE_SESSIONS:
             return !web_has_sessions(loop->web);
         case SHUTDOWN_HAND_OVER:

@@ -361,6 +361,12 @@ void web_refuse_calls(struct web *web)
     }
 }
 
+bool web_is_writing(const struct web *web)
+{
+    return web != NULL && web->gateway != NULL &&
+           gateway_is_writing(web->gateway);
+}
+
 void web_close_sessions(struct web *web)
 {
     if (web_has_sessions(web)) {

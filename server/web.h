@@ -19,6 +19,8 @@ struct web *web_start(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client *clients);
 /* Makes the HTTP API refuse new calls. Other routes keep working. */
 void web_refuse_calls(struct web *web);
+/* Returns true if a call of the HTTP API is changing data. */
+bool web_is_writing(const struct web *web);
 /* Closes the HTTP API's sessions. The event loop must keep
  * running for the sessions to close. */
 void web_close_sessions(struct web *web);

@@ -14,6 +14,7 @@ void call_free(struct call *call)
         fence_list_deinit(call->fences);
         mem_free(call->fences);
     }
+    call->session->gateway->writes_count -= call->writes ? 1 : 0;
     api_session_release(call->session);
     mem_free(call);
 }

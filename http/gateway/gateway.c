@@ -373,6 +373,8 @@ static void on_request(void *arg, struct http_request *request)
     call->client = session->client;
     call->request = request;
     call->path = name[len] == '\0' ? "/" : name + len;
+    call->writes = route->method != HTTP_GET && route->fn != api_lock_post;
+    gateway->writes_count += call->writes ? 1 : 0;
     select_handler(route, request)(call);
 }
 
@@ -421,6 +423,11 @@ void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
 void gateway_refuse_calls(struct gateway *gateway)
 {
     gateway->closing = true;
+}
+
+bool gateway_is_writing(const struct gateway *gateway)
+{
+    return gateway->writes_count > 0;
 }
 
 static void begin_closing_sessions(void *arg)

@@ -56,6 +56,10 @@ void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
 /* Answers all further calls with status 503, and lets the calls in progress
  * continue. May be called from any thread. */
 void gateway_refuse_calls(struct gateway *gateway);
+/* Returns true if a call that changes data is in progress. Such a call may
+ * consist of many requests. Waiting for a lock does not count. May be called
+ * from any thread. */
+bool gateway_is_writing(const struct gateway *gateway);
 /* Closes all sessions and refuses new calls. An in-process server calls this
  * while it can still process the close requests. May be called from any
  * thread. */

@@ -63,8 +63,9 @@ struct gateway {
     /* the number of sessions, including those that are closing */
     atomic_size_t sessions_count;
     size_t sessions_max;
-    size_t child_cache_bytes; /* the total bytes of the sessions' cached child
-                                 lists */
+    atomic_size_t writes_count; /* See gateway_is_writing(). */
+    size_t child_cache_bytes;   /* the total bytes of the sessions' cached child
+                                   lists */
     /* the report collections that are queued or running (api_reports.c) */
     struct list report_jobs;
     /* the number of report collections, and how many of them are running */
@@ -167,6 +168,7 @@ struct call {
     struct children_pager children; /* used by /v1/children */
     struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;
+    bool writes;  /* The call counts toward gateway.writes_count. */
     bool streams; /* call_write_line() has begun the response */
 };
 

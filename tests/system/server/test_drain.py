@@ -174,6 +174,29 @@ def test_a_draining_server_only_completes_its_requests() -> None:
                   [b'http', b'started', b'zookeeper'])
 
 
+def test_an_http_call_with_many_steps_completes() -> None:
+    deep = '/a' * 30
+    with server_with_disk() as (server, disk), \
+            concurrent.futures.ThreadPoolExecutor() as pool:
+        port = server.http_port()
+        for method, path, status in (('POST', 'node%s?parents' % deep, 201),
+                                     ('DELETE', 'tree/a', 200)):
+            equal(ask(port, '/v1/node/').status, 200)
+            disk.hold_syncs(True)
+            try:
+                http = pool.submit(ask, port, '/v1/' + path, method)
+                wait_for(lambda: server.info()['Outstanding'] != '0', 'a step')
+                server.process.send_signal(signal.SIGTERM)
+                wait_for(lambda: not server.info(), 'the drain')
+            finally:
+                disk.hold_syncs(False)
+            equal(http.result().status, status, http.result().text)
+            equal(server.wait_exit(), 0)
+            server.start()
+            port = server.http_port()
+        equal(ask(port, '/v1/node/a').status, 404)
+
+
 def test_clients_that_never_read_or_close_cannot_prevent_the_exit() -> None:
     with CorralServer() as server, connect(server) as deaf, \
             connect(server) as silent:
