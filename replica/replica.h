@@ -288,8 +288,8 @@ struct replica_effect {
     /* For REPLICA_SEND_PEER, true if this server sends as an observer
      * master. */
     bool feeds;
-    /* For REPLICA_CLOSE_CLIENT, true if the socket must only be half-closed,
-     * and its input discarded until the client closes it. */
+    /* For REPLICA_CLOSE_CLIENT, true if the client may have unread replies, so
+     * the socket must stay half-open until the client closes it. */
     bool linger;
     union {
         /* For REPLICA_SEND_CLIENT, a complete packet including its length

@@ -77,8 +77,8 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             net_client_send(loop->clients, e->conn_id, e->frame);
             break;
         case REPLICA_CLOSE_CLIENT:
-            if (e->linger) {
-                net_client_linger(loop->clients, e->conn_id);
+            if (shutdown_has_begun(&loop->shutdown)) {
+                net_client_linger(loop->clients, e->conn_id, e->linger);
             }
             net_client_drop(loop->clients, e->conn_id, e->why);
             break;

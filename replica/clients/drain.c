@@ -39,10 +39,9 @@ static bool has_request_in_progress(const struct conn *conn)
 static bool needs_lingering_close(const struct replica *r,
                                   const struct conn *conn)
 {
-    return has_request_in_progress(conn) ||
+    return has_request_in_progress(conn) || !list_empty(&conn->inbox) ||
            (conn->pipelines &&
-            (!list_empty(&conn->inbox) ||
-             r->now_ms - conn->counts.last_response_ms < UNREAD_MS_MAX));
+            r->now_ms - conn->counts.last_response_ms < UNREAD_MS_MAX);
 }
 
 void drain_begin(struct replica *r)

@@ -40,11 +40,9 @@ enum message_type {
      * with CONN_OUTPUT_FULL or CONN_OUTPUT_DRAINED. */
     SOCKET_REPORT,
     SOCKET_FINISH, /* close after sending all output; `why` is the reason */
-    /* Makes the SOCKET_FINISH that follows only half-close the socket, and
-     * discard its input until the client closes the connection. */
-    SOCKET_LINGER,
-    SOCKET_BREAK, /* close immediately; `why` is the reason */
-    SOCKET_FREE,  /* free the socket, which is no longer referenced */
+    SOCKET_LINGER, /* precedes SOCKET_FINISH; see net_client_linger() */
+    SOCKET_BREAK,  /* close immediately; `why` is the reason */
+    SOCKET_FREE,   /* free the socket, which is no longer referenced */
     /* Messages to the client_conn. */
     /* The connection is ready, and bytes holds the client's certificate
      * identity. After a TLS handshake, the socket waits for SOCKET_MOVE. */
@@ -77,6 +75,7 @@ struct message {
         struct slice bytes;
         struct blob *blob;
         const char *why; /* reason for closing, a static string for the log */
+        bool busy;       /* for SOCKET_LINGER */
     };
 };
 

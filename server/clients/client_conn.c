@@ -218,12 +218,14 @@ void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why)
     }
 }
 
-void net_client_linger(struct net_client *net, uint64_t conn_id)
+void net_client_linger(struct net_client *net, uint64_t conn_id, bool busy)
 {
     struct client_conn *conn = client_conn_find(net, conn_id);
 
     if (conn != NULL) {
-        client_conn_send(conn, &(struct message){.type = SOCKET_LINGER});
+        busy |= conn->input.len > 0;
+        client_conn_send(
+            conn, &(struct message){.type = SOCKET_LINGER, .busy = busy});
     }
 }
 

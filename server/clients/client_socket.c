@@ -84,7 +84,9 @@ static void expire_stalled_output(struct client_sockets *sockets,
             LIST_ENTRY(at, struct client_socket, timed);
         int64_t most_ms = sock->closing ? CLOSING_MS : STUCK_MS;
 
-        if (now_ms - sock->since_ms >= most_ms) {
+        if (sock->lingers && client_socket_has_lingered(sock)) {
+            client_socket_close(sock, sock->why);
+        } else if (now_ms - sock->since_ms >= most_ms) {
             client_socket_refuse(sock, "client is not reading its responses");
             if (++closes == SWEEP_CLOSES_MAX) {
                 return;
@@ -465,6 +467,7 @@ static void handle_message(struct client_socket *sock,
             break;
         case SOCKET_LINGER:
             sock->lingers = true;
+            sock->awaits_close = message->busy || sock->output.unsent > 0;
             client_socket_update_events(sock);
             break;
         case SOCKET_BREAK:

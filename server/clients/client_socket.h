@@ -145,12 +145,13 @@ struct client_socket {
     bool established : 1; /* the first complete frame or command has arrived */
     /* A four-letter command was received, so nothing more is read. */
     bool got_command : 1;
-    bool held : 1;        /* reading is paused by SOCKET_PAUSE */
-    bool reports : 1;     /* a reply to SOCKET_REPORT is pending */
-    bool output_full : 1; /* reading is paused because of unsent output */
-    bool closing : 1;     /* the socket closes once all output is sent */
-    bool lingers : 1;     /* input is discarded; see SOCKET_LINGER */
-    bool reads : 1;       /* the event is registered for reading */
+    bool held : 1;         /* reading is paused by SOCKET_PAUSE */
+    bool reports : 1;      /* a reply to SOCKET_REPORT is pending */
+    bool output_full : 1;  /* reading is paused because of unsent output */
+    bool closing : 1;      /* the socket closes once all output is sent */
+    bool lingers : 1;      /* input is discarded; see SOCKET_LINGER */
+    bool awaits_close : 1; /* it lingers until the client closes it */
+    bool reads : 1;        /* the event is registered for reading */
     bool writes : 1;
     /* These fields are atomic because the loop thread also reads them. */
     atomic_size_t memory; /* bytes allocated for input and output buffers */
@@ -308,6 +309,8 @@ void client_socket_mark_dirty(struct client_socket *sock);
  * number of bytes sent. The caller must have borrowed the sockets with
  * client_sockets_borrow(). */
 size_t client_socket_send_now(struct client_socket *sock, struct slice packet);
+/* Returns true if a lingering socket has nothing left to wait for. */
+bool client_socket_has_lingered(const struct client_socket *sock);
 /* Writes the socket's buffered output. */
 void client_socket_write(struct client_socket *sock);
 void client_socket_free_output(struct client_socket *sock);

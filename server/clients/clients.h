@@ -59,9 +59,11 @@ void net_client_stop(struct net_client *net, uint64_t conn_id);
 /* Closes a connection after all its output is sent. why is a static string for
  * the log. */
 void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why);
-/* Makes the net_client_drop() that follows only half-close the connection, and
- * discard its input until the client closes it. */
-void net_client_linger(struct net_client *net, uint64_t conn_id);
+/* Makes the net_client_drop() that follows only half-close the connection and
+ * discard its input, until the client has acknowledged all output. If busy is
+ * true, if output is backed up, or if the client is still sending, the
+ * connection stays half-open until the client closes it. */
+void net_client_linger(struct net_client *net, uint64_t conn_id, bool busy);
 /* Returns true if a dropped connection has unsent output or is lingering. */
 bool net_client_is_closing(const struct net_client *net);
 void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause);

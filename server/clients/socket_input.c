@@ -391,8 +391,10 @@ size_t client_socket_read(struct client_socket *sock)
     if (got > 0) {
         struct slice bytes = slice_make(sock->sockets->buffer, (size_t)got);
 
-        if (!sock->lingers &&
-            (sock->speaks_frames || detect_four_letter_command(sock, bytes))) {
+        if (sock->lingers) {
+            sock->awaits_close = true;
+        } else if (sock->speaks_frames ||
+                   detect_four_letter_command(sock, bytes)) {
             handle_input(sock, bytes);
         }
         return bytes.len;

@@ -2,6 +2,7 @@
  * output that it does not accept is buffered. */
 #include <errno.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "base/check.h"
@@ -32,8 +33,23 @@ static void close_gracefully(struct client_socket *sock)
     client_socket_close(sock, sock->why);
 }
 
-/* Sends the end of the stream. The socket is closed when the client does the
- * same. */
+static bool kernel_queue_is_empty(int fd, uint16_t request)
+{
+    int bytes = 0;
+
+    return ioctl(fd, request, &bytes) != 0 || bytes == 0;
+}
+
+/* On a socket, TIOCOUTQ counts the bytes that the peer has not acknowledged. */
+bool client_socket_has_lingered(const struct client_socket *sock)
+{
+    return sock->closing && !sock->awaits_close && sock->output.unsent == 0 &&
+           sock->output.first_item == 0 && !stream_has_output(&sock->stream) &&
+           kernel_queue_is_empty(sock->stream.fd, TIOCOUTQ) &&
+           kernel_queue_is_empty(sock->stream.fd, FIONREAD);
+}
+
+/* Sends the end of the stream, and leaves the socket open for reading. */
 static void half_close(struct client_socket *sock)
 {
     tls_stream_destroy(sock->stream.tls);
@@ -70,7 +86,7 @@ static void update_state_after_write(struct client_socket *sock)
 
     if (sock->closing && sock->output.unsent == 0 &&
         !stream_has_output(&sock->stream)) {
-        if (sock->lingers) {
+        if (sock->lingers && !client_socket_has_lingered(sock)) {
             half_close(sock);
         } else {
             close_gracefully(sock);

@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import signal
+import socket
 import ssl
 import tempfile
 import threading
@@ -195,6 +196,27 @@ def test_an_http_call_with_many_steps_completes() -> None:
             server.start()
             port = server.http_port()
         equal(ask(port, '/v1/node/a').status, 404)
+
+
+def test_a_reply_behind_unread_output_arrives() -> None:
+    """The server has answered everything, so only its socket shows that the
+    client is still busy."""
+    with CorralServer() as server, connect(server) as other:
+        conn = connect(server)
+        conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        other.must('create', path='/large', data=bytes(900000))
+        conn.send_request(1, 'getData', path='/large')
+        conn.send_request(2, 'create', path='/written')
+        wait_for(lambda: other.ask('exists', path='/written').err == 0,
+                 'the write')
+        other.close()
+        server.process.send_signal(signal.SIGTERM)
+        wait_for(lambda: not listens(server.address), 'the last phase')
+        with conn:
+            for _ in range(100):
+                conn.send_request(3, 'create', path='/a', data=bytes(100000))
+            equal([conn.read_reply().xid for _ in range(2)], [1, 2])
+        equal(server.wait_exit(), 0)
 
 
 def test_clients_that_never_read_or_close_cannot_prevent_the_exit() -> None:
