@@ -15,6 +15,7 @@ replica_libreplica_a_SOURCES = \
 	replica/clients/drain.c replica/clients/drain.h \
 	replica/clients/confirm.c replica/clients/confirm.h \
 	replica/clients/conn.c \
+	replica/clients/replay.c \
 	replica/clients/resume.c replica/clients/resume.h \
 	replica/write/replay_buffer.c replica/write/replay_buffer.h \
 	replica/write/containers.c \

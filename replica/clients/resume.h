@@ -13,6 +13,7 @@
 
 #include "proto/resume.h"
 #include "replica/clients/conns.h"
+#include "replica/write/replay_buffer.h"
 #include "znode/watch.h"
 
 /* Coverage marks, which the simulator must reach (see zab/marks.h). */
@@ -28,6 +29,26 @@ enum resume_mark {
     RESUME_MARK_MAP(X)
 #undef X
         RESUME_MARKS_COUNT
+};
+
+/* The state of a connection between its resume and replay requests. */
+struct replay {
+    struct replay_cursor cursor;
+    /* The offset and index of the next event in the record at the cursor. */
+    size_t event_offset;
+    int32_t event_index;
+    bool events; /* True if the events after `position` are replayed. */
+    struct resume_position position;
+    /* The results between these zxids are replayed, excluding the first. */
+    zxid_t results_after, results_until;
+    /* The common prefix of the watched paths, which rules out most events. */
+    struct buf prefix;
+    bool has_watches;
+    unsigned skips;
+    /* The progress of assume_withheld_events(). The link remains valid, because
+     * a change to a subtree ACL ends the replay. */
+    struct map_link *last_fence;
+    size_t denied_subtrees;
 };
 
 struct resume {
@@ -62,13 +83,21 @@ void resume_on_first_event(struct replica *r, struct conn *conn);
  * no server can continue within such a transaction. Returns false if the budget
  * is exhausted first. */
 bool resume_end_events(struct replica *r);
-/* Handles a replay request, which may take many steps. */
+/* Handles a replay request, which may take many steps (replay.c). */
 enum frame_outcome resume_replay(struct replica *r, struct conn *conn,
                                  const struct client_frame *frame);
 /* Sends a notice, unless the client has not asked for the extension. */
 void resume_notify(struct replica *r, struct conn *conn,
                    enum resume_notice notice);
 void resume_tick(struct replica *r);
+
+/* Returns true if a subtree ACL has changed since the replay's position. Events
+ * are checked against the current subtree ACLs, so the check would be wrong. */
+static inline bool replay_is_stale(const struct resume *resume,
+                                   const struct replay *replay)
+{
+    return resume->zxid_fences > replay->position.zxid;
+}
 
 /* Returns true if the connection's events must carry their positions. */
 static inline bool conn_tracks_position(const struct conn *conn)
