@@ -668,6 +668,8 @@ int main(int argc, char **argv)
     options.timeout_ms = atoi(argv[2]);
     options.listener = on_state;
     options.log_level = CORRAL_LOG_ERROR; /* what is cut is cut on purpose */
+    /* A replay would hide connection losses from the recipes' recovery code. */
+    options.no_replay = 1;
     if (argc == 4) {
         return run_on_base(&options);
     }

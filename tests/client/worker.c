@@ -161,9 +161,14 @@ static void dump_if_asked(struct worker *w)
 
 static bool one_session(struct worker *w)
 {
+    /* Disable the replay in half of the workers, so that the recipes' own
+     * recovery is tested too. Several deliberate bugs need a connection loss.
+     */
     const struct corral_options options = {.hosts = w->hosts,
                                            .timeout_ms = w->timeout_ms,
-                                           .log_level = CORRAL_LOG_ERROR};
+                                           .log_level = CORRAL_LOG_ERROR,
+                                           .no_replay = !has_bug(w, "") ||
+                                                        getpid() % 2 == 0};
     int code = corral_open(&options, &w->client);
 
     if (code != CORRAL_OK) {

@@ -93,7 +93,10 @@ KINDS = [kind for kind in ('corral', 'apache')
 def servers(kind):
     if kind == 'corral' and 'apache' not in KINDS:
         print('skipped on Apache: no zookeeper.jar and java here')
-    with Server(kind) as server:
+    settings = ()
+    if kind == 'corral-without-replay':
+        kind, settings = 'corral', ('replayBufferSize=0',)
+    with Server(kind, settings) as server:
         yield server
 
 

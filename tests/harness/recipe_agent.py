@@ -35,7 +35,7 @@ class Call:
 
 
 class Agent(LineProcess):
-    def __init__(self, hosts, timeout_ms=6000):
+    def __init__(self, hosts, timeout_ms=6000, replay=False):
         self.number = 0
         self.calls = {}
         self.events = []
@@ -43,7 +43,8 @@ class Agent(LineProcess):
         self.errors = []
         self.changed = threading.Condition()
         super().__init__([built_test('client-recipes'), hosts,
-                          str(timeout_ms)], stderr=subprocess.PIPE)
+                          str(timeout_ms)] + (['replay'] if replay else []),
+                         stderr=subprocess.PIPE)
         threading.Thread(target=self._read_errors, daemon=True).start()
 
     def start(self, *words):

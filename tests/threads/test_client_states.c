@@ -149,6 +149,8 @@ static void begin_with(struct play *play, const struct corral_options *options)
     mine.log = on_line;
     mine.log_arg = play;
     mine.log_level = CORRAL_LOG_DEBUG;
+    /* The server cannot replay, and the tests count its pings and requests. */
+    mine.no_replay = 1;
     CHECK(corral_open(&mine, &play->client) == CORRAL_OK);
 }
 

@@ -388,7 +388,7 @@ def test_ephemerals_are_not_imported() -> None:
 def test_import_reports_an_unknown_outcome_after_connection_loss() -> None:
     """An unknown outcome is not reported as a failure, and the message names
     the remedy."""
-    with corral() as server:
+    with CorralServer(CONFIG + '\nreplayBufferSize=0\n') as server:
         proxy = Proxy(('127.0.0.1', server.port))
         cli = Cli(proxy.hosts)
         nodes = b'{"path":"/lost","data":null}\n' + b''.join(

@@ -260,7 +260,7 @@ def test_non_atomic_listing_handles_deletion_and_disconnection() -> None:
     with CorralServer('replySizeMax=2000000\n') as server, \
             Kazoo(server.hosts) as zk, \
             contextlib.closing(Interfering(server.address)) as proxy, \
-            Client(proxy.hosts) as client:
+            Client(proxy.hosts, no_replay=1) as client:
         create_children(zk, '/large', dict(kept, a=bytes(900000)))
         equal(children_data(client, '/large'), (CONNECTION_LOSS, False, {}))
         assert children_data(client, '/large') == (OK, False, kept)

@@ -1,0 +1,189 @@
+#!/usr/bin/python3
+"""Tests that libcorral resumes a session without a gap when a proxy breaks its
+connection to a real server."""
+
+import contextlib
+import ctypes
+import queue
+from typing import Any, Iterator, List, Tuple
+
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
+from harness.kazoo_client import Kazoo
+from harness.libcorral import (CONNECTION_LOSS, OK, Client, Handle, ResultFn,
+                               call, check)
+from harness.proxy import Proxy
+from harness.recipe_agent import Agent
+from harness.recipe_servers import picture
+
+SEQUENTIAL = (ctypes.c_int64 * 3)(2)  # struct corral_create_options
+RECURSIVE = 1  # enum corral_watch_mode
+DEADLINE_S = 20
+
+
+class Event(ctypes.Structure):
+    _fields_ = [('type', ctypes.c_int), ('state', ctypes.c_int),
+                ('path', ctypes.c_char_p), ('zxid', ctypes.c_int64)]
+
+
+EventFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Event))
+
+
+class Watch(ctypes.Structure):
+    _fields_ = [('fn', EventFn), ('arg', Handle), ('release', Handle),
+                ('session_events', ctypes.c_bool)]
+
+
+class Session(Client):
+    """A client behind a proxy, which records its results and events."""
+
+    def __init__(self, server: CorralServer, **options: Any) -> None:
+        self.proxy = Proxy(server.address)
+        super().__init__(self.proxy.hosts, **options)
+        self.results: 'queue.Queue[Tuple[int, bytes]]' = queue.Queue()
+        self.events: 'queue.Queue[bytes]' = queue.Queue()
+        self.on_result = ResultFn(
+            lambda _, result: self.results.put((result[0].code,
+                                                result[0].path)))
+        self.watch = Watch(EventFn(
+            lambda _, event: self.events.put(event[0].path)))
+        for _ in range(2):  # The second reply follows the negotiation.
+            check('sync_wait', self.handle, '/', None)
+
+    def __exit__(self, *details: Any) -> None:
+        super().__exit__(*details)
+        self.proxy.close()
+
+    def append(self, parent: str) -> None:
+        check('create', self.handle, parent + '/', '', 0, SEQUENTIAL,
+              self.on_result, None)
+
+    def next_result(self) -> Tuple[int, bytes]:
+        return self.results.get(timeout=DEADLINE_S)
+
+    def watch_tree(self, path: str) -> None:
+        check('add_watch_wait', self.handle, path, RECURSIVE,
+              ctypes.byref(self.watch), None)
+
+    def next_events(self, count: int) -> List[str]:
+        return [self.events.get(timeout=DEADLINE_S).decode()
+                for _ in range(count)]
+
+
+def case_fixture() -> Iterator[CorralServer]:
+    with CorralServer(config='replayBufferSize=64K') as server:
+        yield server
+
+
+def test_pipelined_writes_are_applied_exactly_once(
+        server: CorralServer) -> None:
+    batch = 50
+    cuts = [('down', 0), ('down', 700), ('up', 10), ('up', 1000)]
+    with Session(server) as session, Kazoo(server.hosts) as zk:
+        zk.create('/log')
+        for number, (way, offset) in enumerate(cuts):
+            session.proxy.cut_after(offset, way)
+            for _ in range(batch):
+                session.append('/log')
+            for i in range(number * batch, (number + 1) * batch):
+                equal(session.next_result(), (OK, b'/log/%010d' % i))
+        equal(session.proxy.cuts, len(cuts))
+        equal(len(zk.get_children('/log')), len(cuts) * batch)
+
+
+def test_result_of_a_translated_operation_is_replayed(
+        server: CorralServer) -> None:
+    record = zkwire.request(0, 'removeRecursive', path='/tree',
+                            limit=10000)[12:]
+
+    class ReplyCutter(Proxy):
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            if way == 'up' and record in data:
+                self.cut_after(0, 'down')
+            return super()._pass(data, sink, way)
+
+    with Kazoo(server.hosts) as zk, \
+            contextlib.closing(ReplyCutter(server.address)) as proxy, \
+            Web('--servers', proxy.hosts) as web:
+        zk.ensure_path('/tree/a/b')
+        line = web('DELETE', '/v1/tree/tree').lines()[-1]
+        equal((line.get('error'), line.get('deleted')), (None, 3), line)
+        equal((proxy.cuts, zk.exists('/tree')), (1, None))
+
+
+def test_multi_that_is_cut_between_two_events_continues(
+        server: CorralServer) -> None:
+    paths = ['/a', '/b', '/c']
+    event_size = 38  # with a path of two bytes and the index
+    with Session(server) as session, Kazoo(server.hosts) as zk:
+        session.watch_tree('/')
+        session.proxy.cut_after(event_size, 'down')
+        multi = zk.transaction()
+        for path in paths:
+            multi.create(path)
+        multi.commit()
+        equal(session.next_events(len(paths)), paths)
+        zk.create('/last')
+        equal((session.next_events(1), session.proxy.cuts), (['/last'], 1))
+
+
+def test_persistent_watch_reports_the_changes_during_an_outage(
+        server: CorralServer) -> None:
+    with Session(server) as session, Kazoo(server.hosts) as zk:
+        session.watch_tree('/w')
+        session.proxy.refuse()
+        for path in '/w', '/other', '/w/a':
+            zk.create(path)
+        zk.set('/w', b'new')
+        zk.delete('/w/a')
+        session.proxy.allow()
+        equal(session.next_events(4), ['/w', '/w/a', '/w', '/w/a'])
+
+
+def test_cache_tolerates_replayed_events(server: CorralServer) -> None:
+    with Kazoo(server.hosts) as zk, \
+            contextlib.closing(Proxy(server.address)) as proxy, \
+            Agent(proxy.hosts, 30000, replay=True) as agent:
+        zk.create('/c/old/child', b'1', makepath=True)
+        cache = agent.make('cache', '/c')
+        agent.ok('cache-wait', cache, 10000)
+        proxy.refuse()
+        agent.wait_for(lambda: agent.told(cache)[-1][0] == 'stale', 'stale')
+        zk.delete('/c/old', recursive=True)
+        zk.create('/c/old', b'2')
+        zk.create('/c/brief')
+        zk.delete('/c/brief')
+        proxy.allow()
+        agent.ok('cache-wait', cache, 20000)
+        equal(picture(agent.told(cache)), {'/c': '', '/c/old': '2'})
+
+
+def test_write_fails_and_is_not_resent_if_no_server_has_its_result(
+        server: CorralServer) -> None:
+    with Session(server) as session, Kazoo(server.hosts) as zk:
+        zk.create('/log')
+        # Existing connections continue, but new connections are closed.
+        session.proxy.refusing = True
+        session.proxy.cut_after(0, 'down')
+        session.append('/log')
+        wait_for(lambda: session.proxy.cuts, 'the lost reply')
+        for _ in range(64):  # Push the result out of the replay buffer.
+            zk.create('/' + 'x' * 2000, sequence=True)
+        session.proxy.allow()
+        equal(session.next_result(), (CONNECTION_LOSS, None))
+        session.append('/log')
+        equal(session.next_result(), (OK, b'/log/0000000001'))
+
+
+def test_no_replay_reports_the_connection_loss(server: CorralServer) -> None:
+    with Session(server, no_replay=1) as session:
+        session.proxy.cut_after(0, 'down')
+        equal(call('create_wait', session.handle, '/n', '', 0, None, None),
+              CONNECTION_LOSS)
+        check('exists_wait', session.handle, '/n', None, None)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
