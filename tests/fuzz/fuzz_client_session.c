@@ -27,6 +27,9 @@
 #define FAIL_FAST 0x20
 #define READ_ONLY 0x40
 #define END_SESSION 0x80
+/* With this size of each write, the requests were sent on an earlier
+ * connection, so the client asks for a replay. */
+#define RESUMED PIECES
 
 struct fuzz {
     struct corral *client;
@@ -184,6 +187,11 @@ static void begin(struct fuzz *fuzz, uint8_t how)
         ask_all(fuzz);
     }
     drive_step(fuzz->client, false, true);
+    if ((how & PIECES) == RESUMED) {
+        struct request_queue *sent = &fuzz->client->conn.outbox.sent;
+
+        sent->fresh = sent->tail;
+    }
 }
 
 static void deal(struct fuzz *fuzz, struct slice bytes, size_t piece)
@@ -266,8 +274,9 @@ static void put_event(struct buf *out, enum zk_event_type type)
     client_event_write(type, 9, path, buf_extend(out, client_event_size(path)));
 }
 
-/* Appends a valid session in which all requests succeed or all fail. */
-static void put_session(struct buf *out, bool works)
+/* Appends a valid session in which all requests succeed or all fail. If
+ * the session is resumed, its replies form a replay. */
+static void put_session(struct buf *out, bool works, bool resumed)
 {
     struct zk_connect_response response = {
         .timeout = 30000,
@@ -276,6 +285,9 @@ static void put_session(struct buf *out, bool works)
     int32_t xid = 1;
 
     client_connect_encode_reply(&response, works, false, out);
+    if (resumed) {
+        resume_notice_encode(RESUME_ACCEPTED, 0, out);
+    }
     for (size_t i = 0; i < sizeof(session_ops) / sizeof(session_ops[0]); i++) {
         struct client_reply reply = sample(session_ops[i], works);
 
@@ -290,6 +302,11 @@ static void put_session(struct buf *out, bool works)
         }
     }
     put_event(out, ZK_EVENT_DELETED);
+    if (resumed) {
+        struct client_reply end = {.op = ZK_OP_REPLAY, .xid = ZK_XID_REPLAY};
+
+        client_reply_write(&end, buf_extend(out, client_reply_size(&end)));
+    }
 }
 
 static void give_seed(fuzz_seed_fn *give, void *arg, uint8_t how,
@@ -305,14 +322,19 @@ static void give_seed(fuzz_seed_fn *give, void *arg, uint8_t how,
 
 void fuzz_seeds(fuzz_seed_fn *give, void *arg)
 {
-    static const uint8_t hows[] = {0, 7, ASK_LATE, FAIL_FAST | READ_ONLY,
-                                   END_SESSION};
+    static const uint8_t hows[] = {0,
+                                   7,
+                                   ASK_LATE,
+                                   FAIL_FAST | READ_ONLY,
+                                   END_SESSION,
+                                   RESUMED,
+                                   RESUMED | END_SESSION};
     struct arena *arena = arena_create(4096);
 
     for (size_t i = 0; i < sizeof(hows); i++) {
         struct buf out = {.len = 0};
 
-        put_session(&out, i % 2 == 0);
+        put_session(&out, i % 2 == 0, (hows[i] & PIECES) == RESUMED);
         give_seed(give, arg, hows[i], buf_bytes(&out));
         buf_deinit(&out);
     }
