@@ -69,17 +69,15 @@ bool resume_ask(struct conn *conn)
     return false;
 }
 
-/* A server that requires authentication closes the connection at the first
- * packet without credentials, and the application may add them after it has
- * connected. Therefore, the announcement is never the first such packet of a
- * session. */
+/* A server that requires authentication rejects the first packet without
+ * credentials and closes the connection. The application may add them after it
+ * has connected, and must otherwise receive that rejection. Therefore, a
+ * session first announces the extension when the server has answered another
+ * packet. */
 static bool may_announce(const struct conn *conn)
 {
-    const struct link *link = &conn->link;
-
     return conn->resumption.support == REPLAY_SUPPORTED ||
-           link->resume.sent_requests || link->pings.last_ms != 0 ||
-           link->liveness.asked_ms != 0;
+           conn->link.resume.served;
 }
 
 void resume_queue_packets(struct conn *conn)

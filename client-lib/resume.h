@@ -41,7 +41,8 @@ struct resume_link {
         RESUME_STEP_DONE
     } step;
     unsigned pings_ahead; /* unanswered pings that precede the resume request */
-    bool sent_requests;   /* a numbered request has been sent */
+    bool served; /* the server has sent more than replies to credentials */
+    bool sent_requests; /* a numbered request has been sent */
 };
 
 /* What the client must do after the answer to a resume request. */

@@ -49,7 +49,7 @@ class Session(Client):
                                                 result[0].path)))
         self.watch = Watch(EventFn(
             lambda _, event: self.events.put(event[0].path)))
-        for _ in range(2):  # The second reply follows the negotiation.
+        for _ in range(2):  # The negotiation follows the first reply.
             check('sync_wait', self.handle, '/', None)
 
     def __exit__(self, *details: Any) -> None:

@@ -91,6 +91,9 @@ void fake_open(struct fake *fake, struct corral_options options)
     options.log_level = CORRAL_LOG_DEBUG;
     cr_assert_eq(drive_open(&options, &fake->client), CORRAL_OK);
     fake->client->asked.next_xid = 1;
+    if (!fake->scripts_resume) {
+        fake->client->conn.resumption.support = REPLAY_UNSUPPORTED;
+    }
 }
 
 static void take_in(struct fake *fake)

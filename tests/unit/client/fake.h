@@ -30,7 +30,8 @@ struct fake {
     size_t in_at;
     unsigned accepted; /* connections so far */
     /* True if the test handles resume requests. Otherwise, the server answers
-     * them as ZooKeeper does, and the test does not see them. */
+     * them as ZooKeeper does, the test does not see them, and the client knows
+     * from the start that the server lacks the extension. */
     bool scripts_resume;
     struct arena *arena;
     struct corral *client;

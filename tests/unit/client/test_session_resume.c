@@ -107,20 +107,27 @@ static void connect_with(struct corral_options options, int servers)
     fake_until(&a, CORRAL_STATE_CONNECTED);
 }
 
+/* Answers a first request, after which the client announces the extension. */
+static void expect_announcement(void)
+{
+    int32_t xid;
+
+    cr_assert_eq(corral_delete(a.client, "/n", -1, NULL, NULL), 0);
+    xid = fake_expect(&a, ZK_OP_DELETE).xid;
+    cr_assert_eq(a.in_at, a.in.len, "the announcement did not wait");
+    succeed(&a, xid, FIRST_ZXID);
+    (void)expect_resume(&a, 0);
+}
+
 /* Connects the client, and lets the server accept the extension. */
 static void start_with(struct corral_options options, int servers)
 {
-    struct call first = {0};
-    int32_t xid;
-
     connect_with(options, servers);
-    cr_assert_eq(corral_delete(a.client, "/n", -1, call_done, &first), 0);
-    xid = fake_expect(&a, ZK_OP_DELETE).xid;
-    (void)expect_resume(&a, 0);
+    expect_announcement();
     notify(&a, RESUME_ACCEPTED, FIRST_ZXID);
-    succeed(&a, xid, FIRST_ZXID);
-    fake_until_called(&a, &first);
-    call_was(&first, CORRAL_OK);
+    while (!a.client->conn.resumption.tracker.accepted) {
+        fake_turn(&a, 100);
+    }
 }
 
 static void start(int servers)
@@ -135,7 +142,7 @@ static void finish(void)
     fake_finish(&a);
 }
 
-TestSuite(resume, .fini = finish);
+TestSuite(resume, .fini = finish, .timeout = 60);
 
 static void submit_write(int number)
 {
@@ -588,8 +595,8 @@ Test(resume, support_is_assumed_until_the_first_answer)
 Test(resume, server_without_the_extension_fails_requests_on_disconnection)
 {
     connect_with((struct corral_options){0}, 1);
+    expect_announcement();
     (void)send_write(0);
-    (void)expect_resume(&a, 0);
     refuse(&a, RESUME_NO_NOTICE);
     fake_hang_up(&a);
     expect_done(0, CORRAL_CONNECTION_LOSS);
@@ -602,7 +609,7 @@ Test(resume, reply_to_an_earlier_ping_is_not_taken_for_the_answer)
     connect_with((struct corral_options){0}, 1);
     a.client->conn.link.sent_ms -= FAKE_TIMEOUT_MS / 3;
     (void)fake_frame(&a);
-    (void)expect_resume(&a, 0);
+    expect_announcement();
     succeed(&a, ZK_XID_PING, 0);
     notify(&a, RESUME_ACCEPTED, FIRST_ZXID);
     (void)send_write(0);
@@ -612,10 +619,12 @@ Test(resume, reply_to_an_earlier_ping_is_not_taken_for_the_answer)
 Test(resume, no_replay_disables_the_extension)
 {
     connect_with((struct corral_options){.no_replay = 1}, 1);
-    (void)send_write(0);
-    cr_assert_eq(a.in_at, a.in.len, "a resume request follows the write");
+    succeed(&a, send_write(0), FIRST_ZXID);
+    expect_done(0, CORRAL_OK);
+    cr_assert_eq(a.client->conn.link.resume.step, RESUME_STEP_DONE);
+    (void)send_write(1);
     fake_hang_up(&a);
-    expect_done(0, CORRAL_CONNECTION_LOSS);
+    expect_done(1, CORRAL_CONNECTION_LOSS);
 }
 
 Test(resume, the_backoff_stays_short_while_events_can_be_missed)
