@@ -47,6 +47,7 @@ client_sources = \
 	client-lib/history/moment_text.c client-lib/history/moment_text.h \
 	client-lib/multi.c \
 	client-lib/outbox.c client-lib/outbox.h \
+	client-lib/pinned.c client-lib/pinned.h \
 	client-lib/poll_loop.c \
 	client-lib/names.c client-lib/names.h \
 	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \

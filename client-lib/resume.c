@@ -22,7 +22,9 @@ static struct resume_needs find_needs(const struct conn *conn)
         if (needs.oldest == NULL && !pending->abandoned) {
             needs.oldest = &pending->stamp;
         }
-        needs.writes = is_write(pending);
+        /* The result of a pinned write matters only to the earlier requests,
+         * which that write may have overtaken. */
+        needs.writes = needs.oldest != NULL && is_write(pending);
     }
     return needs;
 }
@@ -263,8 +265,8 @@ bool resume_keep_requests(struct conn *conn)
     for (size_t at = sent->head; at != sent->tail; at++) {
         struct pending *pending = request_queue_at(sent, at);
 
-        pending->abandoned = !resume_can_repeat(pending->op);
-        if (pending->abandoned && is_write(pending)) {
+        pending->abandoned = pending->pinned || !resume_can_repeat(pending->op);
+        if (!resume_can_repeat(pending->op) && is_write(pending)) {
             return false;
         }
     }

@@ -9,6 +9,13 @@
 /* The initial capacity of the inbox's item array. */
 #define FIRST_ITEMS 64
 
+static _Thread_local bool pinning;
+
+void client_pin_requests(bool pin)
+{
+    pinning = pin;
+}
+
 /* Returns true if the request is or contains an operation that ZooKeeper does
  * not define. The opcodes of all extensions follow those of ZooKeeper. */
 static bool uses_extension(const struct client_request *request)
@@ -42,6 +49,7 @@ static void append_inbox_item(struct inbox *inbox,
         .xid = request->xid,
         .op = (int16_t)request->op,
         .only_corral = asked->only_corral || uses_extension(request),
+        .pinned = pinning,
         .parts = request->op == ZK_OP_MULTI || request->op == ZK_OP_MULTI_READ
                      ? (uint32_t)request->multi.count
                      : 0,

@@ -19,6 +19,7 @@
 
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
@@ -424,7 +425,7 @@ static void send_deletes(struct deletion *job)
     while (job->unsent > 0 && job->outstanding < job->options.window &&
            !job->syncing && !job->stopped) {
         const char *path = last_path(job, job->unsent);
-        int code = corral_delete(job->client, path, -1, on_deleted, job);
+        int code = client_pinned_delete(job->client, path, -1, on_deleted, job);
 
         if (code == CORRAL_OK) {
             job->unsent -= strlen(path) + 1;

@@ -2,6 +2,7 @@
  * with operations that fail unless the caller still holds a lock or a queue
  * item. */
 #include "base/mem.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/sized.h"
@@ -134,9 +135,12 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
         /* A queued multi could delete the lock znode of a successor. Wait for a
          * reply before failing, so that a caller that retries does not spin. */
         code = corral_sync(recipe_client(item), "/", on_reconnected, call);
+    } else if (code == CORRAL_OK && item != NULL) {
+        code = client_pinned_multi(recipe_client(item), all,
+                                   call->guards + count, on_reply, call);
     } else if (code == CORRAL_OK) {
-        code = corral_multi(recipe_client(lock != NULL ? (void *)lock : item),
-                            all, call->guards + count, on_reply, call);
+        code = corral_multi(recipe_client(lock), all, call->guards + count,
+                            on_reply, call);
     }
     if (code != CORRAL_OK) {
         mem_free(call);

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "client-lib/make_path.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/recipes/settled.h"
@@ -136,8 +137,8 @@ static int send_set(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_member *member = arg;
 
     member->sent = member->wanted;
-    return corral_set(member->recipe.client, member->path, member->data,
-                      member->len, -1, done, done_arg);
+    return client_pinned_set(member->recipe.client, member->path, member->data,
+                             member->len, -1, done, done_arg);
 }
 
 static void write_data(struct corral_member *member);

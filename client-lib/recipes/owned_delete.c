@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/watch_audit.h"
 
@@ -41,8 +42,8 @@ static int send_step_request(const struct owned *owned, corral_done_fn *done,
             return (owned->id == NULL ? corral_exists : corral_get)(
                 owned->client, owned->path, NULL, done, done_arg);
         case OWNED_DELETE:
-            return corral_delete(owned->client, owned->path, -1, done,
-                                 done_arg);
+            return client_pinned_delete(owned->client, owned->path, -1, done,
+                                        done_arg);
     }
     return CORRAL_BAD_ARGUMENTS;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/partition.h"
 
@@ -115,8 +116,8 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
         case SHARE_CHECKING:
             return corral_get(client, share->path, NULL, done, done_arg);
         default:
-            return corral_set(client, share->path, made.data, made.data_len, 0,
-                              done, done_arg);
+            return client_pinned_set(client, share->path, made.data,
+                                     made.data_len, 0, done, done_arg);
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "client-lib/make_path.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
@@ -38,7 +39,7 @@ int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
         reason_set("");
         return CORRAL_CONNECTION_LOSS;
     }
-    return corral_multi(client, ops, count, done, arg);
+    return client_pinned_multi(client, ops, count, done, arg);
 }
 
 static void on_session_state(void *recipe, enum corral_state state)

@@ -193,7 +193,7 @@ def test_lost_deletes_are_not_resent_if_the_tree_was_recreated(
             proxy.cut_after(0, 'up')
 
     proxy = Interfering(s, top + '/1/b', replace_and_disconnect)
-    with contextlib.closing(proxy), Client(proxy.hosts, no_replay=1) as client:
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
         equal(delete_tree(client, top)[0], OK)
     assert proxy.cuts > 0
     equal([len(s.children(top + name)) for name in ('', '/0', '/1')], [2] * 3)
@@ -214,7 +214,7 @@ def test_deletion_survives_connection_losses(s: Server) -> None:
         for way in ('up', 'down'):
             for count in range(1, 100000, 173):
                 top, cuts = create_tree(s, branches(4)), proxy.cuts
-                with Client(proxy.hosts, no_replay=1) as client:
+                with Client(proxy.hosts) as client:
                     proxy.cut_after(count, way)
                     equal(delete_tree(client, top)[0], OK, (way, count))
                     proxy.cut_after(None, way)
@@ -311,7 +311,7 @@ def test_http_deletion_keeps_a_znode_that_is_created_concurrently() -> None:
 
 
 def test_http_deletion_does_not_resend_a_lost_single_znode_delete() -> None:
-    s = servers('corral-without-replay')
+    s = servers('corral')
     top = create_tree(s, ['a'])
     changes = [lambda: proxy.cut_after(0, 'up')]
     proxy: Proxy = Interfering(s, top, lambda: changes and changes.pop()())

@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import ctypes
+import itertools
 import queue
 from typing import Any, List, Tuple
 
@@ -98,7 +99,8 @@ def test_an_item_is_finished_together_with_its_result(s: Server) -> None:
 def test_a_reconnected_worker_cannot_finish_an_item_that_another_worker_took(
         s: Server) -> None:
     """An operator unlocks the item while the worker is disconnected. The lock
-    znode of the successor has the same name and version."""
+    znode of the successor has the same name and version. The worker gives the
+    item up either during the outage, or so early that its request is lost."""
     data = s.path()
 
     def write_result(item: Handle) -> int:
@@ -108,10 +110,10 @@ def test_a_reconnected_worker_cannot_finish_an_item_that_another_worker_took(
             check('item_return_wait', item)
         return code
 
-    for give_up, code in (
+    for (give_up, code), in_flight in itertools.product((
             (lambda item: call('item_finish_wait', item), LOST),
             (lambda item: call('item_return_wait', item), OK),
-            (write_result, LOST)):
+            (write_result, LOST)), (False, True)):
         path = s.path()
         with contextlib.closing(Proxy(s.address)) as proxy, \
                 Client(proxy.hosts) as worker, Client(s.hosts) as other, \
@@ -120,11 +122,19 @@ def test_a_reconnected_worker_cannot_finish_an_item_that_another_worker_took(
             for _ in range(2):
                 check('queue_put_wait', jobs, 'job', 3, 100)
             item, kept = (create('queue_take_wait', jobs, 0) for _ in range(2))
+            calls = []
+            if in_flight:
+                check('sync_wait', worker.handle, '/', None)
+                proxy.hold()
+                sent = proxy.bytes['up']
+                calls.append(threads.submit(give_up, item))
+                wait_for(lambda: proxy.bytes['up'] > sent, 'the request')
             proxy.refuse()
             wait_for(lambda: call('state', worker.handle) == CONNECTING,
                      'a lost connection')
-            calls = [threads.submit(give_up, item),
-                     threads.submit(call, 'item_finish_wait', kept)]
+            if not in_flight:
+                calls.append(threads.submit(give_up, item))
+            calls.append(threads.submit(call, 'item_finish_wait', kept))
             s.zk.delete(path + '/taken/' + min(s.children(path + '/taken')))
             successor = create('queue_take_wait', other.queue(path), 0)
             proxy.allow()

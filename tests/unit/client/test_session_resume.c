@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "client-lib/client.h"
+#include "client-lib/pinned.h"
 #include "client-lib/report.h"
 #include "client-lib/server_kind.h"
 #include "tests/unit/client/fake.h"
@@ -512,6 +513,37 @@ Test(resume, read_that_cannot_be_repeated_fails_alone_and_in_order)
         expect_done(i, i % 2 == 0 ? CORRAL_CONNECTION_LOSS : CORRAL_OK);
     }
     cr_assert_str_eq(order, "0123");
+}
+
+static int32_t send_pinned_write(int number)
+{
+    cr_assert_eq(
+        client_pinned_delete(a.client, "/n", number, on_done, &calls[number]),
+        CORRAL_OK);
+    return expect_write(&a, number);
+}
+
+Test(resume, pinned_writes_fail_alone_and_still_overtake_reads)
+{
+    int32_t applied;
+
+    start(1);
+    (void)send_pinned_write(0);
+    (void)send_read(1);
+    applied = send_pinned_write(2);
+    (void)send_pinned_write(3);
+    (void)send_write(4);
+    (void)move(&a, &a, RESULTS);
+    cr_assert_str_eq(order, "0");
+    accept_replay(&a, false);
+    succeed(&a, applied, FIRST_ZXID + 1);
+    end_replay(&a);
+    succeed(&a, expect_write(&a, 4), FIRST_ZXID + 51);
+    for (int i = 0; i < 5; i++) {
+        expect_done(i, i < 4 ? CORRAL_CONNECTION_LOSS : CORRAL_OK);
+    }
+    cr_assert_str_eq(order, "01234");
+    cr_assert_null(strstr(reasons[2], "was not applied"));
 }
 
 /* ---- The end of the wait ---- */

@@ -1,0 +1,21 @@
+/* Writes that are pinned to their connection. A recipe needs them if it has
+ * verified that a znode is its own, and another client could replace the znode
+ * during a disconnection. Such a write is never resent, and its result is not
+ * replayed. It fails with CONNECTION_LOSS, so that the recipe verifies the
+ * znode again. The session's other requests are not affected.
+ *
+ * Each function otherwise works like the public function of the same name. */
+#ifndef CORRAL_CLIENT_PINNED_H
+#define CORRAL_CLIENT_PINNED_H
+
+#include <corral/corral.h>
+
+int client_pinned_delete(struct corral *client, const char *path,
+                         int32_t version, corral_done_fn *done, void *arg);
+int client_pinned_set(struct corral *client, const char *path, const void *data,
+                      size_t len, int32_t version, corral_done_fn *done,
+                      void *arg);
+int client_pinned_multi(struct corral *client, const struct corral_op *ops,
+                        size_t count, corral_done_fn *done, void *arg);
+
+#endif
