@@ -56,6 +56,12 @@ bool resume_ask(struct conn *conn)
         struct resume_request request =
             resume_tracker_request(&resumption->tracker, &needs);
 
+        if (needs.oldest != NULL && resumption->support == REPLAY_ASSUMED) {
+            /* Only Corral may receive a request with a body. */
+            queue_request(link, &(struct resume_request){.flags = 0});
+            link->resume.step = RESUME_STEP_PROBING;
+            return true;
+        }
         if (needs.oldest != NULL || (request.flags & RESUME_EVENTS) != 0) {
             queue_request(link, &request);
             return true;
@@ -99,11 +105,28 @@ void resume_queue_packets(struct conn *conn)
 
 /* ---- Answers ---- */
 
+enum resume_notice resume_observe(struct conn *conn,
+                                  const struct zk_reply_header *header,
+                                  struct slice body)
+{
+    struct resume_tracker *tracker = &conn->resumption.tracker;
+    struct resume_link *link = &conn->link.resume;
+    enum resume_notice notice = resume_tracker_observe(tracker, header, body);
+
+    link->served |= header->xid != ZK_XID_AUTH;
+    if (link->lacks_position && header->xid != ZK_XID_NOTIFICATION &&
+        (int64_t)header->zxid > 0) {
+        link->lacks_position = false;
+        tracker->position_is_valid = notice != RESUME_GAP;
+    }
+    return notice;
+}
+
 bool resume_is_answer(struct resume_link *link, int32_t xid,
                       enum resume_notice notice)
 {
     if (link->step != RESUME_STEP_ANNOUNCED &&
-        link->step != RESUME_STEP_ASKED) {
+        link->step != RESUME_STEP_PROBING && link->step != RESUME_STEP_ASKED) {
         return false;
     }
     if (xid == ZK_XID_PING && link->pings_ahead > 0) {
@@ -164,7 +187,21 @@ enum resume_action resume_on_answer(struct conn *conn,
         link->step = RESUME_STEP_DONE;
         resumption->support =
             notice == RESUME_ACCEPTED ? REPLAY_SUPPORTED : REPLAY_UNSUPPORTED;
+        link->lacks_position =
+            notice == RESUME_ACCEPTED && !resumption->tracker.position_is_valid;
         return RESUME_DO_NOTHING;
+    }
+    if (link->step == RESUME_STEP_PROBING && notice == RESUME_ACCEPTED) {
+        /* A connection gets only one acceptance, so ask on the next one. */
+        resumption->support = REPLAY_SUPPORTED;
+        resumption->tracker.position_is_valid = false;
+        conn->search.succeeded = true;
+        return RESUME_TRY_NEXT_SERVER;
+    }
+    if (link->step == RESUME_STEP_PROBING) {
+        link->step = RESUME_STEP_DONE;
+        resume_abandon(resumption);
+        return RESUME_FAIL_REQUESTS;
     }
     if (notice == RESUME_ACCEPTED) {
         link->step = RESUME_STEP_RESTORING;

@@ -35,6 +35,7 @@ struct resume_link {
     enum {
         RESUME_STEP_UNASKED,
         RESUME_STEP_ANNOUNCED, /* a request without flags awaits its answer */
+        RESUME_STEP_PROBING,   /* the same, sent only to confirm the support */
         RESUME_STEP_ASKED,     /* a request for a replay awaits its answer */
         RESUME_STEP_RESTORING, /* setWatches frames remain to be sent */
         RESUME_STEP_REPLAYING, /* the replay request awaits its reply */
@@ -42,7 +43,8 @@ struct resume_link {
     } step;
     unsigned pings_ahead; /* unanswered pings that precede the resume request */
     bool served; /* the server has sent more than replies to credentials */
-    bool sent_requests; /* a numbered request has been sent */
+    bool lacks_position; /* the announcement was accepted without a zxid */
+    bool sent_requests;  /* a numbered request has been sent */
 };
 
 /* What the client must do after the answer to a resume request. */
@@ -66,6 +68,11 @@ bool resume_ask(struct conn *conn);
 /* Queues the announcement or the replay request if one of them is due. The
  * connection must be established, and must be between two frames. */
 void resume_queue_packets(struct conn *conn);
+/* Updates the state for a packet that follows the handshake, and returns the
+ * notice that the packet contains, if any. */
+enum resume_notice resume_observe(struct conn *conn,
+                                  const struct zk_reply_header *header,
+                                  struct slice body);
 /* Returns true if a packet answers the resume request. The caller must pass
  * every packet with the xid ZK_XID_PING or ZK_XID_RESUME. */
 bool resume_is_answer(struct resume_link *link, int32_t xid,

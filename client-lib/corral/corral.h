@@ -22,7 +22,7 @@
  * Ownership. The client copies any arguments that it needs after a call
  * returns. A result that is passed to a callback is valid until the callback
  * returns. The caller must free the result of a _wait function with
- * corral_result_free().
+ * corral_result_free(). Running out of memory terminates the process.
  *
  * Completion. If a call returns CORRAL_OK, its callback is called exactly once,
  * with CORRAL_CLOSING if the client is closed first. If a call returns an
@@ -31,10 +31,10 @@
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
  * Unless fail_fast is set, requests wait for a connection until the session
- * timeout elapses or the state is LOST. Those of a lost connection are applied
- * exactly once, or fail with CONNECTION_LOSS if no server offers a replay.
- *
- * Memory. The library terminates the process if it runs out of memory.
+ * timeout elapses or the state is LOST. The requests of a lost connection are
+ * applied exactly once. They fail with CONNECTION_LOSS if no server offers a
+ * replay, if three leaders have received them, if a later write overtook a read
+ * or a rejected write, or if an administrative request cannot be repeated.
  *
  * NULL. A function that returns a code returns CORRAL_BAD_ARGUMENTS if a
  * required pointer is NULL. Other functions do nothing or return an empty value

@@ -621,7 +621,43 @@ Test(resume, support_is_assumed_until_the_first_answer)
 {
     connect_with((struct corral_options){0}, 1);
     (void)send_write(0);
+    (void)move(&a, &a, 0);
+    notify(&a, RESUME_ACCEPTED, FIRST_ZXID);
+    fake_until_gone(&a);
     cr_assert_eq(move(&a, &a, RESULTS).writes_after, 0);
+}
+
+Test(resume, wrong_assumption_fails_the_requests_without_a_search)
+{
+    connect_with((struct corral_options){0}, 2);
+    (void)send_write(0);
+    (void)move(&a, &b, 0);
+    refuse(&b, RESUME_NO_NOTICE);
+    expect_done(0, CORRAL_CONNECTION_LOSS);
+    cr_assert_eq(corral_state(a.client), CORRAL_STATE_CONNECTED);
+}
+
+Test(resume, position_becomes_valid_after_an_acceptance_without_a_zxid)
+{
+    connect_with((struct corral_options){0}, 1);
+    expect_announcement();
+    notify(&a, RESUME_ACCEPTED, 0);
+    add_persistent_watch();
+    cr_assert_eq(move(&a, &a, EVENTS).position.zxid, FIRST_ZXID);
+}
+
+Test(resume, requests_move_to_a_new_list_of_hosts)
+{
+    int32_t xid;
+
+    start(1);
+    xid = send_write(0);
+    cr_assert_eq(corral_set_hosts(a.client, b.hosts), CORRAL_OK);
+    welcome(&b);
+    (void)expect_resume(&b, RESULTS);
+    accept_replay(&b, false);
+    succeed(&b, xid, FIRST_ZXID + 1);
+    expect_done(0, CORRAL_OK);
 }
 
 Test(resume, server_without_the_extension_fails_requests_on_disconnection)
