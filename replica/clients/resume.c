@@ -58,9 +58,9 @@ void resume_notify(struct replica *r, struct conn *conn,
 void resume_on_persistent_watch(struct replica *r, struct conn *conn)
 {
     if (conn->resumable && !conn->receives_positions) {
-        conn->receives_positions = true;
         *(uint64_t *)ring_push(&r->resume.watchers) = conn_id(conn);
     }
+    conn->receives_positions = true; /* A resume request may still follow. */
 }
 
 void resume_on_first_event(struct replica *r, struct conn *conn)
@@ -228,6 +228,9 @@ bool resume_handle_request(struct replica *r, struct conn *conn,
         notice = begin_replay(r, conn, &request);
     }
     conn->resumable = notice == RESUME_ACCEPTED;
+    if (conn->resumable && conn->receives_positions) {
+        *(uint64_t *)ring_push(&r->resume.watchers) = conn_id(conn);
+    }
     send_notice(r, conn, notice);
     return true;
 }

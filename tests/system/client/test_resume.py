@@ -142,6 +142,21 @@ def test_persistent_watch_reports_the_changes_during_an_outage(
         equal(session.next_events(4), ['/w', '/w/a', '/w', '/w/a'])
 
 
+def test_watch_that_precedes_the_negotiation_receives_positions(
+        server: CorralServer) -> None:
+    watch = Watch(EventFn(lambda *_: None))
+    with contextlib.closing(Proxy(server.address)) as proxy, \
+            Client(proxy.hosts, timeout_ms=40000) as client, \
+            Kazoo(server.hosts) as zk:
+        check('add_watch_wait', client.handle, '/w', RECURSIVE,
+              ctypes.byref(watch), None)
+        check('sync_wait', client.handle, '/', None)
+        before = dict(proxy.bytes)
+        zk.create('/unwatched')
+        wait_for(lambda: proxy.bytes['down'] > before['down'], 'a position')
+        equal(proxy.bytes['up'], before['up'], 'the client has sent a ping')
+
+
 def test_cache_tolerates_replayed_events(server: CorralServer) -> None:
     with Kazoo(server.hosts) as zk, \
             contextlib.closing(Proxy(server.address)) as proxy, \
