@@ -261,6 +261,16 @@ void watchers_on_state_change(void *arg, const struct corral_event *event)
     deliver_session_event(zh, session_state_to_report(zh, event->state));
 }
 
+static void report_reconnection(void *arg)
+{
+    zhandle_t *zh = arg;
+
+    if (corral_state(zh->client) == CORRAL_STATE_CONNECTED &&
+        !handle_is_connected(zh->state)) {
+        deliver_session_event(zh, ZOO_CONNECTED_STATE);
+    }
+}
+
 void watchers_notify_session_error(zhandle_t *zh, int code)
 {
     if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_SESSION_EXPIRED) {
@@ -268,6 +278,12 @@ void watchers_notify_session_error(zhandle_t *zh, int code)
 
         if (!handle_is_connected(state)) {
             deliver_session_event(zh, state);
+        } else if (code == CORRAL_CONNECTION_LOSS &&
+                   zh->state == ZOO_CONNECTED_STATE) {
+            /* A replay can fail a request after the reconnection. Applications
+             * wait for the next connection before they retry, so report one. */
+            deliver_session_event(zh, ZOO_CONNECTING_STATE);
+            corral_post(zh->client, 0, report_reconnection, zh);
         }
     }
 }

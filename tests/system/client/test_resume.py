@@ -4,6 +4,7 @@ connection to a real server."""
 
 import contextlib
 import ctypes
+import os
 import queue
 from typing import Any, Iterator, List, Tuple
 
@@ -14,6 +15,7 @@ from harness.corral_web import Web
 from harness.kazoo_client import Kazoo
 from harness.libcorral import (CONNECTION_LOSS, OK, Client, Handle, ResultFn,
                                call, check)
+from harness.programs import LIBRARIES
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
 from harness.recipe_servers import picture
@@ -190,6 +192,43 @@ def test_write_fails_and_is_not_resent_if_no_server_has_its_result(
         equal(session.next_result(), (CONNECTION_LOSS, None))
         session.append('/log')
         equal(session.next_result(), (OK, b'/log/0000000001'))
+
+
+def test_drop_in_reports_a_connection_after_an_overtaken_read(
+        server: CorralServer) -> None:
+    class Deaf(Proxy):
+        deaf = False
+
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            return (way == 'down' and self.deaf) or \
+                super()._pass(data, sink, way)
+
+    connecting, connected = 1, 3
+    seen: 'queue.Queue[int]' = queue.Queue()
+    watcher = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int, ctypes.c_int)(
+        lambda _zh, _type, state: seen.put(state))
+    done = ctypes.CFUNCTYPE(None, ctypes.c_int)(seen.put)
+    zoo = ctypes.CDLL(os.path.join(LIBRARIES, 'libzookeeper_mt.so.2'))
+    zoo.zookeeper_init.restype = Handle
+    with contextlib.closing(Deaf(server.address)) as proxy, \
+            Kazoo(server.hosts) as zk:
+        zk.create('/n')
+        zh = Handle(zoo.zookeeper_init(proxy.hosts.encode(), watcher, 30000,
+                                       None, None, 0))
+        equal(seen.get(timeout=DEADLINE_S), connected)
+        for _ in range(2):
+            equal(zoo.zoo_exists(zh, b'/n', 0, None), OK)
+        proxy.deaf = True
+        zoo.zoo_aexists(zh, b'/n', 0, done, None)
+        zoo.zoo_adelete(zh, b'/n', -1, done, None)
+        wait_for(lambda: not zk.exists('/n'), 'the deletion')
+        proxy.refuse()
+        proxy.deaf = False
+        proxy.allow()
+        order = [seen.get(timeout=DEADLINE_S) for _ in range(6)]
+        zoo.zookeeper_close(zh)
+    equal(order[:4], [connecting, connected, connecting, CONNECTION_LOSS])
+    equal(sorted(order[4:]), [OK, connected])
 
 
 def test_no_replay_reports_the_connection_loss(server: CorralServer) -> None:
