@@ -668,8 +668,7 @@ int main(int argc, char **argv)
     options.timeout_ms = atoi(argv[2]);
     options.listener = on_state;
     options.log_level = CORRAL_LOG_ERROR; /* what is cut is cut on purpose */
-    /* A replay would hide connection losses from the recipes' recovery code. */
-    options.no_replay = 1;
+    options.no_replay = getenv("NO_REPLAY") != NULL;
     if (argc == 4) {
         return run_on_base(&options);
     }

@@ -634,14 +634,13 @@ int main(int argc, char **argv)
     struct corral_options options = {.listener = on_state, .keep_order = true};
     static char line[LINE_SIZE];
 
-    if (argc != 3 && argc != 4) {
-        fprintf(stderr, "usage: client-recipes HOSTS TIMEOUT_MS [replay]\n");
+    if (argc != 3) {
+        fprintf(stderr, "usage: client-recipes HOSTS TIMEOUT_MS\n");
         return 2;
     }
     options.hosts = argv[1];
     options.timeout_ms = atoi(argv[2]);
-    /* A replay would hide connection losses from the recipes' recovery code. */
-    options.no_replay = argc == 3;
+    options.no_replay = getenv("NO_REPLAY") != NULL;
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (corral_open(&options, &client) != CORRAL_OK) {
         fprintf(stderr, "corral_open failed\n");

@@ -167,8 +167,8 @@ static bool one_session(struct worker *w)
     const struct corral_options options = {.hosts = w->hosts,
                                            .timeout_ms = w->timeout_ms,
                                            .log_level = CORRAL_LOG_ERROR,
-                                           .no_replay = !has_bug(w, "") ||
-                                                        getpid() % 2 == 0};
+                                           .no_replay =
+                                               !has_bug(w, "") || w->even_seed};
     int code = corral_open(&options, &w->client);
 
     if (code != CORRAL_OK) {
@@ -239,6 +239,7 @@ static void set_option(struct worker *w, int option, const char *value)
             break;
         case 's':
             prng_init(&w->prng, strtoull(value, NULL, 10));
+            w->even_seed = strtoull(value, NULL, 10) % 2 == 0;
             break;
         case 'n':
             w->no_revoke = true;

@@ -37,6 +37,7 @@ struct worker {
     const struct role *role;
     struct corral *client;
     struct prng prng;
+    bool even_seed;
     atomic_llong session; /* id, for the lines */
     atomic_bool calm, stop, dump;
     int number;  /* of what is done, in the lines */

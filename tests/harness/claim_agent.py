@@ -14,6 +14,12 @@ from harness.processes import LineProcess
 from harness.programs import built_test
 
 
+def replay_environment(replay):
+    """Returns the environment of an agent. Agents behind a proxy disable the
+    replay by default, because it hides connection losses from the recipes."""
+    return None if replay else dict(os.environ, NO_REPLAY='1')
+
+
 class Agent(LineProcess):
     """agent.ask('held a') gives the words behind 'held a'; what comes by itself
     (acquired, released, changed, state, contended) is waited for with
@@ -21,14 +27,16 @@ class Agent(LineProcess):
 
     EVENTS = ('acquired', 'released', 'changed', 'state', 'contended')
 
-    def __init__(self, hosts, timeout_ms=10000, deadline_s=30, command=None):
+    def __init__(self, hosts, timeout_ms=10000, deadline_s=30, command=None,
+                 replay=False):
         self.deadline_s = deadline_s
         self.answers = queue.Queue()
         self.events = []
         self.told = threading.Condition()
         self.ended = False
         super().__init__(command or [built_test('client-claims'), hosts,
-                                     str(timeout_ms)])
+                                     str(timeout_ms)],
+                         env=replay_environment(replay))
 
     def on_line(self, line):
         if line.split(' ')[0] in self.EVENTS:

@@ -47,7 +47,7 @@ class Server:
         return self.server.address
 
     def agent(self, timeout_ms=PATIENT_MS, **options):
-        return Agent(self.hosts, timeout_ms, **options)
+        return Agent(self.hosts, timeout_ms, replay=True, **options)
 
     def path(self):
         self.paths += 1

@@ -7,6 +7,7 @@ import threading
 import time
 
 from harness.checks import ServerFailed
+from harness.claim_agent import replay_environment
 from harness.processes import LineProcess
 from harness.programs import built_test
 
@@ -43,8 +44,8 @@ class Agent(LineProcess):
         self.errors = []
         self.changed = threading.Condition()
         super().__init__([built_test('client-recipes'), hosts,
-                          str(timeout_ms)] + (['replay'] if replay else []),
-                         stderr=subprocess.PIPE)
+                          str(timeout_ms)], stderr=subprocess.PIPE,
+                         env=replay_environment(replay))
         threading.Thread(target=self._read_errors, daemon=True).start()
 
     def start(self, *words):

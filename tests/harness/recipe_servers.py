@@ -5,6 +5,7 @@ kazoo's recipe has the same layout, kazoo acts as the other participant.
 Set SERVERS to "corral", "apache" or "corral,apache" (the default)."""
 
 import contextlib
+import itertools
 import os
 import uuid
 from typing import Callable, Dict, Iterator, List, Tuple
@@ -53,16 +54,16 @@ def on_each(test: Callable[[Address, Kazoo, str], None]) -> Callable[[], None]:
 
 
 def agent(address: Address, timeout_ms: int = PATIENT_MS) -> Agent:
-    return Agent('%s:%d' % address, timeout_ms)
+    return Agent('%s:%d' % address, timeout_ms, replay=True)
 
 
 @contextlib.contextmanager
-def proxied(address: Address, timeout_ms: int = PATIENT_MS
-            ) -> Iterator[Tuple[Agent, Proxy]]:
+def proxied(address: Address, timeout_ms: int = PATIENT_MS,
+            replay: bool = False) -> Iterator[Tuple[Agent, Proxy]]:
     """Yields an agent that connects through a proxy, and that proxy."""
     proxy = Proxy(address)
     try:
-        with Agent(proxy.hosts, timeout_ms) as a:
+        with Agent(proxy.hosts, timeout_ms, replay) as a:
             yield a, proxy
     finally:
         proxy.close()
@@ -73,18 +74,19 @@ def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
     """Calls do(agent, arm) repeatedly, each time with a new client. The
     client's connection is cut 1, 1 + step, ... bytes after the call of arm(),
     until do() finishes before the cut. The first series counts the bytes that
-    the client sends, and the second counts the bytes that it receives."""
+    the client sends, and the second counts the bytes that it receives. Both
+    series are repeated in larger steps with the replay enabled."""
     cuts = 0
-    for way in ('up', 'down'):
+    for replay, way in itertools.product((False, True), ('up', 'down')):
         count = 1
         cut = True
         while cut:
-            with proxied(address) as (a, proxy):
+            with proxied(address, replay=replay) as (a, proxy):
                 do(a, lambda: proxy.cut_after(count, way))
                 cut = proxy.cuts > 0
                 proxy.cut_after(None, way)
             cuts += cut
-            count += step
+            count += step * (5 if replay else 1)
     print('        %d cuts' % cuts)
 
 

@@ -611,12 +611,12 @@ def test_a_client_closed_before_its_claims(s):
 CUT_STEP = int(os.environ.get('CUT_STEP', '15'))
 
 
-def cut_at(s, kind, layout, path, way, at):
+def cut_at(s, kind, layout, path, way, at, replay):
     """True when the connection was cut while it was acquired or released."""
     pool = path + '/leases' if kind == 'semaphore' else path
     where = 'cut %s after %d' % (way, at)
     proxy = Proxy(s.address)
-    with Agent(proxy.hosts, PATIENT_MS) as agent:
+    with Agent(proxy.hosts, PATIENT_MS, replay=replay) as agent:
         # A new one each time: who is cut again and again waits longer and
         # longer before it connects.
         agent.new('l', kind, path, layout, 1)
@@ -640,9 +640,13 @@ def every_cut(s, kind, layout):
     for way in ('down', 'up'):
         at = 1
         # A fresh path each time: its parents are made, too.
-        while cut_at(s, kind, layout, s.path() + '/a', way, at):
+        while cut_at(s, kind, layout, s.path() + '/a', way, at, False):
             at += CUT_STEP
             done += 1
+        at = 1
+        while s.kind == 'corral' and \
+                cut_at(s, kind, layout, s.path() + '/a', way, at, True):
+            at += 5 * CUT_STEP
     print('        %s: %d cuts' % (s.kind, done), flush=True)
     return done
 

@@ -41,9 +41,10 @@ class Watch(ctypes.Structure):
 class Session(Client):
     """A client behind a proxy, which records its results and events."""
 
-    def __init__(self, server: CorralServer, **options: Any) -> None:
+    def __init__(self, server: CorralServer, chroot: str = '',
+                 **options: Any) -> None:
         self.proxy = Proxy(server.address)
-        super().__init__(self.proxy.hosts, **options)
+        super().__init__(self.proxy.hosts + chroot, **options)
         self.results: 'queue.Queue[Tuple[int, bytes]]' = queue.Queue()
         self.events: 'queue.Queue[bytes]' = queue.Queue()
         self.on_result = ResultFn(
@@ -93,6 +94,45 @@ def test_pipelined_writes_are_applied_exactly_once(
                 equal(session.next_result(), (OK, b'/log/%010d' % i))
         equal(session.proxy.cuts, len(cuts))
         equal(len(zk.get_children('/log')), len(cuts) * batch)
+
+
+def expect_replayed_creation(session: Session, number: int) -> None:
+    session.proxy.cut_after(0, 'down')
+    session.append('/log')
+    equal(session.next_result(), (OK, b'/log/%010d' % number))
+    equal(session.proxy.cuts, 1)
+
+
+def test_replay_works_with_a_chroot_and_a_session_of_another_client(
+        server: CorralServer) -> None:
+    with Kazoo(server.hosts) as zk:
+        zk.ensure_path('/app/log')
+    first = Client(server.hosts)
+    check('create_wait', first.handle, '/app/log/', '', 0, SEQUENTIAL, None)
+    saved = call('session', first.handle)
+    call('leave', first.handle)
+    with Session(server, '/app', resume=ctypes.addressof(saved)) as session:
+        equal(session.session, hex(saved.id))
+        session.watch_tree('/')
+        expect_replayed_creation(session, 1)
+        equal(session.next_events(1), ['/log/0000000001'])
+
+
+def test_replay_follows_sasl_authentication(server: CorralServer) -> None:
+    jaas = os.path.join(server.directory, 'jaas.conf')
+    with open(jaas, 'w') as file:
+        file.write('Server { org.apache.zookeeper.server.auth.'
+                   'DigestLoginModule required user_bob="secret"; };')
+    # The four TLS files precede the mechanism, the user and the password.
+    texts = (ctypes.c_char_p * 11)(*[None] * 4, b'DIGEST-MD5', b'bob',
+                                   b'secret')
+    config = ('java.security.auth.login.config=%s\n'
+              'sessionRequireClientSASLAuth=true\n' % jaas)
+    with CorralServer(config) as strict, \
+            Session(strict, tls_ca_to_helper=(Handle * 11).from_buffer(texts)
+                    ) as session:
+        check('create_wait', session.handle, '/log', '', 0, None, None)
+        expect_replayed_creation(session, 0)
 
 
 def test_result_of_a_translated_operation_is_replayed(
