@@ -31,6 +31,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/make_path.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/barrier_list.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
@@ -136,7 +137,8 @@ static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
                                         .path = barrier->ready,
                                         .data = round,
                                         .len = strlen(round)};
-    code = corral_multi(barrier->recipe.client, ops, count + 2, done, arg);
+    code =
+        client_pinned_multi(barrier->recipe.client, ops, count + 2, done, arg);
     for (size_t i = 0; i < count; i++) {
         mem_free(paths[i]);
     }
@@ -184,7 +186,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_JOIN:
         case STEP_CLEAN:
             barrier->sent_once = true;
-            return corral_multi(
+            return client_pinned_multi(
                 client,
                 (struct corral_op[]){barrier->step == STEP_JOIN ? create : lift,
                                      check},
@@ -192,14 +194,15 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_ADMIT:
             return send_open_barrier_multi(barrier, done, done_arg);
         case STEP_WITHDRAW:
-            return corral_multi(client, (struct corral_op[]){removal, check}, 2,
-                                done, done_arg);
+            return client_pinned_multi(client,
+                                       (struct corral_op[]){removal, check}, 2,
+                                       done, done_arg);
         case STEP_CONFIRM:
             return corral_get(client, barrier->ready, NULL, done, done_arg);
         case STEP_COMPARE:
             return corral_exists(client, barrier->node, NULL, done, done_arg);
         case STEP_LEAVE:
-            return corral_multi(
+            return client_pinned_multi(
                 client, (struct corral_op[]){removal, lift},
                 barrier->list.has_ready && barrier->list.no_others ? 2 : 1,
                 done, done_arg);

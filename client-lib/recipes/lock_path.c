@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/make_path.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/watch_audit.h"
 
@@ -114,8 +115,8 @@ static int send_delete(const struct report *report, corral_done_fn *done,
         {.type = CORRAL_OP_DELETE,
          .path = semaphore,
          .version = report->semaphore_version}};
-    int code =
-        corral_multi(report->client, ops, semaphore != NULL ? 4 : 3, done, arg);
+    int code = client_pinned_multi(report->client, ops,
+                                   semaphore != NULL ? 4 : 3, done, arg);
 
     mem_free(semaphore);
     mem_free(probe);
@@ -146,7 +147,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     } else if (report->step == REPORT_DELETE) {
         code = send_delete(report, done, done_arg);
     } else {
-        code = corral_set(
+        code = client_pinned_set(
             report->client, report->path, data,
             format_data(data, report->semaphore, report->total, report->czxid),
             report->version, done, done_arg);
