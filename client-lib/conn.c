@@ -601,7 +601,8 @@ void conn_terminate(struct corral *client, int state, int code)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
-    bool in_doubt = conn->outbox.sent.unsent != conn->outbox.sent.fresh;
+    const struct request_queue *sent = &conn->outbox.sent;
+    bool in_doubt = sent->unsent != sent->fresh && code != CORRAL_CLOSING;
 
     conn_close_socket(client);
     names_destroy(search->names);
@@ -613,9 +614,11 @@ void conn_terminate(struct corral *client, int state, int code)
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
     /* A write that an earlier connection sent may have been applied, which only
-     * these two codes allow. */
-    fail_all(client, in_doubt && code != CORRAL_CLOSING ? CORRAL_CONNECTION_LOSS
-                                                        : code);
+     * CLOSING and CONNECTION_LOSS allow. */
+    while (in_doubt && sent->head != sent->fresh) {
+        conn_fail_oldest(client, CORRAL_CONNECTION_LOSS);
+    }
+    fail_all(client, code);
     handshake_fail_auths(client, code);
     client_notify_state(client);
 }

@@ -91,9 +91,6 @@ void fake_open(struct fake *fake, struct corral_options options)
     options.log_level = CORRAL_LOG_DEBUG;
     cr_assert_eq(drive_open(&options, &fake->client), CORRAL_OK);
     fake->client->asked.next_xid = 1;
-    if (!fake->scripts_resume) {
-        fake->client->conn.resumption.support = REPLAY_UNSUPPORTED;
-    }
 }
 
 static void take_in(struct fake *fake)
@@ -408,6 +405,19 @@ void fake_code(struct fake *fake, int32_t xid, int32_t code)
         .xid = xid, .op = ZK_OP_PING, .zxid = 7, .code = code};
 
     fake_reply(fake, &reply);
+}
+
+void fake_negotiate(struct fake *fake)
+{
+    int64_t until = clock_monotonic_ms() + DEADLINE_MS;
+
+    cr_assert_eq(corral_exists(fake->client, "/n", NULL, NULL, NULL), 0);
+    fake_code(fake, fake_expect(fake, ZK_OP_EXISTS).xid, ZK_NO_NODE);
+    while (fake->client->conn.resumption.support == REPLAY_ASSUMED) {
+        cr_assert_lt(clock_monotonic_ms(), until, "no resume request arrived");
+        fake_turn(fake, 100);
+        decline_resume_request(fake);
+    }
 }
 
 void fake_answer_probe(struct fake *fake, enum zk_code code)

@@ -30,8 +30,7 @@ struct fake {
     size_t in_at;
     unsigned accepted; /* connections so far */
     /* True if the test handles resume requests. Otherwise, the server answers
-     * them as ZooKeeper does, the test does not see them, and the client knows
-     * from the start that the server lacks the extension. */
+     * them as ZooKeeper does, and the test does not see them. */
     bool scripts_resume;
     struct arena *arena;
     struct corral *client;
@@ -58,6 +57,9 @@ void fake_open(struct fake *fake, struct corral_options options);
 /* Calls fake_init(), fake_open(), fake_accept() and fake_welcome() with the
  * timeout, and waits until the client is CONNECTED. */
 void fake_start(struct fake *fake, int timeout_ms);
+/* Answers a first request, so that the client learns that the server cannot
+ * replay. A disconnection then fails the requests at once. */
+void fake_negotiate(struct fake *fake);
 /* Closes the client, waits until it is closed, and frees both sides. */
 void fake_finish(struct fake *fake);
 

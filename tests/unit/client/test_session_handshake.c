@@ -249,6 +249,7 @@ Test(client_handshake,
     struct call waits = {.count = 0}, later = {.count = 0};
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
+    fake_negotiate(&fake);
     cr_assert_eq(corral_get(fake.client, "/n", NULL, call_done, &waits), 0);
     fake_expect(&fake, ZK_OP_GET_DATA);
     fake_hang_up(&fake);

@@ -195,6 +195,7 @@ Test(client_reply, reply_truncated_at_any_byte_causes_connection_loss)
         struct buf out = {.len = 0};
 
         fake_start(&fake, FAKE_TIMEOUT_MS);
+        fake_negotiate(&fake);
         ask(&fake, &first);
         ask(&fake, &second);
         reply.xid = fake_expect(&fake, ZK_OP_GET_DATA).xid;
@@ -322,6 +323,7 @@ Test(client_reply, a_malformed_reply_body_fails_the_request)
     struct client_reply reply = {.op = ZK_OP_PING};
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
+    fake_negotiate(&fake);
     ask(&fake, &first);
     ask(&fake, &second);
     xid = fake_expect(&fake, ZK_OP_GET_DATA).xid;

@@ -578,8 +578,10 @@ Test(resume, expiry_does_not_hide_that_a_write_is_in_doubt)
     (void)send_write(0);
     fake_hang_up(&a);
     (void)fake_accept(&a);
+    submit_write(1);
     fake_welcome(&a, 0);
     expect_done(0, CORRAL_CONNECTION_LOSS);
+    expect_done(1, CORRAL_SESSION_EXPIRED);
     cr_assert_eq(corral_state(a.client), CORRAL_STATE_EXPIRED);
 }
 
