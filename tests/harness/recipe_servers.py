@@ -53,8 +53,9 @@ def on_each(test: Callable[[Address, Kazoo, str], None]) -> Callable[[], None]:
     return run
 
 
-def agent(address: Address, timeout_ms: int = PATIENT_MS) -> Agent:
-    return Agent('%s:%d' % address, timeout_ms, replay=True)
+def agent(address: Address, timeout_ms: int = PATIENT_MS,
+          replay: bool = True) -> Agent:
+    return Agent('%s:%d' % address, timeout_ms, replay)
 
 
 @contextlib.contextmanager

@@ -58,7 +58,7 @@ class Interrupter(Proxy):
 @contextlib.contextmanager
 def interrupted(address: Address) -> Iterator[Tuple[Agent, Interrupter]]:
     with contextlib.closing(Interrupter(address)) as proxy, \
-            agent(proxy.address) as a:
+            agent(proxy.address, replay=False) as a:
         yield a, proxy
 
 
