@@ -28,7 +28,7 @@ EXTRA_DIST += tests/bench/backup.py tests/bench/client.py tests/bench/guard.py t
 	tests/bench/loop_time.c tests/bench/admin_query_cost.py tests/bench/sessions.py tests/bench/size.py tests/bench/steps.py \
 	tests/bench/monitoring_cost.py
 EXTRA_DIST += tests/bench/history_costs.py tests/bench/noisy_neighbour.py
-EXTRA_DIST += tests/bench/fairness.py tests/bench/slow.py
+EXTRA_DIST += tests/bench/fairness.py tests/bench/resume.py tests/bench/slow.py
 EXTRA_DIST += tests/bench/README tests/bench/benchlib.py
 
 # The drivers of recipes.py. The tests run the one for libcorral.
