@@ -11,15 +11,17 @@ import random
 import tempfile
 from typing import Counter, List
 
-from harness import named_tests
+from harness import apache_server, named_tests
 from harness.busy_writers import (CONNECTION_LOSS, CREATE, DEADLINE_S, DELETE,
                                   LONG, PERIOD, REJECTED, SET, SYNC, Client,
                                   Load, Replies, build_clients)
 from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Member, NamedPorts
 from harness.guard_support import CorralProxy
 from harness.java_clients import compiled, curator_class_path
 from harness.processes import LineProcess
+from harness.proxy import Proxy
 from harness.seeds import SEED
 
 ROLLING_RESTARTS, KILLS = (10, 100) if LONG else (1, 3)
@@ -28,14 +30,15 @@ TIMEOUT_MS = 20000
 READ = REJECTED
 
 
-class Latches(LineProcess):
-    def __init__(self, hosts: str) -> None:
+class Curator(LineProcess):
+    """Runs a Java program, and counts the lines that it prints."""
+
+    def __init__(self, name: str, *arguments: object) -> None:
         self.seen: Counter[str] = collections.Counter()
         super().__init__([
             'java', '-Xmx256m', '-XX:TieredStopAtLevel=1',
             '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp',
-            compiled('Latches', curator_class_path()), 'Latches', hosts,
-            str(LATCHES), str(TIMEOUT_MS)])
+            compiled(name, curator_class_path()), name, *map(str, arguments)])
 
     def on_line(self, line: str) -> None:
         self.seen[line] += 1
@@ -100,7 +103,7 @@ def test_no_client_is_disconnected_and_no_valid_write_fails() -> str:
         del commands['libcorral']  # The library needs no proxy.
         ensemble = stack.enter_context(NamedPorts().running())
         proxy = stack.enter_context(CorralProxy(ensemble.hosts))
-        latches = Latches(proxy.hosts)
+        latches = Curator('Latches', proxy.hosts, LATCHES, TIMEOUT_MS)
         stack.callback(latches.kill)
         clients = []
         for name, command in commands.items():
@@ -129,6 +132,32 @@ def test_no_client_is_disconnected_and_no_valid_write_fails() -> str:
                    campaign.failures), str(metrics))
         summary = campaign.summary()
     return summary
+
+
+def test_curator_retries_an_overtaken_read_without_a_state_change() -> None:
+    apache_server.require()
+    write_size = 1000
+    with contextlib.ExitStack() as stack:
+        server = stack.enter_context(CorralServer())
+        network = Proxy(server.address)
+        stack.callback(network.close)
+        proxy = stack.enter_context(CorralProxy(network.hosts))
+        curator = Curator('OvertakenRead', proxy.hosts, write_size)
+        stack.callback(curator.kill)
+        wait_for(lambda: curator.seen['ready'], 'Curator', DEADLINE_S)
+        # The server receives both requests, but its replies are lost.
+        server.pause()
+        sent = network.bytes['up']
+        curator.send('start')
+        wait_for(lambda: network.bytes['up'] > sent + write_size, 'the write')
+        network.cut_after(1, 'down')
+        server.resume()
+        wait_for(lambda: sum(curator.seen.values()) >= 4, 'both results')
+        equal(dict(curator.seen), {'CONNECTED': 1, 'ready': 1, 'SET_DATA 0': 1,
+                                   'GET_DATA 0': 1})
+        metrics = proxy.metrics()
+        equal((metrics['overtaken_requests_total'],
+               metrics['handshakes_total']), (1, 1))
 
 
 if __name__ == '__main__':
