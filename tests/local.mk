@@ -92,6 +92,8 @@ EXTRA_DIST += \
 	tests/chaos/campaign_check.py \
 	tests/chaos/campaign_clients.py \
 	tests/chaos/campaign_faults.py \
+	tests/chaos/campaign_kazoo.py \
+	tests/chaos/campaign_proxied.py \
 	tests/chaos/chaos.py \
 	tests/chaos/checkers.py \
 	tests/chaos/checkers_cases.py \

@@ -14,7 +14,8 @@ from recipes_check import INFINITE, OK, Row
 RESUME_US = 1000000
 # The event that shows that a recipe has done its job once.
 SUCCESSES = {'holders': 'got', 'lock': 'got', 'queue': 'finished',
-             'member': 'joined', 'barrier': 'passed', 'double': 'left'}
+             'member': 'joined', 'barrier': 'passed', 'double': 'left',
+             'curator': 'got', 'kazoo': 'got'}
 
 
 class Loss(NamedTuple):
@@ -106,6 +107,27 @@ def check_losses_are_reported(rows: List[Row]) -> List[str]:
             if key not in reported:
                 findings.append('lock %d: %s lost the lock without a callback'
                                 % (row['lock'], check.text_of(key)))
+    return findings
+
+
+def check_successors_are_announced(rows: List[Row]) -> List[str]:
+    """A holder that never releases its lock has a successor only if the holder
+    reports a loss or was killed before. check_margins() judges the time of the
+    report."""
+    reported = {check.key_of(row) for row in rows if row['e'] == 'lost'}
+    killed = {check.who(row): row['t'] for row in rows if row['e'] == 'x-kill'}
+    holders: Dict[int, Row] = {}
+    findings = []
+    for row in rows:
+        if row['e'] != 'got':
+            continue
+        previous = holders.get(row['lock'])
+        holders[row['lock']] = row
+        if previous and check.key_of(previous) not in reported and \
+                killed.get(check.who(previous), INFINITE) > row['t']:
+            findings.append('lock %d: %s has a successor, but was never told'
+                            % (row['lock'],
+                               check.text_of(check.key_of(previous))))
     return findings
 
 

@@ -7,10 +7,13 @@ a separate network namespace. The scenarios are:
   recipes       locks, group membership, a queue and both kinds of barrier
   partitions    hundreds of lock holders with session timeouts of 4 to 30 s
   leader-kills  100 kills of the leader, during which no lock may be lost
+  proxied       Curator and kazoo lock holders behind corral proxy
 
 A holder must learn of the loss of its lock at least a quarter of its session
-timeout before its successor starts. With --kind apache, it only has to learn
-of the loss first. The seed determines the faults, but not their exact timing.
+timeout before its successor starts. With --kind apache or behind the proxy, it
+only has to learn of the loss first. The seed determines the faults, but not
+their exact timing.
+
 The exit status is 1 if a check fails, and 77 if the script may not create
 network namespaces. After a failure, the logs and events are kept."""
 
@@ -34,6 +37,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import campaign_check as check  # noqa: E402
 import campaign_clients as clients  # noqa: E402
 import campaign_faults as faults  # noqa: E402
+import campaign_proxied as proxied  # noqa: E402
 import chaos  # noqa: E402
 import cluster as clusters  # noqa: E402
 import nemesis  # noqa: E402
@@ -61,6 +65,7 @@ SCENARIOS = {
                        min_losses=300),
     'leader-kills': dict(runs=1, rounds=100, locks=40, timeout_max=4,
                          min_losses=0),
+    'proxied': dict(runs=1, rounds=12, locks=16, timeout_max=6, min_losses=4),
 }
 
 Result = Dict[str, Any]
@@ -84,6 +89,8 @@ def make_workloads(args: argparse.Namespace, rig: clients.Rig) -> List[Any]:
     rng = random.Random('timeouts %d' % args.seed)
     timeouts = [rng.randint(TIMEOUT_MIN_MS, args.timeout_max * 1000)
                 for _ in range(args.locks)]
+    if args.scenario == 'proxied':
+        return proxied.workloads(rig, args.seed, timeouts, JVM_OPTIONS)
     program = lock_holder.build(os.path.join(args.run_in, 'lock_holder'),
                                 args.release)
     recipes = WORKER_RECIPES if args.scenario == 'recipes' else []
@@ -134,10 +141,15 @@ def run_ensemble(args: argparse.Namespace) -> Result:
         cluster.start()
         rig = clients.Rig(cluster, args.run_in)
         workloads = make_workloads(args, rig)
+        holders, margin = workloads[:1], REQUIRED_MARGIN[args.kind]
+        if args.scenario == 'proxied':
+            holders, margin = workloads, 0.0
+            stack.enter_context(proxied.proxies(rig))
         programs = clients.Clients(rig, workloads)
         stack.callback(programs.close)
         programs.start()
-        wait_for(workloads[0].all_held, 'a holder of every lock', 60)
+        for workload in holders:
+            wait_for(workload.all_held, 'a holder of every lock', 60)
         injector = faults.SiteNemesis(cluster, programs, args.seed, log.say)
         log.say('the event time is now %d' % (time.monotonic() * 1e6))
         inject_faults(args, injector)
@@ -145,13 +157,14 @@ def run_ensemble(args: argparse.Namespace) -> Result:
         programs.wait_until_recovered(RECOVERY_S + args.timeout_max)
         injector.look()
         findings = injector.findings + programs.judge()
-    rows = workloads[0].rows
-    losses = check.read_losses(rows, REQUIRED_MARGIN[args.kind])
-    findings += check.check_margins(losses, REQUIRED_MARGIN[args.kind])
+    losses = [loss._replace(holder='%s: %s' % (workload.recipe, loss.holder))
+              for workload in holders
+              for loss in check.read_losses(workload.rows, margin)]
+    findings += check.check_margins(losses, margin)
     findings += check.check_run_was_meaningful(sum(injector.counts.values()),
                                                successes)
     if args.scenario == 'leader-kills':
-        findings += check.check_nothing_is_lost(rows)
+        findings += check.check_nothing_is_lost(workloads[0].rows)
     return {'findings': findings, 'faults': injector.counts,
             'successes': successes, 'losses': losses}
 

@@ -83,6 +83,18 @@ def test_late_loss_report_is_rejected_even_if_the_session_survives() -> None:
     equal(margin_findings(rows), 1)
 
 
+def test_a_successor_needs_a_loss_report_or_an_earlier_kill() -> None:
+    def findings(*more: List[Row]) -> int:
+        return len(check.check_successors_are_announced(history(
+            hold(0, 10, 2000, 1), hold(1, 6000, 9000, 2), *more)))
+
+    equal(findings(), 1)
+    equal(findings(lost(5000, 0)), 0)
+    equal(findings(lost(5000, 1)), 1)
+    equal(findings(event(5999, 0, 'x-kill')), 0)
+    equal(findings(event(6001, 0, 'x-kill')), 1)
+
+
 def test_only_a_pause_of_the_holder_excuses_a_late_lock_loss_report() -> None:
     def paused(worker: int, start_ms: int, end_ms: int) -> int:
         return margin_findings(handover(
