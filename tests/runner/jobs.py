@@ -76,7 +76,7 @@ EXPENSIVE_CAMPAIGN = 'test_servers_survive_every_operation'
 NEED_LONG = {
     'client-cache_feed', 'http-console_pages', 'interop-fenced_systems',
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
-    'interop-clickhouse_sessions', 'server-import',
+    'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
 }
 
 SMOKE = 'tests/system/server/test_smoke.py'
