@@ -9,7 +9,7 @@ import collections
 import contextlib
 import random
 import tempfile
-from typing import Counter, List
+from typing import Counter, Dict, List
 
 from harness import apache_server, named_tests
 from harness.busy_writers import (CONNECTION_LOSS, CREATE, DEADLINE_S, DELETE,
@@ -67,11 +67,14 @@ class Campaign(Load):
         super().__init__(ensemble, clients)
         self.proxy = proxy
         self.faults = self.failures = 0
+        # The number of failed requests after each kill, by the server's role.
+        self.kills: Dict[str, List[int]] = {'leader': [], 'follower': []}
 
     def strike(self, server: Member, crash: bool) -> None:
         self.faults += 1
         root = '/fault-%d' % self.faults
         self.start_load(root)
+        role = 'leader' if server is self.ensemble.leader() else 'follower'
         if crash:
             server.kill()
         else:
@@ -83,17 +86,22 @@ class Campaign(Load):
                        for name, replies in c.streams.items())
         assert crash or failures == 0, 'requests failed after a restart'
         self.failures += failures
+        if crash:
+            self.kills[role].append(failures)
 
     def summary(self) -> str:
         reads = sum(count for (position, _), count in self.outcomes.items()
                     if position == READ)
         failed_reads = self.outcomes[READ, CONNECTION_LOSS]
         return '%s: %d faults, %d moves, %d requests; %d of %d reads and %d ' \
-            'other requests were overtaken' % (
+            'other requests were overtaken; %s' % (
                 ', '.join(client.name for client in self.clients), self.faults,
                 self.proxy.metrics()['moves_total'],
                 sum(self.outcomes.values()), failed_reads, reads,
-                self.failures - failed_reads)
+                self.failures - failed_reads, ', '.join(
+                    '%d after %d of %d kills of a %s' % (
+                        sum(counts), sum(map(bool, counts)), len(counts), role)
+                    for role, counts in self.kills.items()))
 
 
 def test_no_client_is_disconnected_and_no_valid_write_fails() -> str:
