@@ -284,6 +284,7 @@ static void apply_next_change(struct apply_context *context,
         struct znode *node =
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
+        CHECK(node != NULL);
         result->unordered |= node->ephemeral_next != NULL &&
                              node->ephemeral_next->czxid == node->czxid;
         prefetch_ephemerals(tree, node);
