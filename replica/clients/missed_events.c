@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
@@ -360,8 +361,10 @@ bool missed_events_announce_gaps(struct replica *r)
     for (; missed->unannounced > 0; missed->unannounced--) {
         struct backlog *backlog =
             backlog_from_link(map_first(&missed->by_conn));
-        struct conn *conn = conn_find(r, backlog->link.key.number);
+        struct conn *conn;
 
+        CHECK(backlog != NULL); /* No backlog is dropped during a delivery. */
+        conn = conn_find(r, backlog->link.key.number);
         if (budget_exhausted(&r->budget) || !announce(r, backlog, conn, true)) {
             return false;
         }
