@@ -588,8 +588,7 @@ void replica_step(struct replica *r, const struct replica_input *input,
     dispatch_input(r, input);
     if (input->type == REPLICA_CONTINUE) {
         scheduler_run(r);
-        /* REPLICA_CONTINUE is the last step in an iteration of the event
-         * loop. */
+        /* REPLICA_CONTINUE normally completes a wake-up of the event loop. */
         fair_queue_end_round(r);
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);

@@ -4,7 +4,7 @@
  *
  * A lightly loaded client gets low latency only if the wake-ups of the event
  * loop are short. While several identities are active, each may therefore do
- * only a little work per round (one wake-up). The identity's other frames wait
+ * only a little work per round (usually one wake-up). Its other frames wait
  * in their inboxes. The sockets are still read, because a client that is
  * waiting for replies sends little besides pings.
  *
