@@ -225,7 +225,8 @@ int client_create(const struct corral_options *options, enum driver driver,
     made->conn.resumption.disabled = options->no_replay != 0;
     /* Start at a random xid, so that the replayed results of another client of
      * the same session do not match this client's requests. */
-    made->asked.next_xid = (int32_t)(1 + random_seed() % (INT32_MAX / 2));
+    made->asked.next_xid =
+        RESUME_LARGE_XID + (int32_t)(random_seed() % (RESUME_LARGE_XID / 2));
     if (options->resume != NULL) {
         made->session = *options->resume;
         made->conn.session.seen_writable = made->session.id != 0;

@@ -6,6 +6,11 @@
 
 #include "proto/resume.h"
 
+/* libcorral's first xid is at least this value. The proxy does not replace such
+ * xids, so libcorral recognizes the results of writes that it sent before the
+ * proxy could identify the client. */
+#define RESUME_LARGE_XID 0x40000000
+
 /* The state of the tracker when a request was first sent. */
 struct resume_stamp {
     zxid_t zxid;

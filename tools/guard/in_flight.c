@@ -5,10 +5,13 @@
 #include "base/mem.h"
 #include "tools/guard/splitter.h"
 
+/* Higher xids are reserved for the requests of link.c and login.c. */
+#define KEPT_XID_MAX 0x7f000000
+
 void in_flight_init(struct in_flight *queue, uint64_t random)
 {
-    *queue =
-        (struct in_flight){.last_xid = (int32_t)(random % IN_FLIGHT_XID_MAX)};
+    *queue = (struct in_flight){.last_number =
+                                    (int32_t)(random % IN_FLIGHT_XID_MAX)};
     ring_init(&queue->requests, sizeof(struct sent_request));
 }
 
@@ -37,6 +40,17 @@ static bool can_repeat(int32_t op)
     return resume_can_repeat(op) && !is_set_watches(op);
 }
 
+static int32_t select_xid(struct in_flight *queue, int32_t client_xid)
+{
+    queue->last_number = queue->last_number % IN_FLIGHT_XID_MAX + 1;
+    if (client_xid < RESUME_LARGE_XID || client_xid > KEPT_XID_MAX ||
+        client_xid <= queue->last_kept_xid) {
+        return queue->last_number;
+    }
+    queue->last_kept_xid = client_xid;
+    return client_xid;
+}
+
 const struct sent_request *in_flight_add(struct in_flight *queue,
                                          struct slice packet,
                                          struct resume_stamp stamp)
@@ -46,9 +60,8 @@ const struct sent_request *in_flight_add(struct in_flight *queue,
     struct zk_request_header header;
 
     CHECK(client_header_decode(frame, &header) == 0);
-    queue->last_xid = queue->last_xid % IN_FLIGHT_XID_MAX + 1;
     *sent = (struct sent_request){
-        .xid = queue->last_xid,
+        .xid = select_xid(queue, header.xid),
         .client_xid = header.xid,
         .op = header.type,
         .repeatable =
@@ -64,13 +77,39 @@ const struct sent_request *in_flight_add(struct in_flight *queue,
     return sent;
 }
 
+/* Returns how many requests were added after the request with this number. */
+static size_t age_of(const struct in_flight *queue, int32_t number)
+{
+    int32_t age = queue->last_number - number;
+
+    return (size_t)(age < 0 ? age + IN_FLIGHT_XID_MAX : age);
+}
+
+bool in_flight_contains_number(const struct in_flight *queue, int32_t number)
+{
+    return number > 0 && age_of(queue, number) < queue->requests.count;
+}
+
 bool in_flight_contains(const struct in_flight *queue, int32_t xid)
 {
-    int64_t age = (int64_t)queue->last_xid - xid;
+    const struct ring *requests = &queue->requests;
+    const struct sent_request *sent;
 
-    return xid > 0 && xid <= IN_FLIGHT_XID_MAX &&
-           (size_t)(age < 0 ? age + IN_FLIGHT_XID_MAX : age) <
-               queue->requests.count;
+    if (xid < RESUME_LARGE_XID) {
+        if (!in_flight_contains_number(queue, xid)) {
+            return false;
+        }
+        sent = ring_at(requests, requests->count - 1 - age_of(queue, xid));
+        return sent->xid == xid;
+    }
+    /* The xids that were kept increase, and exceed all other xids. */
+    for (size_t i = 0; i < requests->count; i++) {
+        sent = ring_at(requests, i);
+        if (sent->xid >= xid) {
+            return sent->xid == xid;
+        }
+    }
+    return false;
 }
 
 bool in_flight_has_write(const struct in_flight *queue)

@@ -51,7 +51,7 @@ struct mediator {
     size_t auths_answered, auths_answered_here;
     /* The last request that precedes an auth request. The request cannot be
      * resent, because it would gain an identity. */
-    int32_t xid_before_auth;
+    int32_t number_before_auth;
     /* The state of a move. */
     int64_t move_until_ms;
     size_t refusals;
@@ -184,7 +184,7 @@ static void forward_authentication(struct mediator *m, int32_t op,
                  m->client.remaining > 0;
     if (!m->pinned) {
         buf_append(&m->auths, packet);
-        m->xid_before_auth = m->in_flight.last_xid;
+        m->number_before_auth = m->in_flight.last_number;
     }
     buf_append(&m->shared->to_server, packet);
 }
@@ -251,11 +251,11 @@ static void handle_request(struct mediator *m, struct slice packet,
     }
     if (header.type != ZK_OP_PING) {
         forward_request(m, header.type, packet);
-    } else if (m->state == UNSUPPORTED || m->client.remaining > 0) {
-        buf_append(out, packet);
-    } else if (header.xid == ZK_XID_RESUME &&
+    } else if (header.xid == ZK_XID_RESUME && m->client.remaining == 0 &&
                packet.len == PREFIX + ZK_REQUEST_HEADER_SIZE) {
         m->handing_over = true;
+    } else if (m->state == UNSUPPORTED || m->client.remaining > 0) {
+        buf_append(out, packet);
     } else {
         heartbeat_on_ping(&m->heartbeat);
     }
@@ -288,27 +288,29 @@ static void release_held_input(struct mediator *m, int64_t now_ms)
 }
 
 /* Leaves the connection to libcorral, which offers the extension only after its
- * first request. The server has already accepted the mediator's offer, so the
- * mediator answers as soon as it expects no more replies of its own. */
+ * first request. The handover waits until the mediator expects no more replies
+ * of its own. If the server has accepted the mediator's offer, the mediator
+ * answers, because a connection gets only one acceptance. */
 static void continue_handover(struct mediator *m, int64_t now_ms)
 {
     const struct heartbeat *heartbeat = &m->heartbeat;
     const struct resume_position *position = &m->tracker.position;
 
-    if (m->state == UNSUPPORTED) {
-        heartbeat_on_ping(&m->heartbeat);
-    } else if (m->state == ACTIVE && oldest_request(m) == NULL &&
-               m->server.remaining == 0 &&
-               heartbeat->liveness.phase == LIVENESS_IDLE &&
-               heartbeat->pings_covered + heartbeat->pings_waiting == 0) {
+    if ((m->state != ACTIVE && m->state != UNSUPPORTED) ||
+        oldest_request(m) != NULL || m->server.remaining > 0 ||
+        heartbeat->liveness.phase != LIVENESS_IDLE ||
+        heartbeat->pings_covered + heartbeat->pings_waiting > 0) {
+        return;
+    }
+    if (m->state == ACTIVE) {
         resume_notice_encode(
             RESUME_ACCEPTED,
             position->events == RESUME_ALL_EVENTS ? position->zxid : 0,
             &m->shared->to_client);
-        m->state = TRANSPARENT;
     } else {
-        return;
+        send_empty_request(m, ZK_XID_RESUME, ZK_OP_PING);
     }
+    m->state = TRANSPARENT;
     m->handing_over = false;
     release_held_input(m, now_ms);
 }
@@ -320,7 +322,7 @@ static bool can_move(const struct mediator *m)
     const struct sent_request *oldest = oldest_request(m);
 
     return m->state >= ACTIVE && !m->pinned && m->in_flight.unrepeatable == 0 &&
-           !in_flight_contains(&m->in_flight, m->xid_before_auth) &&
+           !in_flight_contains_number(&m->in_flight, m->number_before_auth) &&
            m->client.remaining == 0 && m->server.remaining == 0 &&
            (m->watches.persistent == 0 || m->tracker.position_is_valid) &&
            (oldest == NULL ||
@@ -732,6 +734,12 @@ enum mediator_action mediator_poll(struct mediator *m, int64_t now_ms)
 {
     enum mediator_action action;
 
+    if (m->state == UNSUPPORTED && m->action != MEDIATOR_CLOSE && can_send(m)) {
+        /* Forward the pings that arrived during the negotiation. */
+        for (; m->heartbeat.pings_waiting > 0; m->heartbeat.pings_waiting--) {
+            send_empty_request(m, ZK_XID_PING, ZK_OP_PING);
+        }
+    }
     if (m->handing_over) {
         continue_handover(m, now_ms);
     }
@@ -741,15 +749,8 @@ enum mediator_action mediator_poll(struct mediator *m, int64_t now_ms)
     action = m->action;
     if (action == MEDIATOR_RECONNECT) {
         m->action = MEDIATOR_CONTINUE;
-    } else if (action == MEDIATOR_CLOSE || !can_send(m)) {
-        /* No request can be sent. */
-    } else if (m->state == ACTIVE) {
+    } else if (action != MEDIATOR_CLOSE && m->state == ACTIVE && can_send(m)) {
         heartbeat_ask(&m->heartbeat, now_ms, &m->shared->to_server);
-    } else if (m->state == UNSUPPORTED) {
-        /* Forward the pings that arrived during the negotiation. */
-        for (; m->heartbeat.pings_waiting > 0; m->heartbeat.pings_waiting--) {
-            send_empty_request(m, ZK_XID_PING, ZK_OP_PING);
-        }
     }
     arena_reset(m->shared->arena);
     return action;

@@ -330,7 +330,42 @@ Test(mediator_start, a_sasl_login_precedes_the_offer_and_prevents_a_move)
     cr_assert_not(mediator_on_disconnected(mediator, now_ms));
 }
 
+Test(mediator_start, a_later_offer_is_forwarded_to_an_old_server)
+{
+    client_asks(8, ZK_OP_DELETE, "/a");
+    server_gets_resume_request();
+    server_gets(ZK_OP_DELETE);
+    server_replies(ZK_XID_PING, 5, ZK_OK);
+    client_asks(ZK_XID_RESUME, ZK_OP_PING, "");
+    client_asks(9, ZK_OP_DELETE, "/b");
+    expect_no_output();
+    server_replies(FIRST_XID, 6, ZK_OK);
+    server_gets_resume_request();
+    cr_assert_eq(server_gets(ZK_OP_DELETE).xid, 9);
+}
+
 /* ---- Moves ---- */
+
+Test(mediator_move, large_xids_are_kept_while_they_increase)
+{
+    static const int32_t offsets[] = {0, 5, 5, 6};
+    int32_t xids[4];
+
+    for (int i = 0; i < 4; i++) {
+        client_asks(RESUME_LARGE_XID + offsets[i], ZK_OP_DELETE, "/a");
+        xids[i] = server_gets(ZK_OP_DELETE).xid;
+        cr_assert_eq(xids[i] == RESUME_LARGE_XID + offsets[i], i != 2);
+    }
+    begin_replay();
+    /* These results belong to an earlier connection. */
+    server_replies(FIRST_XID + 1, 101, ZK_OK);
+    server_replies(RESUME_LARGE_XID + 3, 102, ZK_OK);
+    expect_no_output();
+    for (int i = 0; i < 4; i++) {
+        server_replies(xids[i], 103, ZK_OK);
+        client_gets(RESUME_LARGE_XID + offsets[i], 103, ZK_OK);
+    }
+}
 
 Test(mediator_move, results_are_forwarded_and_the_rest_is_resent)
 {
