@@ -35,6 +35,8 @@ struct mediator {
     bool closing; /* The application has sent closeSession. */
     /* The application has offered the extension after its first request. */
     bool handing_over;
+    /* libcorral's request for a confirmation has not been handled yet. */
+    bool confirmation_requested;
     uint64_t session_id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     struct splitter client, server;
@@ -256,6 +258,9 @@ static void handle_request(struct mediator *m, struct slice packet,
         m->handing_over = true;
     } else if (m->state == UNSUPPORTED || m->client.remaining > 0) {
         buf_append(out, packet);
+    } else if (header.xid == ZK_XID_CONFIRM) {
+        /* libcorral's recipes rely on seeing every disconnection. */
+        m->pinned = m->confirmation_requested = true;
     } else {
         heartbeat_on_ping(&m->heartbeat);
     }
@@ -298,6 +303,7 @@ static void continue_handover(struct mediator *m, int64_t now_ms)
 
     if ((m->state != ACTIVE && m->state != UNSUPPORTED) ||
         oldest_request(m) != NULL || m->server.remaining > 0 ||
+        m->confirmation_requested ||
         heartbeat->liveness.phase != LIVENESS_IDLE ||
         heartbeat->pings_covered + heartbeat->pings_waiting > 0) {
         return;
@@ -641,6 +647,8 @@ static void handle_packet(struct mediator *m, struct slice packet,
             send_own_reply(
                 m, (struct client_reply){.xid = ZK_XID_PING, .op = ZK_OP_PING});
         }
+    } else if (header.xid == ZK_XID_CONFIRM) {
+        buf_append(&m->shared->to_client, packet);
     } else if (in_flight_contains(&m->in_flight, header.xid)) {
         m->action = MEDIATOR_CLOSE; /* The server has skipped a reply. */
     } else {
@@ -730,6 +738,22 @@ static void check_deadlines(struct mediator *m, int64_t now_ms)
     }
 }
 
+/* Refuses libcorral's request for a confirmation, so that libcorral sends a
+ * sync instead. An ordinary ping reply would identify the server as an old one.
+ */
+static void handle_confirmation_request(struct mediator *m)
+{
+    if (m->state == ACTIVE && m->server.remaining == 0) {
+        send_own_reply(
+            m, (struct client_reply){.xid = ZK_XID_CONFIRM, .op = ZK_OP_PING});
+    } else if (m->state == UNSUPPORTED && can_send(m)) {
+        send_empty_request(m, ZK_XID_CONFIRM, ZK_OP_PING);
+    } else {
+        return;
+    }
+    m->confirmation_requested = false;
+}
+
 enum mediator_action mediator_poll(struct mediator *m, int64_t now_ms)
 {
     enum mediator_action action;
@@ -739,6 +763,9 @@ enum mediator_action mediator_poll(struct mediator *m, int64_t now_ms)
         for (; m->heartbeat.pings_waiting > 0; m->heartbeat.pings_waiting--) {
             send_empty_request(m, ZK_XID_PING, ZK_OP_PING);
         }
+    }
+    if (m->confirmation_requested) {
+        handle_confirmation_request(m);
     }
     if (m->handing_over) {
         continue_handover(m, now_ms);

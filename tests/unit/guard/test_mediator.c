@@ -344,7 +344,36 @@ Test(mediator_start, a_later_offer_is_forwarded_to_an_old_server)
     cr_assert_eq(server_gets(ZK_OP_DELETE).xid, 9);
 }
 
+Test(mediator_start, a_confirmation_is_refused_before_a_later_offer_is_accepted)
+{
+    client_asks(8, ZK_OP_DELETE, "/a");
+    client_asks(ZK_XID_CONFIRM, ZK_OP_PING, "");
+    client_asks(ZK_XID_RESUME, ZK_OP_PING, "");
+    server_notifies(RESUME_ACCEPTED, START_ZXID);
+    cr_assert_eq(client_gets(ZK_XID_CONFIRM, 0, ZK_OK).len, 0);
+    server_replies(FIRST_XID, 101, ZK_OK);
+    client_gets(8, 101, ZK_OK);
+    client_gets(ZK_XID_RESUME, 101, ZK_OK);
+}
+
+Test(mediator_start, an_old_server_answers_a_request_for_a_confirmation)
+{
+    client_asks(8, ZK_OP_DELETE, "/a");
+    client_asks(ZK_XID_CONFIRM, ZK_OP_PING, "");
+    buf_clear(&shared.to_server);
+    server_replies(ZK_XID_PING, 5, ZK_OK);
+    cr_assert_eq(server_gets(ZK_OP_PING).xid, ZK_XID_CONFIRM);
+    server_confirms(TIMEOUT_MS);
+    cr_assert_gt(client_gets(ZK_XID_CONFIRM, 0, ZK_OK).len, 0);
+}
+
 /* ---- Moves ---- */
+
+Test(mediator_move, a_request_for_a_confirmation_prevents_a_move)
+{
+    client_asks(ZK_XID_CONFIRM, ZK_OP_PING, "");
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
 
 Test(mediator_move, large_xids_are_kept_while_they_increase)
 {
