@@ -109,17 +109,8 @@ enum resume_notice resume_observe(struct conn *conn,
                                   const struct zk_reply_header *header,
                                   struct slice body)
 {
-    struct resume_tracker *tracker = &conn->resumption.tracker;
-    struct resume_link *link = &conn->link.resume;
-    enum resume_notice notice = resume_tracker_observe(tracker, header, body);
-
-    link->served |= header->xid != ZK_XID_AUTH;
-    if (link->lacks_position && header->xid != ZK_XID_NOTIFICATION &&
-        (int64_t)header->zxid > 0) {
-        link->lacks_position = false;
-        tracker->position_is_valid = notice != RESUME_GAP;
-    }
-    return notice;
+    conn->link.resume.served |= header->xid != ZK_XID_AUTH;
+    return resume_tracker_observe(&conn->resumption.tracker, header, body);
 }
 
 bool resume_is_answer(struct resume_link *link, int32_t xid,
@@ -187,8 +178,9 @@ enum resume_action resume_on_answer(struct conn *conn,
         link->step = RESUME_STEP_DONE;
         resumption->support =
             notice == RESUME_ACCEPTED ? REPLAY_SUPPORTED : REPLAY_UNSUPPORTED;
-        link->lacks_position =
-            notice == RESUME_ACCEPTED && !resumption->tracker.position_is_valid;
+        if (notice == RESUME_ACCEPTED) {
+            resume_tracker_on_announced(&resumption->tracker);
+        }
         return RESUME_DO_NOTHING;
     }
     if (link->step == RESUME_STEP_PROBING && notice == RESUME_ACCEPTED) {

@@ -43,8 +43,7 @@ struct resume_link {
     } step;
     unsigned pings_ahead; /* unanswered pings that precede the resume request */
     bool served; /* the server has sent more than replies to credentials */
-    bool lacks_position; /* the announcement was accepted without a zxid */
-    bool sent_requests;  /* a numbered request has been sent */
+    bool sent_requests; /* a numbered request has been sent */
 };
 
 /* What the client must do after the answer to a resume request. */

@@ -34,7 +34,13 @@ enum resume_notice resume_tracker_observe(struct resume_tracker *tracker,
     }
     tracker->attempt += notice == RESUME_LEADER_LOST ? 1 : 0;
     tracker->drained |= notice == RESUME_DRAINED;
+    if (tracker->lacks_position && header->xid != ZK_XID_NOTIFICATION &&
+        (int64_t)header->zxid > 0) {
+        tracker->lacks_position = false;
+        tracker->position_is_valid = true;
+    }
     if (notice == RESUME_GAP) {
+        tracker->lacks_position = false;
         tracker->position_is_valid = false;
     } else if (header->xid == ZK_XID_REPLAY ||
                (notice == RESUME_ACCEPTED && header->zxid != 0)) {
@@ -43,11 +49,16 @@ enum resume_notice resume_tracker_observe(struct resume_tracker *tracker,
     return notice;
 }
 
+void resume_tracker_on_announced(struct resume_tracker *tracker)
+{
+    tracker->lacks_position = !tracker->position_is_valid;
+}
+
 void resume_tracker_disconnect(struct resume_tracker *tracker,
                                bool sent_requests)
 {
     tracker->attempt += sent_requests && !tracker->drained ? 1 : 0;
-    tracker->accepted = tracker->drained = false;
+    tracker->accepted = tracker->drained = tracker->lacks_position = false;
 }
 
 bool resume_tracker_may_resend(const struct resume_tracker *tracker,

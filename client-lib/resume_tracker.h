@@ -33,6 +33,8 @@ struct resume_tracker {
     uint32_t attempt;
     /* The notices that the current connection has received. */
     bool accepted, drained;
+    /* The position becomes valid with this connection's next zxid. */
+    bool lacks_position;
 };
 
 /* What a client has to recover after a disconnection. */
@@ -56,6 +58,10 @@ resume_tracker_stamp(const struct resume_tracker *tracker)
 enum resume_notice resume_tracker_observe(struct resume_tracker *tracker,
                                           const struct zk_reply_header *header,
                                           struct slice body);
+
+/* Records that the server has accepted a resume request without flags. Such an
+ * acceptance may lack a zxid, in which case a later reply provides it. */
+void resume_tracker_on_announced(struct resume_tracker *tracker);
 
 /* Records the end of a connection. sent_requests is false if the connection
  * ended before the client could send any of its numbered requests. */

@@ -567,6 +567,9 @@ static void handle_negotiation_reply(struct mediator *m, int32_t code,
                                      enum resume_notice notice)
 {
     m->state = notice == RESUME_ACCEPTED ? ACTIVE : UNSUPPORTED;
+    if (m->state == ACTIVE) {
+        resume_tracker_on_announced(&m->tracker);
+    }
     /* A server that requires authentication refuses the first request that it
      * receives, and that refusal is meant for the application. */
     if (code != ZK_OK && oldest_request(m) != NULL) {

@@ -367,6 +367,18 @@ Test(mediator_start, an_old_server_answers_a_request_for_a_confirmation)
     cr_assert_gt(client_gets(ZK_XID_CONFIRM, 0, ZK_OK).len, 0);
 }
 
+Test(mediator_start, a_reply_completes_an_acceptance_without_a_zxid)
+{
+    client_asks(1, ZK_OP_DELETE, "/");
+    buf_clear(&shared.to_server);
+    server_notifies(RESUME_ACCEPTED, 0);
+    server_replies(FIRST_XID, START_ZXID, ZK_OK);
+    client_gets(1, START_ZXID, ZK_OK);
+    change_watch(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT);
+    lose_server();
+    cr_assert_eq(reconnect().position.zxid, START_ZXID);
+}
+
 /* ---- Moves ---- */
 
 Test(mediator_move, a_request_for_a_confirmation_prevents_a_move)
