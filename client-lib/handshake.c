@@ -193,6 +193,11 @@ static void send_auths(struct conn *conn)
     LIST_EACH (&conn->session.auths, at, after) {
         struct auth *auth = LIST_ENTRY(at, struct auth, link);
 
+        if (!auth->answered) {
+            /* A subtree ACL may have withheld events that these credentials
+             * allow the client to see. */
+            conn->resumption.tracker.position_is_valid = false;
+        }
         if (!auth->sent) {
             auth->sent = auth->awaiting = true;
             buf_append(&conn->link.urgent, buf_bytes(&auth->frame));

@@ -47,10 +47,11 @@ struct mediator {
     /* The highest zxid in a reply to the application. The application has
      * received all events up to this zxid. */
     zxid_t zxid_replied;
-    /* The application's auth requests, the number of them that the application
-     * has seen answered, and the number that this server has answered. */
+    /* The application's auth requests, their number, the number that the
+     * application has seen answered, and the number that this server has
+     * answered. */
     struct buf auths;
-    size_t auths_answered, auths_answered_here;
+    size_t auths_count, auths_answered, auths_answered_here;
     /* The last request that precedes an auth request. The request cannot be
      * resent, because it would gain an identity. */
     int32_t number_before_auth;
@@ -186,6 +187,7 @@ static void forward_authentication(struct mediator *m, int32_t op,
                  m->client.remaining > 0;
     if (!m->pinned) {
         buf_append(&m->auths, packet);
+        m->auths_count++;
         m->number_before_auth = m->in_flight.last_number;
     }
     buf_append(&m->shared->to_server, packet);
@@ -346,6 +348,9 @@ static void fail_move(struct mediator *m)
 static bool leave_server(struct mediator *m, int64_t now_ms)
 {
     resume_tracker_disconnect(&m->tracker, m->state == ACTIVE);
+    if (m->auths_answered < m->auths_count) {
+        m->tracker.position_is_valid = false;
+    }
     if (!can_move(m)) {
         return false;
     }

@@ -451,6 +451,19 @@ Test(resume, events_are_not_requested_after_a_gap)
     (void)move(&a, &a, RESULTS);
 }
 
+Test(resume, events_are_not_requested_with_unconfirmed_credentials)
+{
+    start(1);
+    add_persistent_watch();
+    (void)send_write(0);
+    cr_assert_eq(corral_add_auth(a.client, "s", "1", 1, NULL, NULL), 0);
+    (void)fake_expect(&a, ZK_OP_AUTH);
+    fake_hang_up(&a);
+    welcome(&a);
+    (void)fake_expect(&a, ZK_OP_AUTH);
+    (void)expect_resume(&a, RESULTS);
+}
+
 /* ---- Requests that cannot be resent ---- */
 
 static void resend_write(int32_t attempts)

@@ -529,6 +529,13 @@ Test(mediator_move, a_request_is_not_resent_with_a_later_identity)
     cr_assert_not(mediator_on_disconnected(mediator, now_ms));
 }
 
+Test(mediator_move, unconfirmed_credentials_rule_out_a_replay_of_events)
+{
+    change_watch(ZK_OP_ADD_WATCH, "/", ZK_ADD_WATCH_PERSISTENT);
+    client_asks(ZK_XID_AUTH, ZK_OP_AUTH, "");
+    cr_assert_not(mediator_on_disconnected(mediator, now_ms));
+}
+
 Test(mediator_move, a_rejected_set_watches_prevents_a_move)
 {
     complete((struct client_request){.op = ZK_OP_SET_WATCHES},
