@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/wait.h"
@@ -206,8 +207,9 @@ static int send_lock(void *arg, corral_done_fn *done, void *done_arg)
         return CORRAL_CLOSING;
     }
     item->tries++;
-    return corral_multi(item->recipe.client, ops, uses_ticket(item) ? 3 : 2,
-                        done, done_arg);
+    /* A replayed success would not prove that the lock znode still exists. */
+    return client_pinned_multi(item->recipe.client, ops,
+                               uses_ticket(item) ? 3 : 2, done, done_arg);
 }
 
 /* Returns true if the multi may succeed without the deletion of the ticket.

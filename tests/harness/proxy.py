@@ -6,10 +6,15 @@ thread's call, that call could use a new socket with the same descriptor."""
 
 import select
 import socket
+import struct
 import threading
 from typing import Dict, List, Optional, Tuple
 
+from harness.checks import wait_for
+
 Pair = Tuple[socket.socket, socket.socket]
+
+CREATES, DELETES, SYNCS, MULTIS = (1, 15), (2,), (9,), (14,)  # opcodes
 
 
 class Proxy:
@@ -132,3 +137,35 @@ class Proxy:
         if way == 'down' or not self.holding:
             sink.sendall(data)
         return not cut
+
+
+class Interrupter(Proxy):
+    """Breaks the connection at a chosen request, and then refuses connections
+    until allow() is called."""
+
+    def __init__(self, target: Tuple[str, int]) -> None:
+        self.opcodes: Tuple[int, ...] = ()
+        self.deliver = False
+        self.lost_xid: Optional[int] = None
+        super().__init__(target)
+
+    def lose(self, opcodes: Tuple[int, ...], deliver: bool) -> None:
+        """Loses the next request with one of the opcodes or, if deliver is
+        true, only its reply."""
+        self.deliver, self.opcodes = deliver, opcodes
+
+    def wait_for_loss(self) -> None:
+        wait_for(lambda: self.refusing, 'the connection to break')
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        at = 0
+        while at + 12 <= len(data):
+            size, xid, opcode = struct.unpack_from('>Iii', data, at)
+            if way == 'up' and opcode in self.opcodes:
+                self.opcodes, self.lost_xid = (), xid
+            if xid == self.lost_xid and (way == 'down') == self.deliver:
+                self.lost_xid = None
+                self.refuse()
+                return False
+            at += 4 + size
+        return super()._pass(data, sink, way)

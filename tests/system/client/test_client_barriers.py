@@ -3,8 +3,6 @@
 interoperation with kazoo and connection losses during an operation."""
 
 import contextlib
-import socket
-import struct
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Iterable, Iterator, List, Optional, Tuple
@@ -14,45 +12,11 @@ from kazoo.security import make_acl
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.proxy import Proxy
+from harness.proxy import CREATES, DELETES, MULTIS, SYNCS, Interrupter
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
                                     on_each, proxied)
-
-CREATES, DELETES, SYNCS, MULTIS = (1, 15), (2,), (9,), (14,)  # opcodes
-
-
-class Interrupter(Proxy):
-    """Breaks the connection at a chosen request, and then refuses connections
-    until allow() is called."""
-
-    def __init__(self, target: Address) -> None:
-        self.opcodes: Tuple[int, ...] = ()
-        self.deliver = False
-        self.lost_xid: Optional[int] = None
-        super().__init__(target)
-
-    def lose(self, opcodes: Tuple[int, ...], deliver: bool) -> None:
-        """Loses the next request with one of the opcodes or, if deliver is
-        true, only its reply."""
-        self.deliver, self.opcodes = deliver, opcodes
-
-    def wait_for_loss(self) -> None:
-        wait_for(lambda: self.refusing, 'the connection to break')
-
-    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
-        at = 0
-        while at + 12 <= len(data):
-            size, xid, opcode = struct.unpack_from('>Iii', data, at)
-            if way == 'up' and opcode in self.opcodes:
-                self.opcodes, self.lost_xid = (), xid
-            if xid == self.lost_xid and (way == 'down') == self.deliver:
-                self.lost_xid = None
-                self.refuse()
-                return False
-            at += 4 + size
-        return super()._pass(data, sink, way)
 
 
 @contextlib.contextmanager

@@ -3,6 +3,7 @@
 kazoo, connection losses during an operation, consumer crashes, session
 expiration and leader failures."""
 
+import contextlib
 import threading
 import time
 from typing import Callable, List, Tuple
@@ -11,6 +12,7 @@ from kazoo.client import KazooClient
 
 from harness import ensemble, named_tests
 from harness.checks import equal, wait_for
+from harness.proxy import MULTIS, Interrupter
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
@@ -196,6 +198,27 @@ def test_a_disconnected_consumer_loses_an_item_that_another_one_locks(
         wait_for(lambda: a.ok('held', item) == ['no'], 'the mark to be missed')
         equal(a.call('finish', item)[0], 'CORRAL_LOST')
         equal(b.ok('held', other), ['yes'])
+        b.ok('finish', other)
+
+
+@on_each
+def test_an_interrupted_take_does_not_adopt_the_lock_of_a_successor(
+        address: Address, zk: KazooClient, path: str) -> None:
+    with contextlib.closing(Interrupter(address)) as proxy, \
+            agent(proxy.address) as a, agent(address) as b:
+        qa, qb = a.make('queue', path), b.make('queue', path)
+        b.ok('put', qb, 'first', 100)
+        a.ok('finish', take(a, qa)[0])  # This creates the parent of the locks.
+        b.ok('put', qb, 'contested', 100)
+        proxy.lose(MULTIS, deliver=True)
+        taking = a.start('take', qa, 20000)
+        proxy.wait_for_loss()
+        zk.delete('%s/taken/%s' % (path, children(zk, path + '/taken')[0]))
+        other, _ = take(b, qb)
+        b.ok('put', qb, 'last', 100)
+        proxy.allow()
+        code, words = taking.result()
+        equal((code, words[0].partition('=')[2]), (OK, 'last'))
         b.ok('finish', other)
 
 
