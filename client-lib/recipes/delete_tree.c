@@ -11,7 +11,9 @@
  *
  * After each sync, the deletion checks that the root is still the same znode.
  * Otherwise, another pass or a repeated request would delete a subtree that
- * another client has created at the same path. */
+ * another client has created at the same path. A sync also precedes the
+ * individual deletes, because the listing can span an outage without failing.
+ */
 #include "client-lib/recipes/delete_tree.h"
 
 #include <stdio.h>
@@ -57,7 +59,8 @@ struct deletion {
     bool must_resend;   /* a delete request failed with a transient error */
     bool root_not_empty;
     bool root_found;
-    int64_t root_czxid; /* identifies the root; 0 until the root is known */
+    bool root_rechecked; /* the root was checked after this pass's listing */
+    int64_t root_czxid;  /* identifies the root; 0 until the root is known */
 
     /* These fields describe the first permanent error. */
     int code;
@@ -289,7 +292,7 @@ static void start_pass(void *arg)
                               .arg = job};
     walk_init(&job->walk, job->path);
     job->listing = true;
-    job->root_not_empty = false;
+    job->root_not_empty = job->root_rechecked = false;
     job->paths.len = 0;
     job->listed = 0;
     job->passes++;
@@ -421,6 +424,11 @@ static void send_deletes(struct deletion *job)
             return;
         }
         handle_atomic_delete_reply(job, code);
+    }
+    if (job->unsent > 0 && !job->root_rechecked && !job->syncing &&
+        !job->stopped) {
+        job->root_rechecked = true;
+        start_sync(job);
     }
     while (job->unsent > 0 && job->outstanding < job->options.window &&
            !job->syncing && !job->stopped) {

@@ -200,6 +200,24 @@ def test_lost_deletes_are_not_resent_if_the_tree_was_recreated(
 
 
 @each_server_if_long
+def test_a_tree_that_was_recreated_during_the_listing_is_kept(
+        s: Server) -> None:
+    top = create_tree(s, branches(2))
+
+    class BeforeListing(NonAtomic):
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            if way == 'up' and (top + '/1').encode() in data and not self.cuts:
+                replace_tree(s, top, branches(2))
+                self.cut_after(0, 'up')
+            return super()._pass(data, sink, way)
+
+    with contextlib.closing(BeforeListing(s.address)) as proxy, \
+            Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 0, None))
+    equal([len(s.children(top + name)) for name in ('', '/0', '/1')], [2] * 3)
+
+
+@each_server_if_long
 def test_deletion_gives_up_on_a_continuous_writer(s: Server) -> None:
     top = create_tree(s, [])
     proxy = Interfering(s, top, lambda: s.zk.create(top + '/n', sequence=True))
