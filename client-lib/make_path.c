@@ -18,6 +18,7 @@ struct make_path_job {
     int steps_left;
     /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
+    bool pinned;
     bool looking; /* the pending request is exists, not create */
     /* The error from the last create request. The job then checks whether the
      * znode exists anyway, and reports this error if it does not. */
@@ -77,6 +78,18 @@ int make_path_within_chroot(struct corral *client, const char *path,
             .done = done,
             .arg = arg},
         path);
+}
+
+int make_path_pinned(struct corral *client, const char *path,
+                     corral_done_fn *done, void *arg)
+{
+    return start_make_path(&(struct make_path_job){.client = client,
+                                                   .top = 1,
+                                                   .kind = CORRAL_PERSISTENT,
+                                                   .pinned = true,
+                                                   .done = done,
+                                                   .arg = arg},
+                           path);
 }
 
 static void complete_make_path(struct make_path_job *job, int code)
@@ -180,7 +193,9 @@ static int send_next_request(struct make_path_job *job)
     if (code == CORRAL_OK) {
         request.create.path = path;
         request.create.data = slice_make("", 0);
+        client_pin_requests(job->pinned);
         code = client_submit(job->client, &request, &asked);
+        client_pin_requests(false);
         acl_copy_deinit(&acl);
     }
     return code;

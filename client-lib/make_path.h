@@ -1,14 +1,17 @@
-/* A variant of corral_make_path() for the recipes. It creates the znodes below
- * the chroot with the given kind, and falls back to persistent znodes if the
- * server does not support that kind. It does not create the ancestors of the
- * chroot. */
+/* Variants of corral_make_path() for the recipes. */
 #ifndef CORRAL_CLIENT_MAKE_PATH_H
 #define CORRAL_CLIENT_MAKE_PATH_H
 
 #include <corral/corral.h>
 
+/* Creates the znodes below the chroot with the given kind, and falls back to
+ * persistent znodes if the server does not support that kind. Does not create
+ * the ancestors of the chroot. */
 int make_path_within_chroot(struct corral *client, const char *path,
                             enum corral_kind kind, corral_done_fn *done,
                             void *arg);
+/* Works like corral_make_path(), but pins its writes (pinned.h). */
+int make_path_pinned(struct corral *client, const char *path,
+                     corral_done_fn *done, void *arg);
 
 #endif

@@ -9,6 +9,8 @@
  * writes. If the reply to the write is lost, the call reads the stat again, and
  * repeats the write only if the two stats prove that it was not applied. */
 #include "base/mem.h"
+#include "client-lib/make_path.h"
+#include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
@@ -64,8 +66,8 @@ static int send_update_step(void *arg, corral_done_fn *done, void *done_arg)
             break;
         case STEP_WRITE:
             code = update->raise
-                       ? corral_make_path(client, path, done, done_arg)
-                       : corral_delete(client, path, -1, done, done_arg);
+                       ? make_path_pinned(client, path, done, done_arg)
+                       : client_pinned_delete(client, path, -1, done, done_arg);
             update->sent = code == CORRAL_OK;
             break;
         case STEP_EXISTS:

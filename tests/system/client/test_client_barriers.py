@@ -135,6 +135,21 @@ def test_interrupted_removal_keeps_a_recreated_barrier(
 
 
 @on_each
+def test_lost_removal_is_not_resent_in_a_later_round(
+        address: Address, zk: KazooClient, path: str) -> None:
+    zk.create(path)
+    with interrupted(address) as (a, proxy):
+        proxy.lose(DELETES, deliver=False)
+        lifting = a.start('lift', path)
+        proxy.wait_for_loss()
+        zk.delete(path)
+        zk.create(path)
+        proxy.allow()
+        equal(lifting.result()[0], OK)
+        check(zk.exists(path), 'the next round was lifted')
+
+
+@on_each
 def test_interrupted_barrier_creation_does_not_undo_a_later_removal(
         address: Address, zk: KazooClient, path: str) -> None:
     zk.create(path)
