@@ -5,7 +5,7 @@ interoperation with kazoo and connection losses during an operation."""
 import contextlib
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from typing import Iterable, Iterator, List, Optional, Tuple
+from typing import Callable, Iterable, Iterator, List, Tuple
 
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
@@ -20,10 +20,20 @@ from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
 
 
 @contextlib.contextmanager
-def interrupted(address: Address) -> Iterator[Tuple[Agent, Interrupter]]:
+def interrupted(address: Address, replay: bool
+                ) -> Iterator[Tuple[Agent, Interrupter]]:
     with contextlib.closing(Interrupter(address)) as proxy, \
-            agent(proxy.address, replay=False) as a:
+            agent(proxy.address, replay=replay) as a:
         yield a, proxy
+
+
+def in_both_modes(test: Callable[[Address, KazooClient, str, bool], None]
+                  ) -> Callable[[], None]:
+    """Runs a test against each kind of server, without and with the replay."""
+    def run(address: Address, zk: KazooClient, path: str) -> None:
+        test(address, zk, path, False)
+        test(address, zk, path + '-replay', True)
+    return on_each(run)
 
 
 def wait_until_watching(a: Agent, path: str) -> None:
@@ -104,11 +114,11 @@ def test_waiter_passes_the_barrier_if_it_sees_only_the_recreation(
         equal(waiting.result()[0], OK)
 
 
-@on_each
+@in_both_modes
 def test_waiter_resends_a_lost_sync_before_it_passes_the_barrier(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     """Without a sync, the next server could show an earlier round."""
-    with interrupted(address) as (a, proxy):
+    with interrupted(address, replay) as (a, proxy):
         proxy.lose(SYNCS, deliver=False)
         waiting = a.start('barrier', path, -1)
         proxy.wait_for_loss()
@@ -120,11 +130,11 @@ def test_waiter_resends_a_lost_sync_before_it_passes_the_barrier(
         equal(waiting.result()[0], OK)
 
 
-@on_each
+@in_both_modes
 def test_interrupted_removal_keeps_a_recreated_barrier(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     zk.create(path)
-    with interrupted(address) as (a, proxy):
+    with interrupted(address, replay) as (a, proxy):
         proxy.lose(DELETES, deliver=True)
         lifting = a.start('lift', path)
         proxy.wait_for_loss()
@@ -134,11 +144,11 @@ def test_interrupted_removal_keeps_a_recreated_barrier(
         check(zk.exists(path), 'the next round was lifted')
 
 
-@on_each
+@in_both_modes
 def test_lost_removal_is_not_resent_in_a_later_round(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     zk.create(path)
-    with interrupted(address) as (a, proxy):
+    with interrupted(address, replay) as (a, proxy):
         proxy.lose(DELETES, deliver=False)
         lifting = a.start('lift', path)
         proxy.wait_for_loss()
@@ -149,11 +159,11 @@ def test_lost_removal_is_not_resent_in_a_later_round(
         check(zk.exists(path), 'the next round was lifted')
 
 
-@on_each
+@in_both_modes
 def test_interrupted_barrier_creation_does_not_undo_a_later_removal(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     zk.create(path)
-    with interrupted(address) as (a, proxy):
+    with interrupted(address, replay) as (a, proxy):
         proxy.lose(CREATES, deliver=True)
         raising = a.start('raise', path + '/b')
         proxy.wait_for_loss()
@@ -163,13 +173,13 @@ def test_interrupted_barrier_creation_does_not_undo_a_later_removal(
         equal(children(zk, path), [])
 
 
-@on_each
+@in_both_modes
 def test_barrier_creation_and_removal_survive_a_lost_message(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     zk.create(path)
     for deliver in False, True:
         for command, opcodes in ('raise', CREATES), ('lift', DELETES):
-            with interrupted(address) as (a, proxy):
+            with interrupted(address, replay) as (a, proxy):
                 proxy.lose(opcodes, deliver)
                 pending = a.start(command, path + '/b')
                 proxy.wait_for_loss()
@@ -406,10 +416,10 @@ def test_simultaneous_arrivals_form_full_rounds(
     equal(children(zk, path), [])
 
 
-@on_each
+@in_both_modes
 def test_a_resent_leave_does_not_delete_the_ready_znode_of_the_next_round(
-        address: Address, zk: KazooClient, path: str) -> None:
-    with interrupted(address) as (a, proxy), agent(address) as b:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
+    with interrupted(address, replay) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
         a.ok('enter', da, -1)
         proxy.lose(MULTIS, deliver=True)
@@ -421,11 +431,11 @@ def test_a_resent_leave_does_not_delete_the_ready_znode_of_the_next_round(
         check('ready' in children(zk, path), 'the next round lost its marker')
 
 
-@on_each
+@in_both_modes
 def test_a_resent_cleanup_does_not_delete_the_znodes_of_the_next_round(
-        address: Address, zk: KazooClient, path: str) -> None:
+        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
     zk.ensure_path(path + '/ready')
-    with interrupted(address) as (a, proxy), agent(address) as b:
+    with interrupted(address, replay) as (a, proxy), agent(address) as b:
         da, db = a.make('double', path, 1), b.make('double', path, 1)
         proxy.lose(MULTIS + DELETES, deliver=False)
         entering = a.start('enter', da, -1)
