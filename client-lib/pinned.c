@@ -24,6 +24,14 @@ int client_pinned_set(struct corral *client, const char *path, const void *data,
     return end_pinning(corral_set(client, path, data, len, version, done, arg));
 }
 
+int client_pinned_set_acl(struct corral *client, const char *path,
+                          const struct corral_acl_list *acl, int32_t version,
+                          corral_done_fn *done, void *arg)
+{
+    client_pin_requests(true);
+    return end_pinning(corral_set_acl(client, path, acl, version, done, arg));
+}
+
 int client_pinned_multi(struct corral *client, const struct corral_op *ops,
                         size_t count, corral_done_fn *done, void *arg)
 {

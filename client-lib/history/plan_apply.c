@@ -7,6 +7,7 @@
 
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
+#include "client-lib/pinned.h"
 #include "client-lib/wait.h"
 #include "proto/client.h"
 #include "proto/path.h"
@@ -430,8 +431,9 @@ static void set_next_acl(struct plan *plan)
         /* The ACL in a finishing step may have masked password hashes. */
         code = step->why == CORRAL_WHY_UNFINISHED
                    ? CORRAL_UNIMPLEMENTED
-                   : corral_set_acl(plan->client, step->path, &step->then->acl,
-                                    step->now->stat.aversion, on_acl_set, plan);
+                   : client_pinned_set_acl(
+                         plan->client, step->path, &step->then->acl,
+                         step->now->stat.aversion, on_acl_set, plan);
         if (code == CORRAL_OK) {
             return;
         }
