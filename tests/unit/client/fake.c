@@ -90,6 +90,8 @@ void fake_open(struct fake *fake, struct corral_options options)
     options.log_arg = fake;
     options.log_level = CORRAL_LOG_DEBUG;
     cr_assert_eq(drive_open(&options, &fake->client), CORRAL_OK);
+    /* The proxy would replace a smaller xid. */
+    cr_assert_geq(fake->client->asked.next_xid, RESUME_LARGE_XID);
     fake->client->asked.next_xid = 1;
 }
 

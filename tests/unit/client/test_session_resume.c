@@ -635,8 +635,7 @@ Test(resume, drop_in_libraries_wait_for_a_complete_round)
 Test(resume, support_is_assumed_until_the_first_answer)
 {
     connect_with((struct corral_options){0}, 1);
-    cr_assert_geq(send_write(0), RESUME_LARGE_XID,
-                  "the proxy would replace it");
+    (void)send_write(0);
     (void)move(&a, &a, 0);
     notify(&a, RESUME_ACCEPTED, FIRST_ZXID);
     fake_until_gone(&a);
