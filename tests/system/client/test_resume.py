@@ -55,6 +55,9 @@ class Session(Client):
         for _ in range(2):  # The negotiation follows the first reply.
             check('sync_wait', self.handle, '/', None)
 
+    def __enter__(self) -> 'Session':
+        return self
+
     def __exit__(self, *details: Any) -> None:
         super().__exit__(*details)
         self.proxy.close()
