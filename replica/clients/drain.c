@@ -2,9 +2,6 @@
 #include "replica/replica_internal.h"
 
 #define SHUTTING_DOWN "the server is shutting down"
-/* Requests that lost their leader are awaited for long enough for an election.
- */
-#define LEADERLESS_MS_MAX 1000
 /* Reads can be repeated, so one client's long or unread replies must not delay
  * the other clients for longer than this. */
 #define READS_MS_MAX 100
@@ -75,10 +72,6 @@ bool replica_is_drained(const struct replica *r)
 {
     bool awaits_reads = r->now_ms - r->drain_began_ms < READS_MS_MAX;
 
-    if (!r->service.serving &&
-        r->now_ms - r->service.leaderless_since_ms >= LEADERLESS_MS_MAX) {
-        return true;
-    }
     CONNS_EACH (r, conn, after) {
         if (awaits_reads ? has_request_in_progress(conn)
                          : has_write_in_progress(conn)) {

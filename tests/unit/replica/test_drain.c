@@ -141,7 +141,7 @@ Test(replica_drain, an_unanswered_write_rules_out_the_notice)
     cr_assert_eq(idle->notice, RESUME_DRAINED);
 }
 
-Test(replica_drain, a_server_without_a_leader_waits_only_for_an_election)
+Test(replica_drain, a_write_that_lost_its_leader_is_still_awaited)
 {
     struct test_client *client;
 
@@ -151,8 +151,8 @@ Test(replica_drain, a_server_without_a_leader_waits_only_for_an_election)
     peers_lose_leader(&peers);
     step(REPLICA_DRAIN);
     cr_assert_not(replica_is_drained(rig->replica));
-    peers_pass(&peers, 1000);
-    cr_assert(replica_is_drained(rig->replica));
+    peers_pass(&peers, 1500);
+    cr_assert_not(replica_is_drained(rig->replica));
     cr_assert_not(client->closed);
 }
 
