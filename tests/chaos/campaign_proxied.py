@@ -35,6 +35,7 @@ PROXY_ADDRESS = '127.0.0.1:2181'
 
 @contextlib.contextmanager
 def proxies(rig: clients.Rig) -> Iterator[None]:
+    running = []
     with contextlib.ExitStack() as stack:
         for site, door in enumerate(rig.doors):
             log = stack.enter_context(open(os.path.join(
@@ -45,7 +46,9 @@ def proxies(rig: clients.Rig) -> Iterator[None]:
                 stdout=subprocess.PIPE, stderr=log)
             stack.callback(end_hard, proxy)
             next_line(proxy, "the proxy's address")
+            running.append(proxy)
         yield
+        assert all(proxy.poll() is None for proxy in running), 'a proxy exited'
 
 
 class Holder(recipes_run.Worker):
@@ -79,12 +82,13 @@ class Holders(clients.Workload):
         lost = {recipes_check.key_of(row) for row in rows
                 if row['e'] == 'lost'}
         living = {(worker.number, worker.life) for worker in self.living()}
-        return len({row['lock'] for row in rows if row['e'] == 'got' and
-                    recipes_check.key_of(row) not in lost and
-                    recipes_check.who(row) in living}) == len(self.timeouts_ms)
+        held = [row['lock'] for row in rows if row['e'] == 'got' and
+                recipes_check.key_of(row) not in lost and
+                recipes_check.who(row) in living]
+        return len(held) == len(set(held)) == len(self.timeouts_ms)
 
     def why_not_recovered(self) -> Optional[str]:
-        return None if self.all_held() else 'a lock has no holder'
+        return None if self.all_held() else 'a lock has no single holder'
 
     def stop(self) -> None:
         for worker in self.living():

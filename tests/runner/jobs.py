@@ -321,8 +321,8 @@ class Table:
         test('recipes-campaign', campaign + self.size(
             'recipes', 'recipes --runs 40 --rounds 6 --parallel 1'))
         test('recipes-campaign-proxied', campaign + self.size(
-            'proxied --rounds 1 --locks 8 --timeout-max 4', 'proxied --runs 5 '
-            '--parallel 1'))
+            'proxied --rounds 1 --locks 8 --timeout-max 4 --min-losses 2',
+            'proxied --runs 5 --parallel 1'))
         for scenario in 'partitions', 'leader-kills':
             test('recipes-campaign-' + scenario, campaign + scenario,
                  long_only=True, alone=True)
