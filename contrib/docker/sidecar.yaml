@@ -10,6 +10,7 @@ services:
       CORRAL_SERVERS: corral1:2181,corral2:2181,corral3:2181
     user: "1000"
     read_only: true
+    restart: unless-stopped
     healthcheck:
       test: [CMD, curl, --fail, --silent, "http://127.0.0.1:9141/health"]
 
