@@ -15,8 +15,8 @@ from harness.programs import built_test
 
 
 def replay_environment(replay):
-    """Returns the environment of an agent. Agents behind a proxy disable the
-    replay by default, because it hides connection losses from the recipes."""
+    """Returns the environment of an agent. A test of the recipes' recovery
+    code disables the replay, because the replay hides connection losses."""
     return None if replay else dict(os.environ, NO_REPLAY='1')
 
 
@@ -28,7 +28,7 @@ class Agent(LineProcess):
     EVENTS = ('acquired', 'released', 'changed', 'state', 'contended')
 
     def __init__(self, hosts, timeout_ms=10000, deadline_s=30, command=None,
-                 replay=False):
+                 replay=True):
         self.deadline_s = deadline_s
         self.answers = queue.Queue()
         self.events = []

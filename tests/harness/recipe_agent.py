@@ -36,7 +36,7 @@ class Call:
 
 
 class Agent(LineProcess):
-    def __init__(self, hosts, timeout_ms=6000, replay=False):
+    def __init__(self, hosts, timeout_ms=6000, replay=True):
         self.number = 0
         self.calls = {}
         self.events = []

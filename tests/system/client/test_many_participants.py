@@ -172,7 +172,7 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
         # Each handle reads the path's stat, and then creates its znodes.
         for reply in itertools.product(('exists', 'multi'), (1, 2)):
             proxy = ReplyCutter(s.address)
-            with Agent(proxy.hosts, PATIENT_MS) as a:
+            with Agent(proxy.hosts, PATIENT_MS, replay=False) as a:
                 nodes = {holder, enqueue(a, 'first', path)}
                 for name in 'xy':
                     a.new(name, path=path)
@@ -196,7 +196,7 @@ def test_recovery_from_a_lost_create_reply_keeps_the_znodes_of_other_handles(
     and its create request, whose reply is lost."""
     path = pad(s.zk, s.path())
     proxy = ReplyCutter(s.address)
-    with Agent(proxy.hosts, PATIENT_MS) as a:
+    with Agent(proxy.hosts, PATIENT_MS, replay=False) as a:
         holder = enqueue(a, 'h', path)
         for name in 'xy':
             a.new(name, path=path)
@@ -219,7 +219,7 @@ def test_an_orphaned_lock_znode_is_deleted_despite_an_unreadable_contender(
     the queue if the search stopped there."""
     path = pad(s.zk, s.path())
     proxy = ReplyCutter(s.address)
-    with Agent(proxy.hosts, PATIENT_MS) as a:
+    with Agent(proxy.hosts, PATIENT_MS, replay=False) as a:
         holder = enqueue(a, 'h', path)
         a.new('x', path=path)
         proxy.refusing = True
