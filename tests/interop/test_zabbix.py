@@ -32,7 +32,7 @@ def monitor(server: Any) -> Dict[str, Any]:
 
 def check_items(server: Any) -> None:
     metrics = monitor(server)
-    state = metrics['server_diagnosis']
+    state = metrics['server_state']
     names = EVERY_SERVER + (MEMBER if state != 'standalone' else []) + \
         (LEADER if state == 'leader' else [])
     missing = [name for name in names
