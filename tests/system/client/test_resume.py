@@ -240,10 +240,14 @@ def test_write_fails_and_is_not_resent_if_no_server_has_its_result(
 def test_drop_in_reports_a_connection_after_an_overtaken_read(
         server: CorralServer) -> None:
     class Deaf(Proxy):
+        """Can discard the replies on the first connection."""
         deaf = False
+        first: Any = None
 
         def _pass(self, data: bytes, sink: Any, way: str) -> bool:
-            return (way == 'down' and self.deaf) or \
+            if way == 'down' and self.first is None:
+                self.first = sink
+            return (sink is self.first and self.deaf) or \
                 super()._pass(data, sink, way)
 
     connecting, connected = 1, 3
@@ -265,9 +269,7 @@ def test_drop_in_reports_a_connection_after_an_overtaken_read(
         zoo.zoo_aexists(zh, b'/n', 0, done, None)
         zoo.zoo_adelete(zh, b'/n', -1, done, None)
         wait_for(lambda: not zk.exists('/n'), 'the deletion')
-        proxy.refuse()
-        proxy.deaf = False
-        proxy.allow()
+        proxy.cut()
         order = [seen.get(timeout=DEADLINE_S) for _ in range(6)]
         zoo.zookeeper_close(zh)
     equal(order[:4], [connecting, connected, connecting, CONNECTION_LOSS])
