@@ -132,6 +132,8 @@ void admit_frames_after_disconnect(struct replica *r, struct conn *conn)
     uint64_t end = budget_spent(&r->budget) + LAST_FRAMES_UNITS;
     bool taken = true;
 
+    /* Nobody can receive the replay, which would use up the whole limit. */
+    resume_free_replay(conn);
     /* Stop at the first frame that cannot be processed, because later frames
      * must not overtake it. */
     while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&

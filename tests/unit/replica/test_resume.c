@@ -612,8 +612,6 @@ Test(replica_resume, a_local_session_has_a_replay_only_after_its_upgrade)
     rig_expect(client, "accepted\nxid 2 +1\ndone +1\n");
 }
 
-/* ---- Flow control */
-
 static void start_slow_replay(void)
 {
     rig->config.replay_bytes = SMALL_BUFFER;
@@ -633,6 +631,14 @@ static void read_output(const struct test_client *reader)
     rig_step(rig, &(struct replica_input){.type = REPLICA_CLIENT_DRAINED,
                                           .conn_id = reader->conn_id});
     rig_settle(rig);
+}
+
+Test(replica_resume, a_disconnection_cancels_the_replay)
+{
+    start_slow_replay();
+    conn_find(rig->replica, client->conn_id)->output = 0;
+    rig_hang_up(rig, client);
+    cr_assert_eq(rig->replica->resume.marks[RESUME_MARK_EVENT], 3);
 }
 
 Test(replica_resume, a_replay_waits_for_a_slow_client)
