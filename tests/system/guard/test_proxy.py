@@ -8,6 +8,7 @@ import logging
 import os
 import queue
 import socket
+import subprocess
 import threading
 from typing import Any, Iterator, List, Tuple
 
@@ -246,6 +247,7 @@ def test_invalid_options_prevent_the_start() -> None:
                 (('--listen', '0', '--auth', 'digest:a:b'), 2, 'use --user'),
                 (('--listen', '0', '--user', 'no-such'), 2, 'no-such'),
                 (('--listen', 'nowhere'), 2, 'ADDRESS:PORT'),
+                (('--listen', '0', '-s', '127.0.0.1:1/app'), 2, 'chroot'),
                 (('--listen', '1'), 2, 'also in the server list'),
                 (('--listen', port), 1, 'in use'),
                 (('--listen', port, '--metrics', '0'), 1, 'in use'),
@@ -255,6 +257,22 @@ def test_invalid_options_prevent_the_start() -> None:
                 equal(proxy.wait(), status)
                 errors = proxy.errors()
                 assert wanted in errors, errors
+
+
+def test_the_proxy_survives_a_closed_standard_error() -> None:
+    with subprocess.Popen(
+            [CORRAL, 'proxy', '-s', '127.0.0.1:1', '--listen', '0'], text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE) as proxy:
+        assert proxy.stdout and proxy.stderr
+        try:
+            proxy.stderr.close()
+            port = int(proxy.stdout.readline().split(':')[-1])
+            with zkwire.Conn(('127.0.0.1', port)) as conn:
+                conn.send(zkwire.connect())
+                assert conn.at_end()
+        finally:
+            proxy.terminate()
+        equal(proxy.wait(), 0)
 
 
 def test_the_proxy_stops_cleanly_with_open_connections() -> None:

@@ -2,6 +2,7 @@
  * applications stay connected while their servers restart or fail. */
 #include <event2/event.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -114,6 +115,11 @@ static int parse_proxy_options(struct proxy *proxy, const struct cli_args *args)
             &proxy->options, relay_covers_loopback(relay_address(proxy))
                                  ? proxy->clients.settings.port
                                  : 0);
+    }
+    if (status == CLI_OK && hosts_chroot(proxy->options.hosts).len > 0) {
+        status = cli_error(proxy->cli, CLI_USAGE,
+                           "proxy: cannot apply the chroot in the server list "
+                           "(add it to the application's connection string)");
     }
     return status == CLI_OK
                ? parse_users(proxy, cli_opt_value(args, CLI_OPTION_USERS))
@@ -303,6 +309,8 @@ static int run_proxy(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK) {
         relay_raise_descriptor_limit();
         cli_signals_intercept(cli);
+        /* Losing the reader of the warnings must not disconnect anybody. */
+        (void)signal(SIGPIPE, SIG_IGN);
         status = cli_opt_value(args, PROXY_METRICS) != NULL
                      ? run_with_metrics(&proxy)
                      : run_without_metrics(&proxy);
