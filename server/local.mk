@@ -70,7 +70,7 @@ if SERVER
 bin_PROGRAMS += corrald
 dist_man_MANS += docs/man/corrald.8
 endif
-corrald_SOURCES = server/main.c
+corrald_SOURCES = server/main.c server/options.c server/options.h
 corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(corral_ldflags) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.

@@ -1,9 +1,8 @@
-/* The entry point of corrald. Parses the command line, sets up logging, and
- * runs either the server or an offline maintenance command. */
+/* The entry point of corrald. Sets up logging, and runs either the server or an
+ * offline maintenance command. */
 #include <config.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,17 +10,14 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/parse.h"
 #include "base/portable.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
-#include "proto/recovery.h"
 #include "proto/server_id.h"
 #include "server/archive.h"
 #include "server/boot.h"
@@ -35,82 +31,11 @@
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
+#include "server/options.h"
 #include "server/process/ephemeral.h"
 #include "server/process/notify.h"
 #include "server/process/signals.h"
 #include "server/sasl/ticket.h"
-
-enum { EXIT_USAGE = 2 };
-
-static const char usage[] =
-    "usage: corrald [options] [zoo.cfg]\n"
-    "\n"
-    "Run a ZooKeeper-compatible coordination server. Without a configuration "
-    "file,\n"
-    "corrald listens on 127.0.0.1:2181 and stores its data in ./corral-data.\n"
-    "\n"
-    "Server options:\n"
-    "  -d, --data-dir DIR       store data in DIR (overrides dataDir)\n"
-    "  -p, --port N             listen for clients on port N; 0 selects a free "
-    "port\n"
-    "  -l, --log-level LEVEL    error, warn, info (default) or debug\n"
-    "      --log-file FILE      log to FILE instead of standard error; the "
-    "file is\n"
-    "                           reopened on SIGHUP\n"
-    "      --ephemeral          run a temporary server for tests, with data "
-    "in\n"
-    "                           memory and a free port; prints HOST:PORT "
-    "first\n"
-    "      --bootstrap          allow a server without data to form a new "
-    "ensemble\n"
-    "      --import-first       before the first start, import any ZooKeeper "
-    "data\n"
-    "                           found in dataDir\n"
-    "\n"
-    "Maintenance options (these perform one task and exit):\n"
-    "      --check-config FILE  validate FILE and print the effective "
-    "settings\n"
-    "      --import DIR         import the ZooKeeper data directory DIR\n"
-    "      --import-log DIR     with --import: ZooKeeper's dataLogDir, if "
-    "separate\n"
-    "      --check              with --import: verify the data but write "
-    "nothing\n"
-    "      --export DIR         export a stopped server's data in ZooKeeper's "
-    "format\n"
-    "      --downgrade          convert a stopped server's data for older "
-    "releases\n"
-    "      --set-aside          quarantine a stopped server's data, so that "
-    "the\n"
-    "                           server resynchronizes from the ensemble on "
-    "startup\n"
-    "      --new-ensemble       form a new ensemble from this server's data, "
-    "after\n"
-    "                           quorum loss or after restoring older data\n"
-    "      --yes                with --new-ensemble: do not ask for "
-    "confirmation\n"
-    "      --min-zxid ZXID      with --new-ensemble: make all new zxids and\n"
-    "                           fencing tokens greater than ZXID\n"
-    "      --keep-sessions      with --new-ensemble: do not close the "
-    "sessions;\n"
-    "                           safe only if no write was lost\n"
-    "\n"
-    "Other options:\n"
-    "  -h, --help               print this help and exit\n"
-    "  -V, --version            print the version and exit\n"
-    "\n"
-    "When the server is ready, it prints its client address and the URL of its "
-    "web\n"
-    "console. SIGTERM and SIGINT shut it down cleanly.\n";
-
-struct options {
-    const char *file, *check_file, *data_dir, *log_file;
-    const char *import_from, *import_log, *export_to;
-    int port;      /* -1 if not specified */
-    int log_level; /* -1 if not specified */
-    bool bootstrap, check, downgrade, ephemeral, import_first, new_ensemble;
-    bool set_aside;
-    struct new_ensemble_options recovery;
-};
 
 /* Opens /dev/null as standard input, output or error if any of them is closed.
  * Otherwise a data file could get one of those descriptors and be overwritten
@@ -145,246 +70,6 @@ static void raise_fd_limit(void)
 static void tune_malloc(void)
 {
     portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
-}
-
-static int parse_log_level(const char *name)
-{
-    static const char *const names[] = {[LOG_ERROR] = "error",
-                                        [LOG_WARN] = "warn",
-                                        [LOG_INFO] = "info",
-                                        [LOG_DEBUG] = "debug"};
-
-    for (int i = 0; i < (int)(ARRAY_SIZE(names)); i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return i;
-        }
-    }
-    return -1;
-}
-
-static int usage_error(const char *what, const char *value)
-{
-    (void)fprintf(stderr, "corrald: %s: %s (see corrald --help)\n", what,
-                  value);
-    return EXIT_USAGE;
-}
-
-/* Checks a path argument for obvious typos. Prints an error and returns false
- * if it finds one. */
-static bool check_path_argument(const char *path)
-{
-    const char *typo = config_path_typo(path);
-
-    if (typo != NULL) {
-        (void)usage_error(typo, path);
-    }
-    return typo == NULL;
-}
-
-/* Stores one command-line option in options. Returns -1 to continue, or the
- * status with which the process must exit. */
-static int handle_option(int option, struct options *options)
-{
-    int64_t port;
-
-    switch (option) {
-        case 'd':
-            options->data_dir = optarg;
-            return check_path_argument(optarg) ? -1 : EXIT_USAGE;
-        case 'p':
-            if (!parse_int(slice_from_text(optarg), PARSE_SPACE | PARSE_PLUS, 0,
-                           UINT16_MAX, &port)) {
-                return usage_error("invalid port number (expected 0 to 65535)",
-                                   optarg);
-            }
-            options->port = (int)port;
-            return -1;
-        case 'l':
-            options->log_level = parse_log_level(optarg);
-            return options->log_level >= 0
-                       ? -1
-                       : usage_error("invalid log level (expected error, warn, "
-                                     "info or debug)",
-                                     optarg);
-        case 'f':
-            options->log_file = optarg;
-            return check_path_argument(optarg) ? -1 : EXIT_USAGE;
-        case 'E':
-            options->ephemeral = true;
-            return -1;
-        case 'b':
-            options->bootstrap = true;
-            return -1;
-        case 'N':
-            options->new_ensemble = true;
-            return -1;
-        case 'S':
-            options->set_aside = true;
-            return -1;
-        case 'y':
-            options->recovery.assume_yes = true;
-            return -1;
-        case 'K':
-            options->recovery.keep_sessions = true;
-            return -1;
-        case 'Z':
-            return recovery_parse_zxid(optarg, &options->recovery.min_zxid)
-                       ? -1
-                       : usage_error("--min-zxid expects a decimal or "
-                                     "0x-prefixed number below 2^62",
-                                     optarg);
-        case 'c':
-            options->check_file = optarg;
-            return -1;
-        case 'i':
-            options->import_from = optarg;
-            return -1;
-        case 'L':
-            options->import_log = optarg;
-            return -1;
-        case 'n':
-            options->check = true;
-            return -1;
-        case 'F':
-            options->import_first = true;
-            return -1;
-        case 'e':
-            options->export_to = optarg;
-            return -1;
-        case 'D':
-            options->downgrade = true;
-            return -1;
-        case 'h':
-            (void)fputs(usage, stdout);
-            return EXIT_SUCCESS;
-        case 'V':
-            (void)puts("corrald " PACKAGE_VERSION);
-            return EXIT_SUCCESS;
-        default:
-            (void)fputs("corrald: see corrald --help\n", stderr);
-            return EXIT_USAGE;
-    }
-}
-
-/* Returns the name of an option on the command line that requires
- * --new-ensemble, or NULL if there is no such option. */
-static const char *
-find_recovery_option(const struct new_ensemble_options *options)
-{
-    return options->assume_yes      ? "--yes"
-           : options->keep_sessions ? "--keep-sessions"
-           : options->min_zxid != 0 ? "--min-zxid"
-                                    : NULL;
-}
-
-/* Parses and validates the command line. Returns -1 to continue, or the status
- * with which the process must exit. */
-static int parse_command_line(int argc, char **argv, struct options *options)
-{
-    static const struct option names[] = {
-        {"data-dir", required_argument, NULL, 'd'},
-        {"port", required_argument, NULL, 'p'},
-        {"log-level", required_argument, NULL, 'l'},
-        {"log-file", required_argument, NULL, 'f'},
-        {"ephemeral", no_argument, NULL, 'E'},
-        {"bootstrap", no_argument, NULL, 'b'},
-        {"new-ensemble", no_argument, NULL, 'N'},
-        {"yes", no_argument, NULL, 'y'},
-        {"min-zxid", required_argument, NULL, 'Z'},
-        {"keep-sessions", no_argument, NULL, 'K'},
-        {"set-aside", no_argument, NULL, 'S'},
-        {"check-config", required_argument, NULL, 'c'},
-        {"import", required_argument, NULL, 'i'},
-        {"import-log", required_argument, NULL, 'L'},
-        {"check", no_argument, NULL, 'n'},
-        {"import-first", no_argument, NULL, 'F'},
-        {"export", required_argument, NULL, 'e'},
-        {"downgrade", no_argument, NULL, 'D'},
-        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'V'},
-        {NULL, 0, NULL, 0}};
-    int option;
-
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
-    while ((option = getopt_long(argc, argv, "d:p:l:hV", names, NULL)) != -1) {
-        int status = handle_option(option, options);
-
-        if (status >= 0) {
-            return status;
-        }
-    }
-    if (argc - optind > 1) {
-        return usage_error("unexpected argument", argv[optind + 1]);
-    }
-    if (options->check_file != NULL && argc > optind) {
-        return usage_error("unexpected argument after --check-config FILE",
-                           argv[optind]);
-    }
-    if (options->import_from == NULL &&
-        (options->check || options->import_log != NULL)) {
-        return usage_error("option requires --import",
-                           options->check ? "--check" : "--import-log");
-    }
-    if ((options->import_from != NULL) + (options->export_to != NULL) +
-            options->new_ensemble + options->downgrade + options->set_aside +
-            options->ephemeral >
-        1) {
-        return usage_error("these options are mutually exclusive",
-                           "--import, --export, --downgrade, --new-ensemble, "
-                           "--set-aside, --ephemeral");
-    }
-    if (options->ephemeral && options->data_dir != NULL) {
-        return usage_error("option cannot be used with --ephemeral",
-                           "--data-dir");
-    }
-    if (!options->new_ensemble &&
-        find_recovery_option(&options->recovery) != NULL) {
-        return usage_error("option requires --new-ensemble",
-                           find_recovery_option(&options->recovery));
-    }
-    options->file = argv[optind];
-    if (options->ephemeral && options->file != NULL) {
-        return usage_error("--ephemeral does not accept a configuration file",
-                           options->file);
-    }
-    if (options->file != NULL && *options->file == '\0') {
-        return usage_error("the configuration file path is empty",
-                           "check for an unset shell variable");
-    }
-    return -1;
-}
-
-static void replace_text(char **text, const char *with)
-{
-    mem_free(*text);
-    *text = mem_copy_text(with);
-}
-
-/* Applies the command-line options, which take precedence over the
- * configuration file. */
-static void apply_option_overrides(struct config *config,
-                                   const struct options *options)
-{
-    if (options->data_dir != NULL) {
-        bool same = config->log_dir == NULL || config->data_dir == NULL ||
-                    strcmp(config->log_dir, config->data_dir) == 0;
-
-        replace_text(&config->data_dir, options->data_dir);
-        if (same) {
-            replace_text(&config->log_dir, options->data_dir);
-        }
-    }
-    if (options->port >= 0) {
-        config->client_port = (uint16_t)options->port;
-        config->client_port_given = true;
-    }
-    if (options->log_file != NULL) {
-        replace_text(&config->log_file, options->log_file);
-    }
-    if (options->log_level >= 0) {
-        config->log_level = options->log_level;
-    }
-    config->bootstrap |= options->bootstrap;
 }
 
 /* Returns true if the required hash algorithms are available, and prints an
@@ -615,7 +300,7 @@ static int load_config(const struct options *options, struct config *config)
     if (file != NULL && config_read(config, file, options->data_dir) != 0) {
         return EXIT_FAILURE;
     }
-    apply_option_overrides(config, options);
+    options_apply(options, config);
     if (options->check_file != NULL) {
         print_config_check(config);
         return EXIT_SUCCESS;
@@ -721,7 +406,7 @@ int main(int argc, char **argv)
     struct options options = {.port = -1, .log_level = -1};
     struct service service = {.program = argv[0], .terminal = -1};
     struct buf held = {0};
-    int status = parse_command_line(argc, argv, &options);
+    int status = options_parse(argc, argv, &options);
 
     if (status >= 0) {
         return status;
