@@ -68,8 +68,7 @@ static bool same_path(const char *a, const char *b)
 
 static const char *trust_store(const struct config_tls *tls)
 {
-    return tls->server_trust_store.file != NULL ? tls->server_trust_store.file
-                                                : tls->trust_store.file;
+    return config_tls_trust_store(tls, true)->file;
 }
 
 struct api_access *api_access_create(const struct config *config,

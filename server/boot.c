@@ -232,8 +232,7 @@ static void fill_replica_config(const struct config *config,
     replica->sasl_failed_stay = config->sasl.failed_stay;
     replica->sasl_acls =
         replica->sasl || (config->providers & CONFIG_SASL_PROVIDER) != 0;
-    replica->x509_acls = config->secure_port != 0 ||
-                         config->client_port_unified ||
+    replica->x509_acls = config_clients_may_use_tls(config) ||
                          (config->providers & CONFIG_X509_PROVIDER) != 0;
     replica->x509_by_san = config->client_ids.by_san;
     if (config->ensemble_name == NULL &&

@@ -238,13 +238,12 @@ static void set_client_tls_options(struct web *web,
                                    struct corral_options *options)
 {
     const struct config_tls *tls = &web->config->client_tls;
-    const struct config_store *own = tls->client_key_store.file != NULL
-                                         ? &tls->client_key_store
-                                         : &tls->key_store;
+    const struct config_store *own = config_tls_key_store(tls, false);
 
     options->tls = CORRAL_TLS_ANY_NAME;
-    options->tls_ca = tls->trust_store.file;
+    options->tls_ca = config_tls_trust_store(tls, false)->file;
     options->tls_cert = own->file;
+    options->tls_key = own->key_file;
     web->password = config_store_password(own);
     options->tls_password = web->password;
 }
@@ -264,16 +263,15 @@ static void set_up_api(struct web *web, const struct net_client *clients)
     char machine[HOST_NAME_MAX + 1] = "localhost", name[sizeof(machine) + 8];
     const struct config *config = web->config;
     char *operator;
-    bool plain = config->client_port_given || config->secure_port == 0;
-    const char *address =
-        plain ? config->client_address : config->secure_address;
+    const char *address = config->client_port_given ? config->client_address
+                                                    : config->secure_address;
     /* API sessions connect inside the process, so only /v1/ensemble uses these
      * hosts. */
     struct corral_options options = {.hosts = web->clients,
                                      .request_size_max = config->frame_size_max,
                                      .log = ignore_log};
 
-    if (!plain) {
+    if (config_clients_must_use_tls(config)) {
         set_client_tls_options(web, &options);
     }
     address = address == NULL || config_is_wildcard_address(address)

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include "base/array_size.h"
 #include "base/check.h"
@@ -62,6 +63,14 @@ static int read_cert_and_key(const struct tls_settings *settings,
     if (!contents_put_leaf_cert_first(contents)) {
         return contents_report_error(
             own, "no certificate matches the private key", why);
+    }
+    if (settings->own_is_server && !verify_is_server_certificate(sk_X509_value(
+                                       contents->certificates, 0))) {
+        return contents_report_error(
+            own,
+            "not a server certificate, because it lacks the extended key usage "
+            "serverAuth (use a certificate from corral cert server)",
+            why);
     }
     return 0;
 }
@@ -215,7 +224,8 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
     if (settings->peer == TLS_PEER_MUST) {
         mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     }
-    verify_install_callbacks(ssl, mode);
+    verify_install_callbacks(ssl, mode,
+                             settings->server && settings->peer_is_server);
     /* Clients with certificates cannot resume sessions unless a session ID
      * context is set. */
     CHECK(SSL_CTX_set_session_id_context(
@@ -328,6 +338,14 @@ int tls_context_days_left(const struct tls_context *context)
      * invalid. */
     (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(own));
     return days < 0 || seconds < 0 ? -1 : days;
+}
+
+bool tls_context_allows_client_auth(const struct tls_context *context)
+{
+    /* Without the extension, OpenSSL reports that all usages are allowed. */
+    return (X509_get_extended_key_usage(
+                SSL_CTX_get0_certificate(context->ssl)) &
+            XKU_SSL_CLIENT) != 0;
 }
 
 bool tls_context_chain_has_expired(const struct tls_context *context)

@@ -270,9 +270,13 @@ static void set_verification_error(struct tls_stream *stream)
     long why = SSL_get_verify_result(stream->ssl);
     struct buf text = {0};
 
-    buf_append_text(&text, why == X509_V_ERR_CERT_HAS_EXPIRED
-                               ? "the other end's certificate has expired"
-                               : X509_verify_cert_error_string(why));
+    buf_append_text(
+        &text, why == X509_V_ERR_CERT_HAS_EXPIRED
+                   ? "the other end's certificate has expired"
+               : why == VERIFY_NOT_A_SERVER
+                   ? "the other end's certificate is not a server certificate "
+                     "(it lacks the extended key usage serverAuth)"
+                   : X509_verify_cert_error_string(why));
     if (stream->host != NULL && (why == X509_V_ERR_IP_ADDRESS_MISMATCH ||
                                  why == X509_V_ERR_HOSTNAME_MISMATCH)) {
         buf_printf(&text,
@@ -446,9 +450,8 @@ size_t tls_output_buffer_size(const struct tls_stream *stream)
     return stream->out.capacity;
 }
 
-bool tls_peer_matches(const struct tls_stream *stream, const char *host)
+static bool certificate_matches(X509 *certificate, const char *host)
 {
-    X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
     uint8_t address[16];
     size_t len = parse_ip_address(host, address);
     char name[NAME_SIZE];
@@ -460,6 +463,16 @@ bool tls_peer_matches(const struct tls_stream *stream, const char *host)
     return len > 0
                ? X509_check_ip(certificate, address, len, 0) == 1
                : X509_check_host(certificate, host, strlen(host), 0, NULL) == 1;
+}
+
+bool tls_peer_matches(const struct tls_stream *stream, const char *host)
+{
+    return certificate_matches(SSL_get0_peer_certificate(stream->ssl), host);
+}
+
+bool tls_context_matches(const struct tls_context *context, const char *host)
+{
+    return certificate_matches(SSL_CTX_get0_certificate(context->ssl), host);
 }
 
 bool tls_peer_id(const struct tls_stream *stream,

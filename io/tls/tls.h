@@ -53,6 +53,10 @@ struct tls_settings {
     /* A separate PEM file with the private key, or NULL if the key is in the
      * `own` file. */
     const char *own_key;
+    /* Whether this endpoint's certificate, and the certificate of a peer that
+     * connects to this endpoint, must list the extended key usage serverAuth.
+     */
+    bool own_is_server, peer_is_server;
     /* The trusted CAs. If the file is NULL, the system's CAs are used. */
     struct tls_store trust;
     /* The CRLs of all CAs involved. If the file is NULL, revocation is not
@@ -88,6 +92,12 @@ void tls_context_destroy(struct tls_context *context); /* accepts NULL */
 /* Returns the number of whole days until the context's own certificate expires,
  * or -1 if it has expired. The context must have a certificate. */
 int tls_context_days_left(const struct tls_context *context);
+/* Returns true if the context's own certificate is valid for this host name or
+ * address. */
+bool tls_context_matches(const struct tls_context *context, const char *host);
+/* Returns true if the context's own certificate may authenticate outgoing
+ * connections. */
+bool tls_context_allows_client_auth(const struct tls_context *context);
 /* Returns true if the context's trust store rejects the context's own
  * certificate because that certificate or one of its CAs has expired. */
 bool tls_context_chain_has_expired(const struct tls_context *context);

@@ -97,9 +97,16 @@ enum {
  * NULL. */
 void errors_describe_and_clear(const char *password, struct buf *out);
 
+/* The verification result for a peer that lacks a required server certificate.
+ * OpenSSL itself does not produce this value. */
+#define VERIFY_NOT_A_SERVER X509_V_ERR_APPLICATION_VERIFICATION
 /* Installs the callbacks for certificate verification and session tickets. mode
- * is a combination of SSL_VERIFY_* flags. */
-void verify_install_callbacks(SSL_CTX *ssl, int mode);
+ * is a combination of SSL_VERIFY_* flags. If servers_only is true, the peer
+ * must present a server certificate. */
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only);
+/* Returns true if the certificate lists the extended key usage serverAuth. A
+ * certificate without that extension does not qualify. */
+bool verify_is_server_certificate(X509 *certificate);
 
 /* Enables a comma-separated list of cipher suites, given by their Java (IANA)
  * or OpenSSL names. If a suite is unknown, returns ERR_INVALID and names it in

@@ -2,6 +2,7 @@
  * long a session can be resumed without verifying the certificate again. */
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
+#include <openssl/x509v3.h>
 #include <string.h>
 #include <time.h>
 
@@ -111,6 +112,27 @@ static int verify_certificate_chain(X509_STORE_CTX *store, void *arg)
     return ok;
 }
 
+bool verify_is_server_certificate(X509 *certificate)
+{
+    return (X509_get_extension_flags(certificate) & EXFLAG_XKUSAGE) != 0 &&
+           (X509_get_extended_key_usage(certificate) & XKU_SSL_SERVER) != 0;
+}
+
+/* Verifies the chain and requires a server certificate. Resumption cannot
+ * bypass this check, because contexts share neither their session caches nor
+ * their ticket keys. */
+static int verify_server_chain(X509_STORE_CTX *store, void *arg)
+{
+    int ok = verify_certificate_chain(store, arg);
+
+    if (ok == 1 &&
+        !verify_is_server_certificate(X509_STORE_CTX_get0_cert(store))) {
+        X509_STORE_CTX_set_error(store, VERIFY_NOT_A_SERVER);
+        return 0;
+    }
+    return ok;
+}
+
 /* Stores the original session's expiry time in a ticket. In TLS 1.3, each
  * resumption issues a new ticket with a fresh lifetime, so a session could
  * otherwise be extended indefinitely. */
@@ -150,10 +172,12 @@ check_ticket_expiry(SSL *ssl, SSL_SESSION *session, const unsigned char *key,
                                         : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void verify_install_callbacks(SSL_CTX *ssl, int mode)
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only)
 {
     SSL_CTX_set_verify(ssl, mode, on_verify_error);
-    SSL_CTX_set_cert_verify_callback(ssl, verify_certificate_chain, NULL);
+    SSL_CTX_set_cert_verify_callback(
+        ssl, servers_only ? verify_server_chain : verify_certificate_chain,
+        NULL);
     CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket,
                                         check_ticket_expiry, NULL) == 1);
 }

@@ -171,11 +171,13 @@ int net_open_listeners(struct net_client *net)
         return 0;
     }
     if (config->client_port_given || config->secure_port == 0) {
-        err = add_listeners(
-            net,
-            &(struct net_endpoint){config, config->client_address,
-                                   config->client_port},
-            config->client_port_unified ? SOCKET_EITHER : SOCKET_PLAIN);
+        err =
+            add_listeners(net,
+                          &(struct net_endpoint){config, config->client_address,
+                                                 config->client_port},
+                          config_client_port_requires_tls(config) ? SOCKET_TLS
+                          : config->client_port_unified ? SOCKET_EITHER
+                                                        : SOCKET_PLAIN);
     }
     if (err == 0 && config->secure_port != 0) {
         err =

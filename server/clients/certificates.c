@@ -48,11 +48,12 @@ static void finish_reload(struct net_certificates *certificates)
 /* Checks the certificate's expiry and requests a reload once a day. The reload
  * rotates the session ticket keys, so that a leaked key cannot decrypt older
  * connections. */
-static void run_daily_check(struct net_certificates *certificates)
+static void run_daily_check(struct net_certificates *certificates,
+                            const char *key)
 {
     bool is_new = certificates->daily_ms == 0;
 
-    if (certificate_check_expiry(certificates->context, "ssl.keyStore.location",
+    if (certificate_check_expiry(certificates->context, key,
                                  &certificates->daily_ms,
                                  clock_monotonic_ms())) {
         certificates->reload_requested |= !is_new;
@@ -73,7 +74,8 @@ static void reload_if_needed(struct net_client *net)
         }
         finish_reload(certificates);
     }
-    run_daily_check(certificates);
+    run_daily_check(certificates,
+                    config_tls_certificate_key(&net->config->client_tls));
     stamp = config_tls_files_hash(&net->config->client_tls);
     if (certificates->reload_requested ||
         (stamp == certificates->seen && stamp != certificates->used)) {

@@ -16,7 +16,7 @@ int net_client_listen(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client **net)
 {
     struct net_client *made = MEM_NEW(struct net_client);
-    bool secure = config->client_port_unified || config->secure_port != 0;
+    bool secure = config_clients_may_use_tls(config);
     int err;
 
     made->base = base;

@@ -43,7 +43,9 @@ static void set_defaults(struct config *config)
         .my_id = 1,
         .history_bytes = UINT64_MAX,
         .client_tls = {.prefix = "ssl."},
-        .peer_tls = {.prefix = "ssl.quorum.", .cheap = true},
+        .peer_tls = {.prefix = "ssl.quorum.",
+                     .cheap = true,
+                     .between_servers = true},
     };
     for (size_t i = 0; i < count; i++) {
         if (keys[i].initial != NULL) {
@@ -124,6 +126,7 @@ void config_deinit(struct config *config)
     const struct config_key *keys = config_keys(&count);
 
     config_sasl_deinit(&config->sasl);
+    config_tls_dir_deinit(config);
     for (size_t i = 0; i < count; i++) {
         if (keys[i].stored && config_type_is_text(keys[i].type)) {
             char **text = (void *)((char *)config + keys[i].offset);
@@ -353,6 +356,7 @@ static void check_dependent_keys(struct config_parser *parser)
                      "server should store its data");
     }
     config_paths_check(parser);
+    config_tls_dir_apply(parser);
     config_tls_validate(parser);
     config_ensemble_validate(parser);
     if (!config->ensemble) {

@@ -120,6 +120,26 @@ bool config_four_letter_allowed(const struct config *config, const char *word);
  * NULL if the path exists or looks correct. */
 const char *config_path_typo(const char *path);
 
+/* Returns true if clientPort accepts only TLS, as secureClientPort does. */
+static inline bool config_client_port_requires_tls(const struct config *config)
+{
+    return config->tls_dir != NULL && !config->client_port_unified;
+}
+
+/* Returns true if any client port accepts TLS. */
+static inline bool config_clients_may_use_tls(const struct config *config)
+{
+    return config->tls_dir != NULL || config->client_port_unified ||
+           config->secure_port != 0;
+}
+
+/* Returns true if no client port accepts plaintext. */
+static inline bool config_clients_must_use_tls(const struct config *config)
+{
+    return config_client_port_requires_tls(config) ||
+           (!config->client_port_given && config->secure_port != 0);
+}
+
 /* Returns true for a wildcard address. As in Java, 0.0.0.0 also covers IPv6. */
 static inline bool config_is_wildcard_address(const char *address)
 {

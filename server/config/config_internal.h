@@ -169,6 +169,9 @@ bool config_has_control_char(const char *text);
 void config_paths_check(struct config_parser *parser);
 void config_path_check(struct config_parser *parser, const char *key,
                        const char *path);
+/* Applies the defaults that tlsDir implies to the keys that are not set. */
+void config_tls_dir_apply(struct config_parser *parser);
+void config_tls_dir_deinit(struct config *config);
 /* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then
  * loads the files that they name, if TLS is enabled. */
 void config_tls_validate(struct config_parser *parser);

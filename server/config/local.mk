@@ -17,5 +17,6 @@ server_config_sources = \
 	server/config/typos.c \
 	server/config/text.c \
 	server/config/tls.c server/config/tls.h \
+	server/config/tls_dir.c \
 	server/config/value.c
 EXTRA_DIST += server/config/README

@@ -1,8 +1,9 @@
-/* Validates the ssl.* and ssl.quorum.* keys and creates TLS contexts from
- * them. */
+/* Validates the ssl.* and ssl.quorum.* keys and creates TLS contexts from them
+ * and from the files in tlsDir. */
 #include "server/config/tls.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -13,11 +14,21 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "io/tls/tls.h"
+#include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
 #define PASSWORD_MAX 4096
 
-enum store_kind { KEYS, CLIENT_KEYS, TRUST, SERVER_TRUST, STORES };
+/* The stores that have their own keys, followed by the stores in tlsDir. */
+enum store_kind {
+    KEYS,
+    CLIENT_KEYS,
+    TRUST,
+    SERVER_TRUST,
+    DIR_KEYS,
+    DIR_TRUST,
+    STORES
+};
 
 static const struct {
     const char *key;
@@ -29,12 +40,68 @@ static const struct {
     [TRUST] = {"trustStore", offsetof(struct config_tls, trust_store)},
     [SERVER_TRUST] = {"server.trustStore",
                       offsetof(struct config_tls, server_trust_store)},
+    [DIR_KEYS] = {NULL, offsetof(struct config_tls, dir_keys)},
+    [DIR_TRUST] = {NULL, offsetof(struct config_tls, dir_trust)},
 };
 
 static const struct config_store *key_store_at(const struct config_tls *tls,
                                                size_t i)
 {
     return (const void *)((const char *)tls + stores[i].offset);
+}
+
+static enum store_kind select_key_store(const struct config_tls *tls,
+                                        bool accepts)
+{
+    if (!accepts && tls->client_key_store.file != NULL) {
+        return CLIENT_KEYS;
+    }
+    return tls->key_store.file == NULL && tls->dir_keys.file != NULL ? DIR_KEYS
+                                                                     : KEYS;
+}
+
+static enum store_kind select_trust_store(const struct config_tls *tls,
+                                          bool accepts)
+{
+    if (accepts && tls->server_trust_store.file != NULL) {
+        return SERVER_TRUST;
+    }
+    return tls->trust_store.file == NULL && tls->dir_trust.file != NULL
+               ? DIR_TRUST
+               : TRUST;
+}
+
+const struct config_store *config_tls_key_store(const struct config_tls *tls,
+                                                bool accepts)
+{
+    return key_store_at(tls, select_key_store(tls, accepts));
+}
+
+const struct config_store *config_tls_trust_store(const struct config_tls *tls,
+                                                  bool accepts)
+{
+    return key_store_at(tls, select_trust_store(tls, accepts));
+}
+
+const char *config_tls_certificate_key(const struct config_tls *tls)
+{
+    if (select_key_store(tls, true) == DIR_KEYS) {
+        return "tlsDir";
+    }
+    return strcmp(tls->prefix, "ssl.") == 0 ? "ssl.keyStore.location"
+                                            : "ssl.quorum.keyStore.location";
+}
+
+/* Writes the name of the key that configures the store's file. */
+static void format_store_key(const struct config_tls *tls, enum store_kind kind,
+                             char *name, size_t size)
+{
+    if (stores[kind].key == NULL) {
+        (void)snprintf(name, size, "tlsDir");
+    } else {
+        (void)snprintf(name, size, "%s%s.location", tls->prefix,
+                       stores[kind].key);
+    }
 }
 
 static int format_key_error(const struct config_tls *tls, const char *key,
@@ -206,8 +273,7 @@ static int prepare_key_store(const struct config_tls *tls, enum store_kind kind,
     const char *file = from->password_file;
     const char *wrong;
 
-    (void)snprintf(buffers->name, sizeof(buffers->name), "%s%s.location",
-                   tls->prefix, key);
+    format_store_key(tls, kind, buffers->name, sizeof(buffers->name));
     *store = (struct tls_store){
         .file = from->file, .password = from->password, .name = buffers->name};
     if (store->file != NULL && file != NULL &&
@@ -241,17 +307,20 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
                               struct tls_context **context, struct buf *why)
 {
     struct store_buffers own = {.name = ""}, trust = {.name = ""};
+    enum store_kind own_kind = select_key_store(tls, accepts);
+    enum store_kind trust_kind = select_trust_store(tls, accepts);
     char revoked[64], ciphers[64];
     struct tls_settings settings = {
         .server = accepts,
+        .own_key = key_store_at(tls, own_kind)->key_file,
+        .own_is_server = own_kind == DIR_KEYS,
+        .peer_is_server = tls->between_servers && trust_kind == DIR_TRUST,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
         .revoked = {.file = tls->revoked_file, .name = revoked},
         .ciphers = tls->ciphers,
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
     };
-    bool shows_other = !accepts && tls->client_key_store.file != NULL;
-    bool trusts_other = accepts && tls->server_trust_store.file != NULL;
     int err = check_tls_settings(tls, why);
 
     *context = NULL;
@@ -261,12 +330,10 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
         err = parse_tls_versions(tls, &settings.versions, why);
     }
     if (err == 0) {
-        err = prepare_key_store(tls, shows_other ? CLIENT_KEYS : KEYS, &own,
-                                &settings.own, why);
+        err = prepare_key_store(tls, own_kind, &own, &settings.own, why);
     }
     if (err == 0) {
-        err = prepare_key_store(tls, trusts_other ? SERVER_TRUST : TRUST,
-                                &trust, &settings.trust, why);
+        err = prepare_key_store(tls, trust_kind, &trust, &settings.trust, why);
     }
     if (err == 0) {
         err = check_required_stores(tls, &settings, why);
@@ -298,6 +365,7 @@ uint64_t config_tls_files_hash(const struct config_tls *tls)
 
     for (size_t i = 0; i < STORES; i++) {
         stamp = hash_file_metadata(stamp, key_store_at(tls, i)->file);
+        stamp = hash_file_metadata(stamp, key_store_at(tls, i)->key_file);
         stamp = hash_file_metadata(stamp, key_store_at(tls, i)->password_file);
     }
     return stamp;
@@ -335,7 +403,7 @@ static void check_path(struct config_parser *parser,
 static void check_paths(struct config_parser *parser,
                         const struct config_tls *tls)
 {
-    for (size_t i = 0; i < STORES; i++) {
+    for (size_t i = 0; i < DIR_KEYS; i++) {
         const struct config_store *store = key_store_at(tls, i);
 
         check_path(parser, tls, stores[i].key, ".location", store->file);
@@ -391,44 +459,98 @@ void config_tls_validate(struct config_parser *parser)
     buf_deinit(&ids);
 }
 
-/* Creates and discards a TLS context to check the configured files. Warns if an
- * unencrypted key is world-readable. */
-static void check_tls_files(struct config_parser *parser,
-                            const struct config_tls *tls, bool accepts)
+static void warn_about_readable_key(struct config_parser *parser,
+                                    const struct config_tls *tls,
+                                    enum store_kind kind)
 {
-    enum store_kind kind = accepts ? KEYS : CLIENT_KEYS;
     const struct config_store *store = key_store_at(tls, kind);
-    struct tls_context *context;
-    struct buf why = {0};
+    const char *file = store->key_file != NULL ? store->key_file : store->file;
     struct stat status;
     char key[CONFIG_KEY_MAX];
 
-    if (config_tls_create_context(tls, accepts, &context, &why) != 0) {
-        report_tls_error(parser, &why);
-    } else if (stat(store->file, &status) == 0 &&
-               (status.st_mode & S_IROTH) != 0 && store->password == NULL &&
-               store->password_file == NULL) {
-        (void)snprintf(key, sizeof(key), "%s%s.location", tls->prefix,
-                       stores[kind].key);
+    if (stat(file, &status) == 0 && (status.st_mode & S_IROTH) != 0 &&
+        store->password == NULL && store->password_file == NULL) {
+        format_store_key(tls, kind, key, sizeof(key));
         config_warning(parser, config_key_line_number(parser, key),
                        "%s: the private key file is readable by all users",
                        key);
     }
+}
+
+/* Checks that the other servers will accept the certificate in tlsDir. */
+static void check_peer_certificate(const struct config *config,
+                                   const struct tls_context *context,
+                                   struct buf *why)
+{
+    const struct config_tls *tls = &config->peer_tls;
+    const struct server_line *line = config_own_server_line(config);
+
+    if (line != NULL && tls->check_server_name &&
+        !config_is_wildcard_address(line->host) &&
+        !tls_context_matches(context, line->host)) {
+        buf_printf(why,
+                   "tlsDir: %s: the certificate is not valid for %s, the host "
+                   "in the server.%" PRIu64
+                   " line (use this server's directory, or issue a "
+                   "certificate with: corral cert server %s)",
+                   tls->dir_keys.file, line->host, server_number(line->id),
+                   line->host);
+    } else if (select_key_store(tls, false) == DIR_KEYS &&
+               tls->client_auth != TLS_PEER_ANY &&
+               !tls_context_allows_client_auth(context)) {
+        buf_printf(why,
+                   "tlsDir: %s: the certificate cannot be used to connect to "
+                   "other servers (reissue it with the extended key usages "
+                   "serverAuth and clientAuth)",
+                   tls->dir_keys.file);
+    }
+}
+
+/* Creates and discards a TLS context to check the configured files. Returns
+ * false after reporting an error. */
+static bool check_tls_files(struct config_parser *parser,
+                            const struct config_tls *tls, bool accepts)
+{
+    struct tls_context *context;
+    struct buf why = {0};
+
+    if (config_tls_create_context(tls, accepts, &context, &why) == 0 &&
+        tls->between_servers && select_key_store(tls, accepts) == DIR_KEYS) {
+        check_peer_certificate(parser->config, context, &why);
+    }
     tls_context_destroy(context);
+    if (why.len > 0) {
+        report_tls_error(parser, &why);
+        return false;
+    }
+    return true;
 }
 
 void config_tls_check_files(struct config_parser *parser)
 {
     const struct config *config = parser->config;
+    const struct config_tls *clients = &config->client_tls;
+    const struct config_tls *peers = &config->peer_tls;
+    enum store_kind peer_keys = select_key_store(peers, true);
 
-    if (config->secure_port != 0 || config->client_port_unified) {
-        check_tls_files(parser, &config->client_tls, true);
-    }
-    if (config->ensemble &&
-        (config->peers_use_tls || config->peer_port_unified)) {
-        check_tls_files(parser, &config->peer_tls, true);
-        if (config->peer_tls.client_key_store.file != NULL) {
-            check_tls_files(parser, &config->peer_tls, false);
+    if (config_clients_may_use_tls(config)) {
+        if (check_tls_files(parser, clients, true)) {
+            warn_about_readable_key(parser, clients,
+                                    select_key_store(clients, true));
+        } else if (config->tls_dir != NULL) {
+            return; /* The next check would repeat the error. */
         }
+    }
+    if (!config->ensemble ||
+        !(config->peers_use_tls || config->peer_port_unified)) {
+        return;
+    }
+    if (check_tls_files(parser, peers, true) &&
+        (peer_keys != DIR_KEYS || clients->key_store.file != NULL)) {
+        warn_about_readable_key(parser, peers, peer_keys);
+    }
+    if (peers->client_key_store.file != NULL &&
+        check_tls_files(parser, peers, false)) {
+        warn_about_readable_key(parser, peers, CLIENT_KEYS);
     }
 }

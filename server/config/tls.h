@@ -11,7 +11,8 @@ struct tls_context;
 struct tls_id_rule;
 
 struct config_store {
-    char *file; /* NULL if not configured */
+    char *file;     /* NULL if not configured */
+    char *key_file; /* NULL unless the private key is in a separate file */
     char *password, *password_file;
 };
 
@@ -21,6 +22,8 @@ struct config_tls {
     /* Optional overrides of the two stores above: the certificate for outgoing
      * connections, and the CAs for incoming connections. */
     struct config_store client_key_store, server_trust_store;
+    /* The files in tlsDir, which apply if no other store is configured. */
+    struct config_store dir_keys, dir_trust;
     char *revoked_file; /* crlFile */
     char *protocol, *protocols, *ciphers;
     int32_t client_auth; /* a value of enum tls_peer */
@@ -31,6 +34,9 @@ struct config_tls {
     /* If true, accepts only fast key exchanges, so that handshakes do not delay
      * the thread's other work (see io/tls/tls.h). */
     bool cheap;
+    /* If true, incoming connections come from other servers. The CA in tlsDir
+     * also certifies clients, so only its server certificates are accepted. */
+    bool between_servers;
     uint32_t handshake_timeout_ms;
 };
 
@@ -43,6 +49,14 @@ struct config_tls_ids {
     uint32_t group;
 };
 
+/* Return the stores that apply to incoming connections if accepts is true, and
+ * otherwise to outgoing connections. */
+const struct config_store *config_tls_key_store(const struct config_tls *tls,
+                                                bool accepts);
+const struct config_store *config_tls_trust_store(const struct config_tls *tls,
+                                                  bool accepts);
+/* Returns the key that configures the certificate for incoming connections. */
+const char *config_tls_certificate_key(const struct config_tls *tls);
 /* Returns the store's password, reading its password file if it has one, or
  * NULL if there is no password. The caller must free the result. */
 char *config_store_password(const struct config_store *store);

@@ -205,9 +205,9 @@ void peer_check_certificates(struct net_peer *net, int64_t now_ms)
     if (!tls_is_enabled(net)) {
         return;
     }
-    (void)certificate_check_expiry(secure->accepts,
-                                   "ssl.quorum.keyStore.location",
-                                   &secure->daily_ms, now_ms);
+    (void)certificate_check_expiry(
+        secure->accepts, config_tls_certificate_key(&net->config->peer_tls),
+        &secure->daily_ms, now_ms);
     if (secure->reading != NULL) {
         if (certificates_are_loaded(secure->reading)) {
             (void)finish_certificate_load(

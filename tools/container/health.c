@@ -37,15 +37,16 @@ static bool probe_client_port(const char *host, uint16_t port)
  * check sends nothing confidential. */
 static void use_server_certificate(const struct config_tls *tls)
 {
-    const struct config_store *store = tls->client_key_store.file != NULL
-                                           ? &tls->client_key_store
-                                           : &tls->key_store;
+    const struct config_store *store = config_tls_key_store(tls, false);
     char *password = config_store_password(store);
 
     (void)setenv("CORRAL_TLS", "insecure", 1);
     if (store->file != NULL) {
         (void)setenv("CORRAL_TLS_CERT", store->file, 1);
         (void)unsetenv("CORRAL_TLS_KEY");
+    }
+    if (store->key_file != NULL) {
+        (void)setenv("CORRAL_TLS_KEY", store->key_file, 1);
     }
     if (password != NULL) {
         (void)setenv("CORRAL_TLS_PASSWORD", password, 1);
@@ -70,14 +71,16 @@ static bool probe_admin_port(const struct config_admin *admin)
     return serving;
 }
 
-/* Checks a server that has only a TLS client port, and falls back to the admin
+/* Checks a server that has only TLS client ports, and falls back to the admin
  * port if that fails. The TLS port rejects the server's own certificate if the
  * certificate is valid only for server authentication, or if a different CA
  * issues the client certificates. */
 static bool probe_tls_server(const struct config *config)
 {
     use_server_certificate(&config->client_tls);
-    if (probe_client_port(config->secure_address, config->secure_port)) {
+    if (config->secure_port != 0
+            ? probe_client_port(config->secure_address, config->secure_port)
+            : probe_client_port(config->client_address, config->client_port)) {
         return true;
     }
     if (config->admin.enabled) {
@@ -99,7 +102,7 @@ int health_check(const char *file)
     log_set_level(LOG_ERROR);
     if (config_read(&config, path, NULL) == 0) {
         serving =
-            config.client_port_given && config.client_port != 0
+            !config_clients_must_use_tls(&config) && config.client_port != 0
                 ? probe_client_port(config.client_address, config.client_port)
                 : probe_tls_server(&config);
     }
