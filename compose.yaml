@@ -12,10 +12,12 @@ x-server: &server
   pull_policy: never
   restart: unless-stopped
 
+# These lines omit the client port (";2181"). Otherwise, Curator would replace
+# its connection string with these host names, which only containers can resolve.
 x-servers: &servers >-
-  server.1=corral1:2888:3888;2181
-  server.2=corral2:2888:3888;2181
-  server.3=corral3:2888:3888;2181
+  server.1=corral1:2888:3888
+  server.2=corral2:2888:3888
+  server.3=corral3:2888:3888
 
 services:
   corral1:

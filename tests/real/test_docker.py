@@ -22,6 +22,7 @@ import yaml  # type: ignore
 from harness import apache_server, certificates, named_tests
 from harness.checks import wait_for
 from harness.guard_support import HOLDER, Program
+from harness.java_clients import curator_agent, curator_new
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
@@ -102,6 +103,29 @@ def test_bundled_compose_file_keeps_data_across_restarts() -> None:
         for port in 2181, 2182, 2183:
             assert run(*corral, 'localhost:%d' % port, 'get', '/a') == 'value'
         run('curl', '--fail', 'http://localhost:8080/readyz')
+    finally:
+        run(*compose, 'down', '--volumes')
+
+
+def test_curator_on_the_host_survives_restarts_of_the_bundled_file() -> None:
+    compose = ['docker-compose', '--project-directory', SOURCE]
+    hosts = 'localhost:2181,localhost:2182,localhost:2183'
+    try:
+        run(*compose, 'up', '--detach', '--wait')
+        with curator_agent(hosts) as curator:
+            curator_new(curator, 'lock', 'lock', '/lock')
+            curator.send('acquire lock -1')
+            assert curator.wait('acquired lock') == 'CORRAL_OK'
+            holder = run(CORRAL, '--servers', hosts, 'ls', '/lock')
+            for name in 'corral1', 'corral2', 'corral3':
+                run(*compose, 'restart', name)
+                run(*compose, 'up', '--detach', '--wait')
+            assert run(CORRAL, '--servers', hosts, 'ls', '/lock') == holder
+            curator.send('release lock')
+            assert curator.wait('released lock') == 'CORRAL_OK'
+        run(CORRAL, '--servers', hosts, 'status')
+        status = run(*compose, 'exec', '-T', 'corral1', 'corral', 'status')
+        assert 'corral3:2181' in status, status
     finally:
         run(*compose, 'down', '--volumes')
 
