@@ -6,7 +6,7 @@ import tempfile
 import time
 from typing import Iterator, List
 
-from harness import SOURCE, apache_server, named_tests
+from harness import SOURCE, apache_server, maven, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.processes import LineProcess, capture
@@ -21,6 +21,18 @@ DEADLINE_S = 30
 def curator_class_path() -> str:
     jars = [jar for jar in CURATOR_JARS if os.path.exists(jar)]
     return ':'.join(jars + [apache_server.class_path()])
+
+
+def current_curator() -> str:
+    """Returns the class path of Curator 5.9, which the first call downloads.
+    Unlike Debian's 5.4, this version switches to the host names in
+    /zookeeper/config even if it cannot resolve them."""
+    directory = os.path.join(SOURCE, 'build-tests', 'maven', 'curator')
+    jars = os.path.join(directory, 'jars')
+    if not os.path.isdir(jars) and not maven.jars(
+            directory, 'org.apache.curator:curator-recipes:5.9.0'):
+        raise named_tests.Skip('Maven cannot download Curator')
+    return jars + '/*'
 
 
 @named_tests.shared
@@ -81,11 +93,11 @@ class JavaClient(LineProcess):
         self.kill()
 
 
-def curator_agent(hosts: str, *login: str) -> Agent:
+def curator_agent(hosts: str, *login: str, jars: str = '') -> Agent:
+    class_path = compiled('CuratorAgent', jars or curator_class_path())
     return Agent(hosts, deadline_s=60, command=[
         'java', '-Xmx128m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-        '-cp', compiled('CuratorAgent', curator_class_path()), 'CuratorAgent',
-        hosts, *login])
+        '-cp', class_path, 'CuratorAgent', hosts, *login])
 
 
 def curator_new(agent: Agent, name: str, kind: str, path: str,

@@ -22,7 +22,7 @@ import yaml  # type: ignore
 from harness import apache_server, certificates, named_tests
 from harness.checks import wait_for
 from harness.guard_support import HOLDER, Program
-from harness.java_clients import curator_agent, curator_new
+from harness.java_clients import curator_agent, curator_new, current_curator
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
@@ -112,7 +112,7 @@ def test_curator_on_the_host_survives_restarts_of_the_bundled_file() -> None:
     hosts = 'localhost:2181,localhost:2182,localhost:2183'
     try:
         run(*compose, 'up', '--detach', '--wait')
-        with curator_agent(hosts) as curator:
+        with curator_agent(hosts, jars=current_curator()) as curator:
             curator_new(curator, 'lock', 'lock', '/lock')
             curator.send('acquire lock -1')
             assert curator.wait('acquired lock') == 'CORRAL_OK'
@@ -757,6 +757,8 @@ def test_docker_stop_keeps_the_lock_until_the_command_has_finished() -> None:
 
 
 def script_fixture() -> Iterator[None]:
+    with contextlib.suppress(named_tests.Skip):
+        current_curator()  # The engine's network cannot reach Maven.
     docker_compose.enter_engine()
     # Java cannot read the limits of a cgroup that has no controllers.
     os.environ['JAVA_TOOL_OPTIONS'] = '-XX:-UseContainerSupport'
