@@ -77,7 +77,42 @@ static const char *keep_name(struct security_options *access,
 {
     mem_free(access->names[option]);
     access->names[option] = mem_copy_text(name);
+    access->is_explicit[option] = true;
     return access->names[option];
+}
+
+/* Returns the path of a file in the directory, unless the option has named
+ * another file. access owns the result. */
+static const char *default_file(struct security_options *access,
+                                enum security_option option,
+                                const char *directory, const char *name)
+{
+    if (!access->is_explicit[option]) {
+        mem_free(access->names[option]);
+        access->names[option] = text_printf("%s/%s", directory, name);
+    }
+    return access->names[option];
+}
+
+static bool set_tls_dir(struct security_options *access, const char *directory)
+{
+    struct corral_options *options = &access->options;
+
+    if (directory[0] == '\0') {
+        (void)snprintf(access->why, sizeof(access->why),
+                       "--tls-dir must not be empty");
+        return false;
+    }
+    options->tls_ca =
+        default_file(access, ACCESS_TLS_CA, directory, TLS_DIR_CA);
+    if (!access->is_explicit[ACCESS_TLS_CERT]) {
+        options->tls_cert =
+            default_file(access, ACCESS_TLS_CERT, directory, TLS_DIR_CERT);
+        options->tls_key =
+            default_file(access, ACCESS_TLS_KEY, directory, TLS_DIR_KEY);
+        access->has_directory_key = !access->is_explicit[ACCESS_TLS_KEY];
+    }
+    return true;
 }
 
 bool security_set_option(struct security_options *access,
@@ -95,14 +130,24 @@ bool security_set_option(struct security_options *access,
         case ACCESS_TLS_INSECURE:
             set_tls(access, CORRAL_TLS_INSECURE);
             return true;
+        case ACCESS_TLS_DIR:
+            if (!set_tls_dir(access, value)) {
+                return false;
+            }
+            break;
         case ACCESS_TLS_CA:
             options->tls_ca = keep_name(access, option, value);
             break;
         case ACCESS_TLS_CERT:
             options->tls_cert = keep_name(access, option, value);
+            if (access->has_directory_key) {
+                options->tls_key =
+                    NULL; /* It belongs to another certificate. */
+            }
             break;
         case ACCESS_TLS_KEY:
             options->tls_key = keep_name(access, option, value);
+            access->has_directory_key = false;
             break;
         case ACCESS_TLS_PASSWORD:
             if (!read_password(access, value, &access->tls_password)) {
@@ -217,6 +262,7 @@ static const struct {
     enum security_option option;
 } variables[] = {
     {"CORRAL_TLS", ACCESS_TLS},
+    {"CORRAL_TLS_DIR", ACCESS_TLS_DIR},
     {"CORRAL_TLS_CA", ACCESS_TLS_CA},
     {"CORRAL_TLS_CERT", ACCESS_TLS_CERT},
     {"CORRAL_TLS_KEY", ACCESS_TLS_KEY},
@@ -245,6 +291,8 @@ bool security_read_environment(struct security_options *access)
                     : security_set_option(access, option, value);
         }
     }
+    /* Let --tls-dir on the command line override the variables. */
+    memset(access->is_explicit, 0, sizeof(access->is_explicit));
     return known;
 }
 

@@ -9,6 +9,9 @@
  * description). */
 #define ACCESS_MAP(X)                                                        \
     X(ACCESS_TLS, "tls", NULL, "connect with TLS")                           \
+    X(ACCESS_TLS_DIR, "tls-dir", "DIR",                                      \
+      "trust the CA in DIR/ca.crt, and present the client certificate "      \
+      "DIR/tls.crt with the key DIR/tls.key")                                \
     X(ACCESS_TLS_CA, "tls-ca", "FILE",                                       \
       "trust the CA certificates in FILE, in PEM, PKCS7 or DER format "      \
       "(default: the system's CAs)")                                         \
@@ -44,6 +47,7 @@ enum security_option {
 #define ACCESS_USAGE                                                          \
     "TLS options (or set CORRAL_TLS_CA and so on; see corral(1)):\n"          \
     "      --tls                connect with TLS\n"                           \
+    "      --tls-dir DIR        directory with ca.crt, tls.crt and tls.key\n" \
     "      --tls-ca FILE        trusted CAs (default: the system's CAs)\n"    \
     "      --tls-cert FILE      client certificate\n"                         \
     "      --tls-key FILE       private key of the client certificate\n"      \
@@ -56,6 +60,11 @@ enum security_option {
     "      --sasl-keytab FILE         keytab (default: tickets from kinit)\n" \
     "      --sasl-service NAME[/HOST] server principal (default: zookeeper)\n"
 
+/* The files in the directory that --tls-dir names. */
+#define TLS_DIR_CA "ca.crt"
+#define TLS_DIR_CERT "tls.crt"
+#define TLS_DIR_KEY "tls.key"
+
 struct security_options {
     struct corral_options
         options; /* read this through security_client_options() */
@@ -65,6 +74,10 @@ struct security_options {
     char *variables[ACCESS_OPTIONS];
     /* Owned copies of the file and service names, indexed by option. */
     char *names[ACCESS_OPTIONS];
+    /* True for the files that were named individually, which --tls-dir does not
+     * replace. */
+    bool is_explicit[ACCESS_OPTIONS];
+    bool has_directory_key; /* True if the key comes from --tls-dir. */
     char why[256];
 };
 

@@ -119,7 +119,7 @@ check http/gateway 'base io proto client-lib client-lib/admin http' '*'
 check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools 'base client-lib tools' '*'
 check tools/bench 'base io io/tls proto client-lib tools' '*'
-for topic in '' /backup /ensemble /history /migrate /nodes /recipes; do
+for topic in '' /backup /cert /ensemble /history /migrate /nodes /recipes; do
     check tools/corral$topic 'znode base io proto proto/apache client-lib
 client-lib/admin http tools/guard tools' '*'
 done

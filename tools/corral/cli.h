@@ -346,6 +346,7 @@ extern const struct cli_command cli_guard_commands[];
 extern const struct cli_command cli_proxy_commands[];
 extern const struct cli_command cli_member_commands[];
 extern const struct cli_command cli_migrate_commands[];
+extern const struct cli_command cli_cert_commands[];
 extern const struct cli_command cli_shell_commands[];
 extern const struct cli_option cli_global_options[];
 

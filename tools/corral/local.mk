@@ -13,6 +13,11 @@ corral_SOURCES = \
 	tools/corral/backup/backup.c tools/corral/backup/backup.h \
 	tools/corral/backup/backup_file.c tools/corral/backup/backup_file.h \
 	tools/corral/recipes/barriers.c \
+	tools/corral/cert/cert.c \
+	tools/corral/cert/directory.c tools/corral/cert/directory.h \
+	tools/corral/cert/staging.c tools/corral/cert/staging.h \
+	tools/corral/cert/subject.c tools/corral/cert/subject.h \
+	tools/corral/cert/x509.c tools/corral/cert/x509.h \
 	tools/corral/history/changes.c tools/corral/history/changes.h \
 	tools/corral/recipes/locks.c \
 	tools/corral/cli.h \
@@ -99,6 +104,7 @@ EXTRA_DIST += tools/corral/README tools/corral/migrate/README \
 	tools/corral/recipes/README
 EXTRA_DIST += \
 	tools/corral/backup/README \
+	tools/corral/cert/README \
 	tools/corral/ensemble/README \
 	tools/corral/history/README \
 	tools/corral/nodes/README

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "client-lib/guard/helper.h"
 #include "tools/corral/names.h"
@@ -20,25 +21,35 @@
 #define DEFAULT_TIMEOUT_MS 10000
 
 static const struct cli_command *const tables[] = {
-    cli_node_commands,    cli_tree_commands,
-    cli_find_commands,    cli_fence_commands,
-    cli_admin_commands,   cli_watch_commands,
-    cli_follow_commands,  cli_multi_commands,
-    cli_copy_commands,    cli_log_commands,
-    cli_revert_commands,  cli_guard_commands,
-    cli_proxy_commands,   cli_claim_commands,
-    cli_recipe_commands,  cli_member_commands,
-    cli_migrate_commands, cli_session_commands,
-    cli_top_commands,     cli_usage_commands,
-    cli_shell_commands,   NULL,
+    cli_node_commands,
+    cli_tree_commands,
+    cli_find_commands,
+    cli_fence_commands,
+    cli_admin_commands,
+    cli_watch_commands,
+    cli_follow_commands,
+    cli_multi_commands,
+    cli_copy_commands,
+    cli_log_commands,
+    cli_revert_commands,
+    cli_guard_commands,
+    cli_proxy_commands,
+    cli_claim_commands,
+    cli_recipe_commands,
+    cli_member_commands,
+    cli_migrate_commands,
+    cli_session_commands,
+    cli_top_commands,
+    cli_usage_commands,
+    cli_cert_commands,
+    cli_shell_commands,
+    NULL,
 };
 
-static int init_cli(struct cli *cli)
+static void init_cli(struct cli *cli)
 {
-    char *auths = text_copy_env("CORRAL_AUTH");
     const char *no_color = getenv("NO_COLOR");
     const char *term = getenv("TERM");
-    int status = CLI_OK;
 
     mailbox_init(&cli->mailbox);
     (void)pthread_mutex_init(&cli->log_mutex, NULL);
@@ -50,6 +61,13 @@ static int init_cli(struct cli *cli)
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->color = cli->terminal && (no_color == NULL || no_color[0] == '\0') &&
                  term != NULL && strcmp(term, "dumb") != 0;
+}
+
+static int read_security_environment(struct cli *cli)
+{
+    char *auths = text_copy_env("CORRAL_AUTH");
+    int status = CLI_OK;
+
     if (!security_read_environment(&cli->access)) {
         status = cli_error(cli, CLI_USAGE, "%s", cli->access.why);
     }
@@ -126,6 +144,22 @@ static bool has_json_option(char *const *words)
     return false;
 }
 
+/* Looks ahead for a cert command, which never connects and therefore must not
+ * fail because of the connection settings in the environment. */
+static bool is_cert_command(const struct cli *cli, char *const *words,
+                            int count)
+{
+    const struct cli_command *command;
+    int at = 0, used;
+
+    while (at < count && words[at][0] == '-') {
+        at++;
+    }
+    command = at < count ? cli_command_find(cli, words + at, count - at, &used)
+                         : NULL;
+    return command != NULL && text_starts_with(command->name, "cert ");
+}
+
 /* Under systemd, terminates this process by re-raising SIGTERM, SIGHUP or
  * SIGPIPE. systemd treats death from these signals as a clean stop, but treats
  * an exit status of 128 plus the signal's number as a failure. */
@@ -150,13 +184,16 @@ static int run_cli(int argc, char **argv)
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};
+    bool may_connect = !is_cert_command(&cli, argv + 1, argc - 1);
     int used = 0;
-    int status = init_cli(&cli);
+    int status;
 
+    init_cli(&cli);
+    status = may_connect ? read_security_environment(&cli) : CLI_OK;
     if (status == CLI_OK) {
         status = cli_globals_parse(&cli, argv + 1, argc - 1, &used);
     }
-    if (status == CLI_OK) {
+    if (status == CLI_OK && may_connect) {
         status = check_misspelled_hosts_env(&cli);
     }
     if (status == CLI_OK) {

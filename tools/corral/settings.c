@@ -24,6 +24,7 @@
 enum key {
     KEY_SERVERS,
     KEY_TIMEOUT,
+    KEY_TLS_DIR, /* Only supplies defaults for other keys. */
     KEY_TLS,
     KEY_TLS_CA,
     KEY_AUTH_FILE,
@@ -44,6 +45,7 @@ static const struct {
 } keys[KEY_COUNT] = {
     [KEY_SERVERS] = {"servers", false, ACCESS_OPTIONS},
     [KEY_TIMEOUT] = {"timeout", false, ACCESS_OPTIONS},
+    [KEY_TLS_DIR] = {"tls-dir", true, ACCESS_TLS_DIR},
     [KEY_TLS] = {"tls", false, ACCESS_TLS},
     [KEY_TLS_CA] = {"tls-ca", true, ACCESS_TLS_CA},
     [KEY_AUTH_FILE] = {"auth-file", true, ACCESS_OPTIONS},
@@ -174,6 +176,27 @@ static int parse_line(struct cli *cli, struct slice line, unsigned number)
     return status;
 }
 
+static void set_default_file(struct cli_settings *settings, enum key key,
+                             const char *name)
+{
+    if (settings->values[key] == NULL) {
+        settings->values[key] =
+            text_printf("%s/%s", settings->values[KEY_TLS_DIR], name);
+        settings->lines[key] = settings->lines[KEY_TLS_DIR];
+    }
+}
+
+/* Converts tls-dir into the keys of its files, because the CA and the
+ * credentials are subject to different rules. */
+static void expand_tls_dir(struct cli_settings *settings)
+{
+    set_default_file(settings, KEY_TLS_CA, TLS_DIR_CA);
+    if (settings->values[KEY_TLS_CERT] == NULL) {
+        set_default_file(settings, KEY_TLS_CERT, TLS_DIR_CERT);
+        set_default_file(settings, KEY_TLS_KEY, TLS_DIR_KEY);
+    }
+}
+
 /* Returns why the file cannot be trusted, or NULL. Anyone who can modify the
  * file can have the user's credentials sent to a server of their choice. */
 static const char *check_permissions(const struct stat *info)
@@ -228,6 +251,9 @@ static int read_file(struct cli *cli)
             set_error_location(cli, number);
             status = parse_line(cli, line, number);
         }
+    }
+    if (settings->values[KEY_TLS_DIR] != NULL) {
+        expand_tls_dir(settings);
     }
     buf_wipe(&text);
     return status;

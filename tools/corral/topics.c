@@ -16,6 +16,7 @@ const struct cli_group cli_groups[] = {
     {"Access control and quotas",
      "whoami,addauth,getacl,setacl,fence try,fence set,fence list,fence remove,"
      "quota set,quota list,quota delete"},
+    {"Certificates", "cert init,cert server,cert client,cert renew,cert list"},
     {"Monitoring", "status,top,usage,sessions,session end,word,web"},
     {"Ensemble membership",
      "server list,server add,server remove,server promote,server demote,"
@@ -54,7 +55,7 @@ static const char configuration_text[] =
     "file. The following keys correspond to the options of the same names:\n"
     "\n"
     "    servers  timeout  auth-file\n"
-    "    tls  tls-ca  tls-cert  tls-key  tls-password-file\n"
+    "    tls  tls-dir  tls-ca  tls-cert  tls-key  tls-password-file\n"
     "    sasl  sasl-password-file  sasl-keytab  sasl-service\n"
     "\n"
     "The value of 'tls' is 'on', 'off', 'any-name' or 'insecure'.\n"
@@ -78,7 +79,8 @@ static const char configuration_text[] =
     "\n"
     "The 'guard' and 'web' commands connect on behalf of other programs and "
     "users, so they never take credentials from the file. They use only the "
-    "keys 'servers', 'timeout', 'tls' and 'tls-ca'. The 'migrate' "
+    "keys 'servers', 'timeout', 'tls' and 'tls-ca', and the CA "
+    "certificate in 'tls-dir'. The 'migrate' "
     "commands and 'web NAME=HOSTS' take their servers as arguments and ignore "
     "the whole file.\n"
     "\n"
@@ -93,7 +95,12 @@ static const char tls_text[] =
     "either side rejects a certificate, corral fails immediately instead of "
     "retrying.\n"
     "\n"
-    "You can also set CORRAL_TLS_CA, CORRAL_TLS_CERT and CORRAL_TLS_KEY "
+    "--tls-dir is the short way to use a directory from 'corral cert' or a "
+    "mounted cert-manager Secret. The options --tls-ca, --tls-cert and "
+    "--tls-key take precedence over the files in that directory.\n"
+    "\n"
+    "You can also set CORRAL_TLS_DIR, CORRAL_TLS_CA, CORRAL_TLS_CERT and "
+    "CORRAL_TLS_KEY "
     "instead of the corresponding options. CORRAL_TLS_PASSWORD contains the "
     "password of the private key, not a file name. CORRAL_TLS selects the TLS "
     "mode, which is 'on', 'off', 'any-name' or "
