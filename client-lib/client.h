@@ -76,7 +76,7 @@ struct drive_hooks {
     void (*asked)(void *arg);
     void *arg;
     /* If set, replaces connecting to the hosts. Returns a connected socket, or
-     * -1. */
+     * a negative value. */
     int (*connect)(void *arg);
     void *connect_arg;
 };
@@ -213,6 +213,11 @@ struct watch_action {
  * SYSTEM_ERROR. */
 int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client);
+/* Works like corral_open(), but the client calls connect(arg) instead of
+ * connecting to its hosts. See struct drive_hooks. */
+int client_open_with_connector(const struct corral_options *options,
+                               int (*connect)(void *arg), void *arg,
+                               struct corral **client);
 /* Frees a client. The client must either be closed (see drive_is_closed()) or
  * never have been started. */
 void client_destroy(struct corral *client);

@@ -86,6 +86,19 @@ int four_letter_send(const struct four_letter_server *server, const char *word,
                          why);
 }
 
+int four_letter_send_on_socket(int fd, const char *word, int timeout_ms,
+                               struct buf *answer, const char **why)
+{
+    struct wait_limit limit = {.deadline_ms = clock_monotonic_ms() + timeout_ms,
+                               .stop_fd = -1};
+    struct stream stream = {.fd = fd};
+
+    *why =
+        send_and_read_response(&stream, limit, slice_from_text(word), answer);
+    stream_close(&stream);
+    return *why == NULL ? 0 : ERR_IO;
+}
+
 int four_letter_send_raw(const struct host_name *name,
                          const struct secure *secure, struct slice request,
                          int timeout_ms, struct buf *answer, const char **why)

@@ -32,5 +32,9 @@ int four_letter_send_to_host(const struct host_name *name,
 int four_letter_send_raw(const struct host_name *name,
                          const struct secure *secure, struct slice request,
                          int timeout_ms, struct buf *answer, const char **why);
+/* Like four_letter_send(), but uses a connected, non-blocking socket, which it
+ * closes. */
+int four_letter_send_on_socket(int fd, const char *word, int timeout_ms,
+                               struct buf *answer, const char **why);
 
 #endif

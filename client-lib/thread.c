@@ -55,7 +55,8 @@ static int start_thread(struct corral *client)
 }
 
 static int open_client(const struct corral_options *given,
-                       struct corral **client, size_t size)
+                       struct corral **client, size_t size,
+                       const struct drive_hooks *hooks)
 {
     struct corral_options full, *options = &full;
     struct corral *made;
@@ -71,6 +72,7 @@ static int open_client(const struct corral_options *given,
     if (code != CORRAL_OK) {
         return code;
     }
+    made->hooks = *hooks;
     /* Set *client before starting the client, because the listener callback may
      * run before this function returns. */
     *client = made;
@@ -94,9 +96,18 @@ int corral_open_sized(const struct corral_options *options,
         return reason_null_argument("client");
     }
     thread_cancel_disable();
-    code = open_client(options, client, size);
+    code = open_client(options, client, size, &(struct drive_hooks){0});
     thread_cancel_restore();
     return code;
+}
+
+int client_open_with_connector(const struct corral_options *options,
+                               int (*connect)(void *arg), void *arg,
+                               struct corral **client)
+{
+    return open_client(
+        options, client, sizeof(*options),
+        &(struct drive_hooks){.connect = connect, .connect_arg = arg});
 }
 
 static void close_and_join(struct corral *client, enum ending ending)

@@ -4,7 +4,8 @@ threads_sources = \
 	io/resolver.c io/resolver.h \
 	io/socket.c io/socket.h \
 	io/stream.h \
-	io/thread.c io/thread.h
+	io/thread.c io/thread.h \
+	io/unix_socket.c io/unix_socket.h
 noinst_LIBRARIES += io/libthreads.a
 io_libthreads_a_SOURCES = $(threads_sources)
 # Programs that use blocking.h or stream.h must list $(tls_libs) after this.

@@ -33,6 +33,7 @@ proto_libproto_a_SOURCES = \
 	proto/restore_part.c proto/restore_part.h \
 	proto/restore_znode.h \
 	proto/resume.c proto/resume.h \
+	proto/operator_socket.c proto/operator_socket.h \
 	proto/server_line.c proto/server_line.h \
 	proto/session_file.c proto/session_file.h \
 	proto/store_op.h \

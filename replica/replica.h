@@ -216,7 +216,8 @@ struct replica_input {
             /* Random bytes from the kernel, used as the password of a new
              * session. */
             uint8_t random[16];
-            bool internal; /* True for the server's own HTTP API. */
+            bool internal;    /* True for the server's own HTTP API. */
+            bool is_operator; /* True on the operator socket. */
         } opened;
         struct {
             uint64_t free_bytes;

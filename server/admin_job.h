@@ -16,10 +16,10 @@ struct admin_job;
 
 /* Creates the job for a four-letter command. word is the static string returned
  * by frame_four_letter_word(), and rest holds the bytes received after the
- * command so far (stmk needs eight). The caller must release the job with
- * admin_end(). */
+ * command so far (stmk needs eight). for_operator is true on the operator
+ * socket. The caller must release the job with admin_end(). */
 struct admin_job *admin_begin(struct loop *loop, const char *word,
-                              struct slice rest);
+                              struct slice rest, bool for_operator);
 /* Returns true if the command is a dump, which needs the server's state to stay
  * unchanged while it runs. Dumps run one at a time, and each is followed by a
  * pause of the same duration. Start a dump only while admin_may_dump() returns

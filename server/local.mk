@@ -40,6 +40,7 @@ server_libserver_a_SOURCES = \
 	server/maintenance/new_ensemble_plan.h \
 	server/stored_sessions.c server/stored_sessions.h \
 	server/process/notify.c server/process/notify.h \
+	server/operator_socket.c server/operator_socket.h \
 	server/process/operator.c server/process/operator.h \
 	server/maintenance/own_data.c server/maintenance/own_data.h \
 	server/process/oracle.c server/process/oracle.h \

@@ -30,6 +30,7 @@
 #include "server/members.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
+#include "server/operator_socket.h"
 #include "server/peers/peers.h"
 #include "server/process/crash_record.h"
 #include "server/process/oracle.h"
@@ -82,6 +83,7 @@ void loop_destroy(struct loop *loop)
         return;
     }
     net_client_close(loop->clients);
+    operator_socket_close(loop->operator_socket);
     net_peer_close(loop->peers);
     migrate_close(loop->migrate);
     sasl_stop(loop->sasl);
@@ -322,6 +324,10 @@ int loop_create(struct config *config, struct restart_state *restart_state,
     }
     if (err == 0) {
         err = net_client_listen(made->base, config, made, &made->clients);
+    }
+    if (err == 0) {
+        err =
+            operator_socket_open(config, made->clients, &made->operator_socket);
     }
     if (err == 0) {
         err = boot_delete_initialize_file(config);
@@ -626,6 +632,11 @@ uint32_t loop_min_peer_version(const struct loop *loop)
 struct slice loop_operator_digest(const struct loop *loop)
 {
     return inspect_operator_digest_id(loop->replica);
+}
+
+void loop_describe_to_operator(const struct loop *loop, struct buf *out)
+{
+    operator_socket_describe(loop->operator_socket, out);
 }
 
 void loop_stop_as_replaced(struct loop *loop)

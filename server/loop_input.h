@@ -53,6 +53,9 @@ uint32_t loop_min_peer_version(const struct loop *loop);
  * between servers. The slice's ptr is NULL if there are no credentials. */
 struct slice loop_operator_digest(const struct loop *loop);
 
+/* Appends the reply to OPERATOR_SOCKET_QUERY, which contains secrets. */
+void loop_describe_to_operator(const struct loop *loop, struct buf *out);
+
 /* Stops serving because the surviving servers have formed a new ensemble that
  * replaces this server's ensemble. The data is quarantined at the next
  * start. */

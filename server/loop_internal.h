@@ -43,6 +43,7 @@ struct loop {
     struct disk *disk;
     struct history_thread *history;
     struct net_client *clients;
+    struct operator_socket *operator_socket; /* NULL if there is none */
     struct net_peer *peers; /* NULL if standalone or migrating */
     /* replaces peers during a migration, otherwise NULL */
     struct migrate *migrate;

@@ -49,7 +49,8 @@ struct loop_view {
     const struct config *config;
     struct replica *replica; /* only for the functions in replica/inspect.h */
     uint16_t client_port;
-    size_t clients; /* number of client connections */
+    size_t clients;    /* number of client connections */
+    bool clients_full; /* the client ports refuse new connections */
     struct net_memory client_memory;
     struct store_stats store;
     struct history_status history;

@@ -9,6 +9,7 @@
 #include "base/parse.h"
 #include "base/utf8.h"
 #include "proto/address.h"
+#include "proto/operator_socket.h"
 #include "proto/txn.h"
 
 /* Limit the number and size of identities, because a connection keeps them for
@@ -151,6 +152,17 @@ static size_t write_digest_id(struct slice user_and_password, uint8_t *to)
     done = EVP_EncodeBlock(to + len + 1, sha1, sizeof(sha1));
     CHECK(done == SHA1_BASE64_SIZE);
     return len + 1 + SHA1_BASE64_SIZE;
+}
+
+void auth_add_operator(struct auth_list *list, const struct auth_policy *policy)
+{
+    auth_list_add(list, SLICE_LITERAL("ip"),
+                  SLICE_LITERAL(OPERATOR_SOCKET_ADDRESS), false);
+    auth_list_add(list, SLICE_LITERAL("super"), SLICE_LITERAL(""), true);
+    if (!slice_is_absent(policy->operator_digest)) {
+        auth_list_add(list, SLICE_LITERAL("digest"), policy->operator_digest,
+                      false);
+    }
 }
 
 bool auth_is_operator(const struct auth_policy *policy, struct slice id)

@@ -59,6 +59,12 @@ enum zk_code auth_handle_packet(struct auth_list *list,
                                 const struct zk_auth_request *request,
                                 const struct auth_policy *policy);
 
+/* Adds the identities of a client of the operator socket. They are those that
+ * the operator credentials grant, and OPERATOR_SOCKET_ADDRESS in place of an IP
+ * address. */
+void auth_add_operator(struct auth_list *list,
+                       const struct auth_policy *policy);
+
 /* Returns true if the digest ID belongs to an operator. */
 bool auth_is_operator(const struct auth_policy *policy, struct slice id);
 

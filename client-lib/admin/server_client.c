@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "client-lib/admin/operator_link.h"
 
 #define SESSION_MS 10000
 
@@ -65,7 +66,8 @@ void server_client_open(const struct server_access *access, const char *hosts,
     options.read_only = true;
     options.log = save_last_warning;
     options.log_arg = opened;
-    opened->code = corral_open(&options, &opened->client);
+    opened->code = operator_link_open_client(access->operator_link, &options,
+                                             &opened->client);
     if (opened->code != CORRAL_OK) {
         opened->client = NULL;
         save_last_warning(opened, CORRAL_LOG_ERROR, corral_reason());

@@ -5,6 +5,8 @@
 
 #include <corral/corral.h>
 
+struct operator_link;
+
 struct server_login {
     const char *scheme, *credentials; /* the arguments of corral_add_auth() */
 };
@@ -15,6 +17,9 @@ struct server_access {
     struct corral_options client;
     const struct server_login *logins;
     size_t logins_count;
+    /* NULL unless the caller acts as the operator of a server on this machine
+     */
+    const struct operator_link *operator_link;
     /* A server that takes longer than this to reply is considered unhealthy. */
     int timeout_ms;
 };

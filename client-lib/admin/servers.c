@@ -13,8 +13,8 @@
 #include "base/portable.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/members.h"
+#include "client-lib/admin/operator_link.h"
 #include "client-lib/auth/secure.h"
-#include "client-lib/four_letter.h"
 #include "client-lib/hosts.h"
 #include "io/thread.h"
 #include "proto/frame.h"
@@ -26,7 +26,7 @@ struct status_query {
     struct server *server;
     const struct host_name *name;
     const struct secure *secure;
-    int timeout_ms;
+    const struct server_access *access;
 };
 
 /* Sends a four-letter command and stores the NUL-terminated reply in answer. On
@@ -35,8 +35,9 @@ static bool send_four_letter_command(const struct status_query *query,
                                      const char *word, struct buf *answer,
                                      const char **why)
 {
-    bool came = four_letter_send_to_host(query->name, query->secure, word,
-                                         query->timeout_ms, answer, why) == 0;
+    bool came = operator_link_send_word(
+                    query->access->operator_link, query->name, query->secure,
+                    word, query->access->timeout_ms, answer, why) == 0;
 
     buf_append(answer, slice_make("", 1));
     return came;
@@ -167,8 +168,9 @@ static void format_address(const struct host_name *name, char *text,
 /* Queries the servers in the connect string hosts concurrently. Servers that
  * appear in earlier are not queried again. */
 static int query_hosts(const char *hosts, const struct secure *secure,
-                       int timeout_ms, struct servers *earlier,
-                       struct servers *servers, const char **why)
+                       const struct server_access *access,
+                       struct servers *earlier, struct servers *servers,
+                       const char **why)
 {
     struct status_query *queries;
     const struct host_name *names;
@@ -191,7 +193,7 @@ static int query_hosts(const char *hosts, const struct secure *secure,
             queries[count++] = (struct status_query){.server = server,
                                                      .name = &names[i],
                                                      .secure = secure,
-                                                     .timeout_ms = timeout_ms};
+                                                     .access = access};
         }
     }
     thread_run_parallel(query_server_status, queries, count, sizeof(*queries));
@@ -530,8 +532,7 @@ static int discover_and_query_servers(const struct server_access *access,
     /* Query the servers in the connect string first, to learn the membership
      * from them. */
     if (by_name) {
-        err = query_hosts(hosts, secure, access->timeout_ms, &named, servers,
-                          why);
+        err = query_hosts(hosts, secure, access, &named, servers, why);
         learned =
             err == 0 && (update_known_membership(servers, &known) ||
                          (members == NULL &&
@@ -545,8 +546,8 @@ static int discover_and_query_servers(const struct server_access *access,
         count = members_client_addresses(known, hosts, secure != NULL, &all);
         if (earlier.items == NULL ||
             !slice_equal_text(buf_bytes(&all), hosts)) {
-            err = query_hosts(buf_text(&all), secure, access->timeout_ms,
-                              &earlier, servers, why);
+            err = query_hosts(buf_text(&all), secure, access, &earlier, servers,
+                              why);
             learned = err == 0 && update_known_membership(servers, &known);
             if (by_name && named.items == NULL) {
                 named = earlier;
@@ -557,8 +558,7 @@ static int discover_and_query_servers(const struct server_access *access,
         buf_deinit(&all);
     }
     if (err == 0 && !by_name && !have_all_replied(servers)) {
-        err = query_hosts(hosts, secure, access->timeout_ms, servers, &named,
-                          why);
+        err = query_hosts(hosts, secure, access, servers, &named, why);
     }
     if (err == 0) {
         use_named_addresses(&named, servers, known);
@@ -598,8 +598,7 @@ uint64_t servers_query_number(const struct server_access *access,
     if (secure_create(&access->client, &secure) != CORRAL_OK) {
         return 0;
     }
-    if (query_hosts(address, secure, access->timeout_ms, &none, &found, &why) ==
-        0) {
+    if (query_hosts(address, secure, access, &none, &found, &why) == 0) {
         number = found.items[0].state.number;
     }
     servers_deinit(&found);

@@ -17,7 +17,7 @@
  * that an operator can repair a broken SASL configuration. */
 static bool has_required_auth(const struct replica *r, const struct conn *conn)
 {
-    if (slice_is_absent(r->config.schemes_required)) {
+    if (slice_is_absent(r->config.schemes_required) || conn->is_operator) {
         return true;
     }
     for (size_t i = 0; i < conn->auth.count; i++) {

@@ -37,11 +37,16 @@ void conn_handle_opened(struct replica *r, const struct replica_input *input)
     conn->state = CONN_NEW;
     conn->port = input->opened.port;
     conn->internal = input->opened.internal;
+    conn->is_operator = input->opened.is_operator;
     conn->guarded = !slice_is_absent(r->config.schemes_required);
     conn->counts.established_wall_ms = input->wall_ms;
     conn->counts.last_op = "NA";
     memcpy(conn->random, input->opened.random, sizeof(conn->random));
-    auth_add_address(&conn->auth, input->opened.address);
+    if (conn->is_operator) {
+        auth_add_operator(&conn->auth, &r->policy);
+    } else {
+        auth_add_address(&conn->auth, input->opened.address);
+    }
     if (!slice_is_absent(input->opened.tls_id)) {
         auth_add_certificate(&conn->auth, input->opened.tls_id,
                              r->config.x509_super);

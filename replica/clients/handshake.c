@@ -231,7 +231,8 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
         }
         return FRAME_HANDLED;
     }
-    if (r->role.leading && leader_rejects_clients(r) && !conn->internal) {
+    if (r->role.leading && leader_rejects_clients(r) && !conn->internal &&
+        !conn->is_operator) {
         r->counts.connections_refused++;
         conn_close(r, conn,
                    "the leader does not accept clients (leaderServes=no)");

@@ -56,7 +56,7 @@ void role_set_serving(struct replica *r, bool serving)
 static void close_clients(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
-        if (conn->state != CONN_NEW && !conn->internal) {
+        if (conn->state != CONN_NEW && !conn->internal && !conn->is_operator) {
             conn_close(r, conn,
                        "the leader does not accept clients (leaderServes=no)");
         }

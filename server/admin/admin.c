@@ -51,7 +51,7 @@ static struct admin_job *create_job(struct loop *loop,
 }
 
 struct admin_job *admin_begin(struct loop *loop, const char *word,
-                              struct slice rest)
+                              struct slice rest, bool for_operator)
 {
     /* The lookup succeeds, because frame_four_letter_word() returns only known
      * commands. */
@@ -59,6 +59,7 @@ struct admin_job *admin_begin(struct loop *loop, const char *word,
 
     CHECK(job->command != NULL);
     CHECK(!admin_needs_argument(word, rest));
+    job->for_operator = for_operator;
     if (job->command->fn == admin_set_trace_mask) {
         job->argument = bytes_load64(rest.ptr);
     }

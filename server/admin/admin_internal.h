@@ -101,6 +101,7 @@ struct admin_job {
     /* A command-specific value: the new trace mask for stmk, or the number of
      * connections that shed_connections has closed so far. */
     uint64_t argument;
+    bool for_operator; /* the command arrived on the operator socket */
     int64_t slice_end_us;
     unsigned items; /* items processed in this slice */
     int status;     /* HTTP status code */

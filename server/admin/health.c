@@ -169,10 +169,13 @@ static void print_number_field(struct admin_job *job, struct buf *out,
 
 /* Returns false if authentication is required, because clients that cannot open
  * a session must not learn the membership here. */
-static bool may_list_members(const struct config *config)
+static bool may_list_members(const struct admin_job *job)
 {
-    return config->ensemble && !config->sasl_required &&
-           config->schemes_required == NULL;
+    const struct config *config = job->view.config;
+
+    return config->ensemble &&
+           (job->for_operator ||
+            (!config->sasl_required && config->schemes_required == NULL));
 }
 
 static void print_members(struct admin_job *job, struct buf *out)
@@ -180,7 +183,7 @@ static void print_members(struct admin_job *job, struct buf *out)
     const struct config *config = job->view.config;
     struct buf text = {0};
 
-    if (may_list_members(config)) {
+    if (may_list_members(job)) {
         config_format_members(config, &text);
     }
     if (job->as_json) {
@@ -258,7 +261,7 @@ static void print_server_list(struct admin_job *job, struct buf *out,
 {
     struct buf list = {0};
 
-    if (may_list_members(job->view.config)) {
+    if (may_list_members(job)) {
         inspect_format_servers(job->view.replica, members, &list);
     }
     print_optional_text(job, out, key, buf_text(&list));
@@ -306,6 +309,11 @@ bool admin_health(struct admin_job *job, struct buf *out)
                            ? 1
                            : 0);
     print_number_field(job, out, "limits_open", server.limits_open ? 1 : 0);
+    /* On a client port, the query's own connection would distort the result. */
+    if (job->for_operator) {
+        print_number_field(job, out, "connections_full",
+                           job->view.clients_full);
+    }
     print_number_field(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
     print_number_field(job, out, "looks", job->view.looks);
     print_number_field(job, out, "rejoins", job->view.rejoins);

@@ -10,19 +10,33 @@
 #include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
+#include "server/config/descriptors.h"
 
 #define ACCEPTS_MAX 64 /* maximum connections accepted per wake-up */
 #define ACCEPT_PAUSE_MS 100
 
+static void set_listener_accepting(struct net_listener *listener, bool on)
+{
+    if (on) {
+        CHECK(event_add(&listener->event, NULL) == 0);
+    } else {
+        (void)event_del(&listener->event);
+    }
+}
+
 static void set_accepting(struct net_client *net, bool on)
 {
     for (size_t i = 0; i < net->listeners_count; i++) {
-        if (on) {
-            CHECK(event_add(&net->listeners[i].event, NULL) == 0);
-        } else {
-            (void)event_del(&net->listeners[i].event);
-        }
+        set_listener_accepting(&net->listeners[i], on);
     }
+    if (net->operator_listener.net != NULL) {
+        set_listener_accepting(&net->operator_listener, on);
+    }
+}
+
+bool net_client_is_full(const struct net_client *net)
+{
+    return net->count - net->operators_count >= net->count_max;
 }
 
 /* Handles running out of file descriptors. Uses the reserved descriptor to
@@ -54,7 +68,7 @@ static const char *check_connection_limits(const struct net_client *net,
 {
     uint32_t address_max = net->config->conns_per_address_max;
 
-    if (net->count >= net->count_max) {
+    if (net_client_is_full(net)) {
         return "too many connections";
     }
     return address_max != 0 && address->count > address_max
@@ -78,7 +92,7 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
     address = net_address_acquire(net, key);
     why = check_connection_limits(net, address);
     if (why != NULL) {
-        if (net->count >= net->count_max) {
+        if (net_client_is_full(net)) {
             atomic_store_explicit(&net->total.full_ms, clock_monotonic_ms(),
                                   memory_order_relaxed);
         }
@@ -95,6 +109,26 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
     if (protocol != SOCKET_PLAIN) {
         conn->sock->context = tls_context_copy(net->certificates.context);
     }
+    return conn;
+}
+
+/* Works like accept_client(), for a client of the operator socket. */
+static struct client_conn *accept_operator(struct net_client *net, int fd)
+{
+    struct client_conn *conn;
+
+    if (net->operators_count >= OPERATOR_CONNS_MAX) {
+        net_log_refused(&(struct net_from){net_operator_key, 0},
+                        "too many operator connections");
+        (void)close(fd);
+        return NULL;
+    }
+    conn = client_conn_create(net, io_thread_choose(net, false), fd);
+    conn->address = net_address_acquire(net, net_operator_key);
+    conn->sock->from = (struct net_from){conn->address->key, 0};
+    conn->sock->protocol = SOCKET_PLAIN;
+    conn->is_operator = conn->sock->is_operator = true;
+    net->operators_count++;
     return conn;
 }
 
@@ -119,7 +153,9 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
 
         if (accepted >= 0) {
             start_connection(
-                accept_client(net, accepted, listener->protocol, &from));
+                listener == &net->operator_listener
+                    ? accept_operator(net, accepted)
+                    : accept_client(net, accepted, listener->protocol, &from));
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                    errno == ENOMEM) {
             handle_fd_exhaustion(net, fd);
@@ -148,6 +184,15 @@ static int add_listeners(struct net_client *net,
     }
     net->port = net->port == 0 && count > 0 ? port : net->port;
     return count > 0 ? 0 : count;
+}
+
+void net_client_listen_for_operators(struct net_client *net, int fd)
+{
+    struct net_listener *listener = &net->operator_listener;
+
+    listener->net = net;
+    CHECK(event_assign(&listener->event, net->base, fd, EV_READ | EV_PERSIST,
+                       on_accept, listener) == 0);
 }
 
 static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
@@ -197,6 +242,10 @@ void net_client_stop_listening(struct net_client *net)
         (void)close(event_get_fd(&net->listeners[i].event));
     }
     net->listeners_count = 0;
+    if (net->operator_listener.net != NULL) {
+        (void)close(event_get_fd(&net->operator_listener.event));
+        net->operator_listener.net = NULL;
+    }
 }
 
 void net_close_listeners(struct net_client *net)

@@ -83,6 +83,7 @@ static void free_conn(struct net_client *net, struct client_conn *conn)
     list_remove(&conn->work);
     free_slot(net, conn->id);
     net->count--;
+    net->operators_count -= conn->is_operator;
     conn->io_thread->count--;
     net->closing_bytes -= conn->closing_bytes;
     net_address_release(net, conn->address);
@@ -448,6 +449,7 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     input.opened.port = conn->sock->from.port;
     input.opened.tls_id = id;
     input.opened.internal = conn->internal;
+    input.opened.is_operator = conn->is_operator;
     conn->opened = true;
     loop_input(net->loop, &input);
     if (conn->io_thread->handshakes_only) {

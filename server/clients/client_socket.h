@@ -139,6 +139,7 @@ struct client_socket {
     const char *why; /* reason for closing, for the log */
     enum client_socket_protocol protocol;
     uint8_t repeated_polls; /* read events since it joined sockets->readable */
+    bool is_operator : 1;   /* a client of the operator socket */
     bool opened : 1;        /* CONN_OPENED was sent */
     /* the client sends frames, not a four-letter command */
     bool speaks_frames : 1;

@@ -35,6 +35,9 @@ uint16_t net_client_port(const struct net_client *net);
  * only TLS. Returns false if index is past the last listener. */
 bool net_client_listener(const struct net_client *net, size_t index,
                          struct sockaddr_storage *address, bool *tls_only);
+/* Takes ownership of a listening Unix socket, whose clients have the operator's
+ * role. Call this function before net_client_start_accepting(). */
+void net_client_listen_for_operators(struct net_client *net, int fd);
 /* Starts accepting connections. */
 void net_client_start_accepting(struct net_client *net);
 /* Closes the listeners for good, so that clients try another server. */
@@ -99,6 +102,9 @@ size_t net_client_threads(const struct net_client *net);
 const struct thread_pulse *net_client_pulse(const struct net_client *net,
                                             size_t thread);
 size_t net_client_count(const struct net_client *net);
+/* Returns true if the client ports refuse new connections because of maxCnxns
+ * or the file descriptor limit. */
+bool net_client_is_full(const struct net_client *net);
 void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory);
 /* Returns the number of days until the server's certificate expires, or INT_MAX

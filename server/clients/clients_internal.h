@@ -41,7 +41,8 @@ struct client_conn {
     size_t closing_bytes;
     /* output bytes queued since the socket last reported how much is unsent */
     size_t unreported_output;
-    bool internal : 1; /* created by net_client_adopt() */
+    bool internal : 1;    /* created by net_client_adopt() */
+    bool is_operator : 1; /* a client of the operator socket */
     bool opened : 1;
     bool paused : 1;
     /* The socket has too much unsent output, or a reply to SOCKET_REPORT is
@@ -110,6 +111,8 @@ struct net_client {
     struct loop *loop;
     struct net_listener listeners[NET_PORTS_MAX * NET_LISTENERS_MAX];
     size_t listeners_count;
+    /* Listens on the operator socket. Its net field is NULL if it is closed. */
+    struct net_listener operator_listener;
     struct event pause; /* timer that resumes accepting after a pause */
     int reserve_fd;
     struct net_certificates certificates;
@@ -130,6 +133,7 @@ struct net_client {
     uint64_t last_recipient;
     struct conn_slots slots;
     size_t count, count_max;
+    size_t operators_count; /* included in count, but exempt from count_max */
     struct map addresses;
     /* connections with buffered frames ready for the replica */
     struct round_robin work;
@@ -159,6 +163,9 @@ int net_listen_open(const struct net_endpoint *endpoint,
  * IPv4-mapped IPv6 addresses. */
 void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
                         uint16_t *port);
+/* The key of the clients of the operator socket. It is the unspecified address,
+ * from which no TCP client can connect. */
+extern const uint8_t net_operator_key[16];
 void net_address_format(const uint8_t key[16], char *text, size_t size);
 
 /* accept.c */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "proto/frame.h"
+#include "proto/operator_socket.h"
 #include "server/admin_job.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
@@ -55,6 +56,14 @@ static void refuse_command(struct net_client *net, struct client_conn *conn)
     finish_command(net, conn);
 }
 
+static void describe_server(struct net_client *net, struct client_conn *conn)
+{
+    buf_clear(&net->text);
+    loop_describe_to_operator(net->loop, &net->text);
+    send_command_output(net, conn);
+    finish_command(net, conn);
+}
+
 void four_letter_begin(struct net_client *net, struct client_conn *conn)
 {
     const char *text = frame_four_letter_word(conn->input.data);
@@ -63,7 +72,11 @@ void four_letter_begin(struct net_client *net, struct client_conn *conn)
     list_init(&conn->word->link);
     conn->word->conn = conn;
     conn->word->text = text;
-    if (config_four_letter_allowed(net->config, text)) {
+    if (conn->is_operator &&
+        slice_equal_text(buf_bytes(&conn->input), OPERATOR_SOCKET_QUERY)) {
+        describe_server(net, conn);
+    } else if (conn->is_operator ||
+               config_four_letter_allowed(net->config, text)) {
         list_push_back(admin_is_dump(text) ? &net->dumps : &net->words,
                        &conn->word->link);
     } else {
@@ -107,7 +120,8 @@ void four_letter_work(struct net_client *net)
     if (word->job == NULL) {
         word->job =
             admin_begin(net->loop, word->text,
-                        slice_after(buf_bytes(&word->conn->input), WORD_SIZE));
+                        slice_after(buf_bytes(&word->conn->input), WORD_SIZE),
+                        word->conn->is_operator);
     }
     buf_clear(&net->text);
     done = admin_step(word->job, &net->text);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "io/resolver.h"
 #include "io/socket.h"
 #include "proto/address.h"
+#include "proto/operator_socket.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -23,6 +25,8 @@
 #define LOG_EVERY_S 30
 
 static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+
+const uint8_t net_operator_key[16] = {0};
 
 static int log_listen_failure(const struct net_endpoint *endpoint,
                               const char *reason)
@@ -222,8 +226,10 @@ void net_address_format(const uint8_t key[16], char *text, size_t size)
 {
     bool four = memcmp(key, mapped, sizeof(mapped)) == 0;
 
-    if (inet_ntop(four ? AF_INET : AF_INET6, four ? key + 12 : key, text,
-                  (socklen_t)size) == NULL) {
+    if (memcmp(key, net_operator_key, sizeof(net_operator_key)) == 0) {
+        (void)snprintf(text, size, OPERATOR_SOCKET_ADDRESS);
+    } else if (inet_ntop(four ? AF_INET : AF_INET6, four ? key + 12 : key, text,
+                         (socklen_t)size) == NULL) {
         text[0] = '\0';
     }
 }

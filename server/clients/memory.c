@@ -105,10 +105,11 @@ static size_t total_client_memory(const struct net_client *net)
 
 /* Returns true if the connection may be closed to free memory. A connection in
  * its TLS handshake is exempt, because it holds little and may be moving to
- * another thread. */
+ * another thread. The operator is exempt in order to diagnose the shortage. */
 static bool can_close_for_memory(const struct client_conn *conn)
 {
-    return conn != NULL && conn->closing_bytes == 0 && conn->opened;
+    return conn != NULL && conn->closing_bytes == 0 && conn->opened &&
+           !conn->is_operator;
 }
 
 /* Returns the highest size class such that closing it and all higher classes

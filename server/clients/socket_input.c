@@ -346,7 +346,8 @@ static void handle_four_letter_command(struct client_socket *sock,
 {
     struct slice rest = slice_after(buf_bytes(&sock->input), LENGTH_SIZE);
 
-    if (config_four_letter_allowed(sock->sockets->config, word) &&
+    if ((sock->is_operator ||
+         config_four_letter_allowed(sock->sockets->config, word)) &&
         admin_needs_argument(word, rest)) {
         return;
     }

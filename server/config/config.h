@@ -28,6 +28,9 @@ struct config_admin {
     uint16_t metrics_port;
 };
 
+/* The value of operatorSocket that disables the socket. */
+#define CONFIG_NO_SOCKET "none"
+
 /* Flags for the ZooKeeper authentication providers that authProvider.X can
  * enable. */
 enum config_provider {

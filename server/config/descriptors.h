@@ -8,6 +8,10 @@
 
 struct config;
 
+/* The maximum number of connections on the operator socket. They do not count
+ * toward any other limit. */
+#define OPERATOR_CONNS_MAX 32
+
 struct descriptors {
     size_t clients; /* client connections, including those of the HTTP API */
     size_t http, metrics; /* connections to the admin and metrics listeners */

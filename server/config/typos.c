@@ -318,6 +318,10 @@ void config_paths_check(struct config_parser *parser)
     if (config->log_file != NULL) {
         config_path_check(parser, "logFile", config->log_file);
     }
+    if (config->operator_socket != NULL &&
+        strcmp(config->operator_socket, CONFIG_NO_SOCKET) != 0) {
+        config_path_check(parser, "operatorSocket", config->operator_socket);
+    }
     if (config->audit_file != NULL) {
         config_path_check(parser, "audit.file", config->audit_file);
         if (!config->audit_enable) {

@@ -162,6 +162,9 @@ void ephemeral_configure(struct config *config)
 {
     config->force_sync = false;
     config->admin.enabled = false;
+    if (config->operator_socket == NULL) {
+        config->operator_socket = mem_copy_text(CONFIG_NO_SOCKET);
+    }
     /* Allow short timeouts, so that tests can expire sessions quickly. */
     config->session_timeout_ms_min = 100;
     if (config->history_bytes > HISTORY_BYTES) {

@@ -59,6 +59,8 @@ enum { CLI_HANDLED = -1 };
 #define CLI_REQUEST_SIZE_MAX ((uint32_t)64 << 20)
 
 #define CLI_DEFAULT_HOSTS "127.0.0.1:2181"
+/* cli->hosts points to this string unless the user has specified servers. */
+extern const char cli_default_hosts[];
 #define CLI_INVALID_TIMEOUT \
     "invalid timeout: expected a duration from 1ms to 24d, such as 10s"
 
@@ -68,6 +70,8 @@ struct cli_auth {
 
 struct cli_barrier; /* A barrier that the shell has entered but not yet left. */
 struct cli_settings; /* The contents of the configuration file. */
+struct cli_operator;
+struct operator_link;
 
 struct cli {
     /* NULL-terminated list of command tables. */
@@ -77,6 +81,18 @@ struct cli {
     int timeout_ms;
     /* True if the command line or the environment specifies the setting. */
     bool hosts_given, timeout_given, auth_given;
+    /* True if an option, and not the environment or the configuration file,
+     * specifies servers, or credentials or TLS settings. */
+    bool servers_option_given, credential_option_given;
+    bool operator_requested; /* True after --operator or --socket. */
+    char *socket_path; /* Owned value of --socket or CORRAL_SOCKET, or NULL. */
+    /* The next two fields are NULL unless the operator socket is in use. See
+     * operator.h. */
+    const struct operator_link *operator_link;
+    struct cli_operator *operator_state;
+    /* The TLS settings for other servers while the operator socket is in use.
+     */
+    struct corral_options operator_options;
     struct cli_settings *settings; /* NULL until the file has been read. */
     /* If credentials or TLS settings from the configuration file are in effect,
      * the only servers that --servers may select. Otherwise NULL. */
@@ -134,6 +150,12 @@ struct cli {
     unsigned attempts, permanent_failures, refused_attempts;
 };
 
+/* Returns the TLS and SASL settings for new connections. */
+static inline struct corral_options cli_client_options(const struct cli *cli)
+{
+    return cli->operator_link != NULL ? cli->operator_options
+                                      : security_client_options(&cli->access);
+}
 /* Returns a connected client that has sent its credentials, opening a new
  * session if the previous one has ended. On failure, reports the error, stores
  * the exit status in *status and returns NULL. */
@@ -294,7 +316,6 @@ struct cli_args {
                 .help = "delete the znode if it has no children and is not " \
                         "modified for this long")
 #define CLI_TTL_MAX_MS INT64_C(0xffffffffff)
-#define CLI_OPERATOR_AUTH "--auth-file /var/lib/corral/operator.auth "
 
 enum cli_flags {
     CLI_RUNS = 1,      /* Accepts a trailing "-- COMMAND...". */
@@ -303,6 +324,10 @@ enum cli_flags {
     CLI_HIDDEN = 8,    /* not shown in help */
     CLI_RAW_ARGS = 16, /* parses its arguments itself */
     CLI_CLIENT = 32,   /* cli->client is connected before the command runs. */
+    /* Uses the operator socket by default. Such a command must not read or
+       write application data on behalf of a user, because ACLs would not apply.
+     */
+    CLI_ADMIN = 512,
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =

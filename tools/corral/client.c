@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "client-lib/admin/operator_link.h"
 #include "client-lib/client.h"
 #include "client-lib/report.h"
 #include "client-lib/result.h"
@@ -79,6 +80,14 @@ static bool is_tls_or_sasl_error(const char *reason)
            strncmp(reason, "SASL: ", 6) == 0;
 }
 
+/* Returns true if the shell is running an administrative command in a separate
+ * session, whose events must not be mistaken for those of the shell's session.
+ */
+static bool is_side_session(const struct cli *cli)
+{
+    return cli->shell && cli->operator_link != NULL && !cli->operator_requested;
+}
+
 /* Opens a client with all signals blocked, so that only the main thread
  * receives them. Returns NULL after reporting an error. */
 static struct corral *open_client(struct cli *cli, const char *hosts)
@@ -88,25 +97,29 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     sigset_t all, before;
     int code;
 
-    security_prompt_for_password(&cli->access);
-    options = security_client_options(&cli->access);
+    if (cli->operator_link == NULL) {
+        security_prompt_for_password(&cli->access);
+    }
+    options = cli_client_options(cli);
     options.hosts = hosts;
     options.timeout_ms = cli->timeout_ms;
     options.read_only = cli->read_only;
     options.request_size_max = CLI_REQUEST_SIZE_MAX;
-    options.listener = post_session_state;
+    options.listener = is_side_session(cli) ? NULL : post_session_state;
     options.listener_arg = cli;
     options.log = on_client_log;
     options.log_arg = cli;
     options.log_level = CORRAL_LOG_INFO;
-    /* Reset the state that the log callback updates. No lock is needed, because
-     * no client is logging now. */
+    (void)pthread_mutex_lock(&cli->log_mutex);
     cli->log_line[0] = '\0';
     cli->attempts = cli->permanent_failures = cli->refused_attempts = 0;
-    atomic_store(&cli->connected, false);
+    (void)pthread_mutex_unlock(&cli->log_mutex);
+    if (!is_side_session(cli)) {
+        atomic_store(&cli->connected, false);
+    }
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    code = corral_open(&options, &client);
+    code = operator_link_open_client(cli->operator_link, &options, &client);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (code != CORRAL_OK && is_tls_or_sasl_error(corral_reason())) {
         (void)cli_error(cli, CLI_USAGE, "%s", corral_reason());
@@ -305,7 +318,7 @@ static void send_session_to_helper(void *client)
 static void ensure_helper_started(struct cli *cli)
 {
     struct guarded *guarded = &cli->client->guarded;
-    struct corral_options options = security_client_options(&cli->access);
+    struct corral_options options = cli_client_options(cli);
     struct helper *helper;
     char delay[16], path[PATH_MAX];
 
@@ -408,7 +421,9 @@ void cli_close_session(struct cli *cli)
     corral_close(cli->client);
     corral_close(cli->root_client);
     cli->client = cli->root_client = NULL;
-    cli_discard_events(cli);
+    if (!is_side_session(cli)) {
+        cli_discard_events(cli);
+    }
 }
 
 void cli_client_close(struct cli *cli)

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "tools/corral/names.h"
+#include "tools/corral/operator.h"
 #include "tools/corral/output.h"
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"
@@ -203,6 +204,25 @@ static int apply_settings(struct cli *cli, const struct cli_command *command,
                                        : CLI_SETTINGS_ALL);
 }
 
+/* Runs the command, through the operator socket if that applies. */
+static int connect_and_run(struct cli *cli, const struct cli_command *command,
+                           const struct cli_args *args)
+{
+    int status = CLI_OK;
+
+    if ((command->flags & CLI_LOCAL) == 0) {
+        status = cli_operator_begin(cli, command->flags, args->wait_ms);
+    }
+    if (status == CLI_OK && ((command->flags & CLI_CLIENT) == 0 ||
+                             cli_get_client(cli, &status) != NULL)) {
+        status = command->run(cli, args);
+    }
+    if (!cli->operator_requested) {
+        cli_operator_end(cli);
+    }
+    return status;
+}
+
 static int dispatch_command(struct cli *cli, char **words, int count)
 {
     struct cli_args args;
@@ -248,11 +268,7 @@ static int dispatch_command(struct cli *cli, char **words, int count)
     strip_trailing_slash(command, &args);
     cli->wants_helper = args.command != NULL;
     cli->release_delay_ms = args.delay_ms;
-    if ((command->flags & CLI_CLIENT) != 0 &&
-        cli_get_client(cli, &status) == NULL) {
-        return status;
-    }
-    status = command->run(cli, &args);
+    status = connect_and_run(cli, command, &args);
     cli->wants_helper = false;
     (void)cli_reset_result_slot(cli); /* Free the command's last result. */
     return status;

@@ -26,8 +26,12 @@ enum {
     GLOBAL_HELP = CLI_OPTION_GLOBAL + 'h',
     GLOBAL_VERSION = CLI_OPTION_GLOBAL + 'V',
     GLOBAL_AUTH_FILE = 2 * CLI_OPTION_GLOBAL,
-    GLOBAL_NO_COLOR
+    GLOBAL_NO_COLOR,
+    GLOBAL_OPERATOR,
+    GLOBAL_SOCKET
 };
+
+const char cli_default_hosts[] = CLI_DEFAULT_HOSTS;
 
 const struct cli_option cli_global_options[] = {
     {GLOBAL_SERVER, "servers", "HOSTS",
@@ -47,6 +51,12 @@ const struct cli_option cli_global_options[] = {
     {GLOBAL_AUTH_FILE, "auth-file", "FILE",
      .help = "read credentials from FILE, one SCHEME:CRED per line (or put "
              "the credentials themselves in CORRAL_AUTH)"},
+    {GLOBAL_OPERATOR, "operator",
+     .help = "act as the superuser through the operator socket of the server "
+             "on this machine (the default for administrative commands)"},
+    {GLOBAL_SOCKET, "socket", "PATH",
+     .help = "like --operator, but use this socket (default: CORRAL_SOCKET, or "
+             "a socket in /run/corral or /tmp/corral-UID)"},
     {GLOBAL_JSON, "json",
      .help = "print each result or event as one line of JSON"},
     {GLOBAL_NO_COLOR, "no-color",
@@ -93,7 +103,13 @@ bool cli_hosts_are_subset(const char *hosts, const char *all)
 
 static int select_servers(struct cli *cli, const char *hosts)
 {
-    /* This can happen on a line of the shell or of a multi. */
+    /* These errors can happen on a line of the shell or of a multi. */
+    if (cli->operator_link != NULL) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "cannot switch to other servers while the "
+                               "operator socket is in use",
+                               hosts);
+    }
     if (cli->permitted_hosts != NULL &&
         !cli_hosts_are_subset(hosts, cli->permitted_hosts)) {
         return cli_error_about(
@@ -104,7 +120,27 @@ static int select_servers(struct cli *cli, const char *hosts)
             hosts);
     }
     cli->hosts = hosts;
-    cli->hosts_given = true;
+    cli->hosts_given = cli->servers_option_given = true;
+    return CLI_OK;
+}
+
+/* Handles --socket, or --operator if path is NULL. */
+static int request_operator_socket(struct cli *cli, const char *path)
+{
+    /* The settings are read when the shell or a multi starts. */
+    if (cli->settings != NULL) {
+        return cli_error(cli, CLI_USAGE,
+                         "--operator and --socket cannot apply to a single "
+                         "line (specify the option when you start corral)");
+    }
+    if (path != NULL && path[0] == '\0') {
+        return cli_error(cli, CLI_USAGE, "--socket: the path is empty");
+    }
+    if (path != NULL) {
+        mem_free(cli->socket_path);
+        cli->socket_path = mem_copy_text(path);
+    }
+    cli->operator_requested = true;
     return CLI_OK;
 }
 
@@ -209,6 +245,8 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     int64_t ms;
     int status;
 
+    cli->credential_option_given |=
+        id >= CLI_OPTION_ACCESS || id == GLOBAL_AUTH || id == GLOBAL_AUTH_FILE;
     if (id >= CLI_OPTION_ACCESS) {
         return security_set_option(
                    &cli->access, (enum security_option)(id - CLI_OPTION_ACCESS),
@@ -237,6 +275,10 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
             return status;
         case GLOBAL_AUTH_FILE:
             return cli_read_auth_file(cli, value);
+        case GLOBAL_OPERATOR:
+            return request_operator_socket(cli, NULL);
+        case GLOBAL_SOCKET:
+            return request_operator_socket(cli, value);
         case GLOBAL_JSON:
             cli->json = true;
             return CLI_OK;

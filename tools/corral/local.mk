@@ -59,6 +59,7 @@ corral_SOURCES = \
 	tools/corral/nodes/multi.c \
 	tools/corral/nodes/multi.h \
 	tools/corral/nodes/node.c \
+	tools/corral/operator.c tools/corral/operator.h \
 	tools/corral/output.c tools/corral/output.h \
 	tools/corral/acl.c \
 	tools/corral/user_files.c tools/corral/user_files.h \

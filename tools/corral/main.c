@@ -12,6 +12,7 @@
 #include "base/text_file.h"
 #include "client-lib/guard/helper.h"
 #include "tools/corral/names.h"
+#include "tools/corral/operator.h"
 #include "tools/corral/output.h"
 #include "tools/corral/settings.h"
 #include "tools/guard/helper_main.h"
@@ -49,6 +50,7 @@ static const struct cli_command *const tables[] = {
 static void init_cli(struct cli *cli)
 {
     const char *no_color = getenv("NO_COLOR");
+    const char *socket_path = getenv("CORRAL_SOCKET");
     const char *term = getenv("TERM");
 
     mailbox_init(&cli->mailbox);
@@ -57,6 +59,9 @@ static void init_cli(struct cli *cli)
     if (cli->hosts_variable != NULL && cli->hosts_variable[0] != '\0') {
         cli->hosts = cli->hosts_variable;
         cli->hosts_given = true;
+    }
+    if (socket_path != NULL && socket_path[0] != '\0') {
+        cli->socket_path = mem_copy_text(socket_path);
     }
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->color = cli->terminal && (no_color == NULL || no_color[0] == '\0') &&
@@ -105,10 +110,12 @@ static int check_misspelled_hosts_env(const struct cli *cli)
 
 static int shut_down_cli(struct cli *cli, int status)
 {
+    cli_operator_end(cli);
     cli_client_close(cli);
     security_options_deinit(&cli->access);
     cli_settings_free(cli);
     mem_free(cli->hosts_variable);
+    mem_free(cli->socket_path);
     cli_signals_restore(cli);
     cli_discard_events(cli);
     mailbox_deinit(&cli->mailbox);
@@ -180,7 +187,7 @@ static void reraise_signal_for_systemd(int number)
 static int run_cli(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
-                      .hosts = CLI_DEFAULT_HOSTS,
+                      .hosts = cli_default_hosts,
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};

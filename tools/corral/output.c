@@ -95,8 +95,8 @@ static const char *error_details(int code)
  * queries the servers to find out which applies. */
 static void append_quota_error_cause(const struct cli *cli, struct buf *text)
 {
-    struct server_access access = {.client =
-                                       security_client_options(&cli->access),
+    struct server_access access = {.client = cli_client_options(cli),
+                                   .operator_link = cli->operator_link,
                                    .timeout_ms = DISK_CHECK_TIMEOUT_MS};
     const struct server *full = NULL;
     struct servers servers;

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "tools/corral/complete.h"
 #include "tools/corral/help.h"
+#include "tools/corral/operator.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/settings.h"
@@ -351,6 +352,9 @@ int cli_shell(struct cli *cli)
 {
     int status = cli_settings_apply(cli, CLI_SETTINGS_ALL);
 
+    if (status == CLI_OK) {
+        status = cli_operator_begin(cli, 0, 0);
+    }
     if (status != CLI_OK) {
         return status;
     }

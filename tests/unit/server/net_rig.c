@@ -113,6 +113,13 @@ void loop_end_subscriptions(struct loop *loop, uint64_t conn_id)
     loop->unsubscribed_id = conn_id;
 }
 
+void loop_describe_to_operator(const struct loop *loop, struct buf *out)
+{
+    (void)loop;
+    (void)out;
+    cr_assert_fail("the rig has no operator socket");
+}
+
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
 {
     (void)loop;
@@ -142,11 +149,12 @@ struct admin_job {
 };
 
 struct admin_job *admin_begin(struct loop *loop, const char *word,
-                              struct slice rest)
+                              struct slice rest, bool for_operator)
 {
     struct admin_job *job = MEM_NEW(struct admin_job);
 
     (void)loop;
+    (void)for_operator;
     cr_assert(strcmp(word, "stmk") != 0 || rest.len >= 8);
     job->word = word;
     return job;

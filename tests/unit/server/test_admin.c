@@ -9,7 +9,8 @@
 /* Returns the whole reply as text. The caller must free the result. */
 static char *ask(const char *word, struct slice rest, int *slices)
 {
-    return admin_rig_run(admin_begin(admin_rig_loop(), word, rest), slices);
+    return admin_rig_run(admin_begin(admin_rig_loop(), word, rest, false),
+                         slices);
 }
 
 static void expect(const char *word, const char *text)
@@ -443,7 +444,7 @@ Test(server_admin, next_dump_waits_as_long_as_the_previous_dump_took)
     cr_expect(admin_is_dump("wchp") && admin_is_dump("wchc"));
     cr_expect(admin_is_dump("dump") && !admin_is_dump("wchs"));
     cr_expect(admin_may_dump(admin_rig_loop()));
-    job = admin_begin(admin_rig_loop(), "wchp", SLICE_LITERAL(""));
+    job = admin_begin(admin_rig_loop(), "wchp", SLICE_LITERAL(""), false);
     cr_expect_not(admin_step(job, &out));
     cr_expect_eq(fake.holds, 1);
     cr_expect_not(admin_may_dump(admin_rig_loop()));

@@ -508,11 +508,11 @@ const struct cli_command cli_copy_commands[] = {
          "backup export corral.backup /app | corral import --skip-existing"},
     {"backup", "[--rate MB] FILE",
      "Save a consistent snapshot of all znodes to a file.", cli_backup_options,
-     1, 1, cli_backup, CLI_CLIENT,
-     .example = CLI_OPERATOR_AUTH "backup corral.backup"},
+     1, 1, cli_backup, CLI_CLIENT | CLI_ADMIN,
+     .example = "backup corral.backup"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
      "Replace all znodes with the contents of a backup.", cli_restore_options,
-     1, 1, cli_restore, .example = CLI_OPERATOR_AUTH "restore corral.backup",
+     1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes.\n"},
     {0}};

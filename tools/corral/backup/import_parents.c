@@ -119,7 +119,7 @@ bool import_build_client_only_acl(struct import *import)
     if (import->client_only.count > 0) {
         return true;
     }
-    if (import->cli->auths_count > 0) {
+    if (import->cli->auths_count > 0 || import->cli->operator_link != NULL) {
         import->client_only = corral_acl_creator;
         return true;
     }

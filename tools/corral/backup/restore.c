@@ -278,10 +278,9 @@ static int find_leader(struct cli *cli, struct restore *restore)
         buf_append(&text, slice_make(cli->answer->data, cli->answer->data_len));
     }
     buf_clear(&restore->members);
-    (void)members_client_addresses(buf_text(&text), given,
-                                   security_client_options(&cli->access).tls !=
-                                       CORRAL_TLS_OFF,
-                                   &restore->members);
+    (void)members_client_addresses(
+        buf_text(&text), given, cli_client_options(cli).tls != CORRAL_TLS_OFF,
+        &restore->members);
     buf_append(&restore->members, slice_make("", 1));
     buf_deinit(&text);
     mem_free(restore->given);

@@ -325,21 +325,19 @@ static int run_list(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_fence_commands[] = {
     {"fence set", "PATH [ACL...]",
      "Restrict access to a subtree with a subtree ACL (a fence).", NULL, 1, -1,
-     run_set,
-     .example = CLI_OPERATOR_AUTH "fence set /shop digest:shop:secret:cdrwa",
+     run_set, CLI_ADMIN, .example = "fence set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
      "\nIf you omit the ACL, the path's dry-run ACL is enforced.\n"},
     {"fence try", "PATH ACL...",
      "Test a subtree ACL in dry-run mode, without denying requests.", NULL, 2,
-     -1, run_fence_dry_run,
-     .example = CLI_OPERATOR_AUTH "fence try /shop ip:10.0.1.0/24:cdrwa",
-     .notes = ACL_NOTES},
+     -1, run_fence_dry_run, CLI_ADMIN,
+     .example = "fence try /shop ip:10.0.1.0/24:cdrwa", .notes = ACL_NOTES},
     {"fence list", "[PATH]",
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
-     .example = CLI_OPERATOR_AUTH "fence list",
+     CLI_ADMIN, .example = "fence list",
      .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
               "listed.\n"},
     {"fence remove", "[--trial] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,
-     run_remove, .example = CLI_OPERATOR_AUTH "fence remove /shop"},
+     run_remove, CLI_ADMIN, .example = "fence remove /shop"},
     {0}};

@@ -26,13 +26,16 @@ make_server_access(struct cli *cli, const struct server_login *logins)
 {
     struct server_access access = {.logins = logins,
                                    .logins_count = cli->auths_count,
+                                   .operator_link = cli->operator_link,
                                    .timeout_ms = cli->timeout_ms};
 
     if (access.timeout_ms > REPLY_TIMEOUT_MAX_MS) {
         access.timeout_ms = REPLY_TIMEOUT_MAX_MS;
     }
-    security_prompt_for_password(&cli->access);
-    access.client = security_client_options(&cli->access);
+    if (cli->operator_link == NULL) {
+        security_prompt_for_password(&cli->access);
+    }
+    access.client = cli_client_options(cli);
     access.client.hosts = cli->hosts;
     return access;
 }

@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/admin/members.h"
+#include "client-lib/admin/operator_link.h"
 #include "client-lib/auth/secure.h"
-#include "client-lib/four_letter.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/ensemble/reconfig_errors.h"
 #include "tools/corral/ensemble/status.h"
@@ -131,7 +131,7 @@ static int print_connect_string(const struct cli *cli,
     buf_append(&text, slice_make(config->data, config->data_len));
     members = members_client_addresses(
         buf_text(&text), cli->hosts,
-        security_client_options(&cli->access).tls != CORRAL_TLS_OFF, &clients);
+        cli_client_options(cli).tls != CORRAL_TLS_OFF, &clients);
     if (members == 0) {
         status = cli_error(cli, CLI_FAILED,
                            "config: no ensemble members are configured (the "
@@ -311,8 +311,8 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
         buf_init(&answer);
         (void)snprintf(server, sizeof(server), "%s:%u", names[i].name,
                        (unsigned)names[i].port);
-        (void)four_letter_send_to_host(&names[i], secure, word, cli->timeout_ms,
-                                       &answer, &failure);
+        (void)operator_link_send_word(cli->operator_link, &names[i], secure,
+                                      word, cli->timeout_ms, &answer, &failure);
         if (count > 1 && !cli->json) {
             cli_println(cli, CLI_BLUE, server);
         }
@@ -341,7 +341,7 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
 
 static int run_four_letter_command(struct cli *cli, const struct cli_args *args)
 {
-    struct corral_options options = security_client_options(&cli->access);
+    struct corral_options options = cli_client_options(cli);
     const char *word = args->words[0];
     struct secure *secure;
     struct hosts *hosts;
@@ -390,19 +390,20 @@ static int run_web(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_admin_commands[] = {
     {"quota set", "PATH [-n COUNT] [-b BYTES] [-N COUNT] [-B BYTES]",
      "Set a quota on a subtree's znode count or data size.", cli_quota_options,
-     1, 1, cli_quota_set, .example = "quota set /app -N 10000",
+     1, 1, cli_quota_set, CLI_ADMIN, .example = "quota set /app -N 10000",
      .notes = "Exceeding a soft limit logs a warning. A write that would "
               "exceed a hard limit\nis rejected. BYTES accepts suffixes, as in "
               "100k or 50M. The value -1 removes\na limit.\n"},
     {"quota list", "[PATH]", "List quotas and their current usage.", NULL, 0, 1,
-     cli_quota_list, .example = "quota list /app"},
+     cli_quota_list, CLI_ADMIN, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
      "Remove some or all limits of a subtree's quota.",
-     cli_quota_delete_options, 1, 1, cli_quota_delete,
+     cli_quota_delete_options, 1, 1, cli_quota_delete, CLI_ADMIN,
      .example = "quota delete /app"},
     {"status", "[--wait DURATION]",
      "Show the role, lag, free disk space and health of each server.",
-     status_options, 0, 0, status_show, .example = "status -s alpha:2181",
+     status_options, 0, 0, status_show, CLI_ADMIN,
+     .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or\ndoes not reply, and 7 if the ensemble is "
               "unavailable. A condition that would\ndefeat a failover counts "
@@ -418,12 +419,12 @@ const struct cli_command cli_admin_commands[] = {
      "[--add SERVERS] [--remove IDS] | --members SERVERS | -f FILE\n"
      "       [-v CONFIG-VERSION]",
      "Change the ensemble's membership (low-level command).", reconfig_options,
-     0, 0, run_reconfig, .example = "reconfig --remove 3",
+     0, 0, run_reconfig, CLI_ADMIN, .example = "reconfig --remove 3",
      .notes = "SERVERS is a comma-separated list in the format of zoo.cfg, "
               "such as server.5=host:2888:3888:participant;2181.\n"},
     {"word", "WORD",
      "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
-     run_four_letter_command, .example = "word mntr"},
+     run_four_letter_command, CLI_ADMIN, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,

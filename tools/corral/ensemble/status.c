@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/status.h"
+#include "tools/corral/operator.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -438,6 +439,11 @@ static int query_until_healthy(struct cli *cli, int64_t until_ms,
         (void)poll(NULL, 0, RETRY_INTERVAL_MS);
         if (cli_is_interrupted(cli)) {
             return cli_signal_exit_status(cli, cli->signal);
+        }
+        /* A server that was not running may have created its socket by now. */
+        status = cli_operator_begin(cli, CLI_ADMIN, 0);
+        if (status != CLI_OK) {
+            return status;
         }
     }
 }

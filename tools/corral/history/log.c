@@ -581,7 +581,7 @@ const struct cli_command cli_log_commands[] = {
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
      "       [PATH] | --forget [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
-     run_log, .example = CLI_OPERATOR_AUTH "log -R --deleted /app",
+     run_log, .example = "--operator log -R --deleted /app",
      .notes = "Only administrators can see who made a change.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
      "Compare a subtree at two points in time.", diff_options, 1, 1, run_diff,
