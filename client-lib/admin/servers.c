@@ -54,8 +54,13 @@ static const char *advice_for_no_reply(const char *why, bool tls)
 {
     /* A TLS port resets a plaintext connection without replying. */
     if (!tls && strcmp(why, errno_text(ECONNRESET)) == 0) {
-        return "the port may accept only TLS; connect with --tls-ca (see "
+        return "the port may accept only TLS; connect with --tls-dir or "
+               "--tls-ca (see "
                "'corral help tls'), or look for the reason in the server's log";
+    }
+    if (strstr(why, "check that the port uses TLS") != NULL) {
+        return "if the port does not use TLS, omit --tls-dir and the other TLS "
+               "options; otherwise, look for the reason in the server's log";
     }
     if (strncmp(why, "TLS: ", 5) != 0) {
         return advice_for_stopped_server;

@@ -299,10 +299,12 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
                                 "cannot connect to %.300s%s", cli->hosts, why);
             break;
         case FAILURE_TRANSIENT:
-            *status = cli_error(cli, CLI_UNREACHABLE,
-                                "cannot connect to %.300s within %d ms%s; run "
-                                "'corral status' to check the servers",
-                                cli->hosts, cli->timeout_ms, why);
+            *status =
+                cli_error(cli, CLI_UNREACHABLE,
+                          "cannot connect to %.300s within %d ms%s%s; run "
+                          "'corral status' to check the servers",
+                          cli->hosts, cli->timeout_ms, why,
+                          cli_tls_mismatch_hint(cli, why));
     }
     return NULL;
 }

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "client-lib/admin/servers.h"
@@ -389,6 +390,20 @@ int cli_fail_needs_admin(const struct cli *cli, const char *what)
     return report_missing_privilege(
         cli, what, "administrators",
         "the superuser or a user listed under 'administrators' in zoo.cfg");
+}
+
+const char *cli_tls_mismatch_hint(const struct cli *cli, const char *why)
+{
+    /* A TLS port resets a plaintext connection without replying. */
+    if (cli->access.options.tls == CORRAL_TLS_OFF) {
+        return strstr(why, errno_text(ECONNRESET)) != NULL
+                   ? "; if the port requires TLS, use --tls-dir DIR"
+                   : "";
+    }
+    return strstr(why, "check that the port uses TLS") != NULL
+               ? "; for a plaintext port, omit --tls-dir and the other TLS "
+                 "options"
+               : "";
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)

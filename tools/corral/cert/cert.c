@@ -129,12 +129,12 @@ static int sign_entry(struct cert_directory *directory,
                       int64_t validity_ms)
 {
     const struct cert_pair *ca = &directory->entries[0]->pair;
-    time_t now = time(NULL), expires = now + (time_t)(validity_ms / 1000);
+    time_t expires = directory->now + (time_t)(validity_ms / 1000);
 
     if (entry->kind != CERT_CA && cert_expiry(ca) < expires) {
         expires = cert_expiry(ca);
     }
-    if (expires < now) {
+    if (expires <= directory->now) {
         return cli_error(directory->cli, CLI_FAILED,
                          "cannot sign a certificate: the CA in %.512s has "
                          "expired (extend it with 'corral cert renew --ca')",
@@ -248,10 +248,14 @@ static int issue_server(struct cert_directory *directory,
 
     if (status == CLI_OK) {
         print_next_step(directory->cli,
-                        "Next, copy the directory to the server, add "
-                        "tlsDir=/etc/corral/tls to zoo.cfg, and run there:",
-                        "sudo install -D -o corral -m 600 -t /etc/corral/tls ",
+                        "Next, copy the directory to the server, and install "
+                        "its files there as root:",
+                        "install -D -o corral -m 600 -t /etc/corral/tls ",
                         directory->entries[1]->name, "/*");
+        print_next_step(directory->cli,
+                        "Then add tlsDir=/etc/corral/tls to zoo.cfg, and "
+                        "restart the server.",
+                        NULL, NULL, NULL);
     }
     return status;
 }

@@ -49,8 +49,10 @@ void cert_directory_init(struct cert_directory *directory,
     while (len > 1 && path[len - 1] == '/') {
         len--;
     }
-    *directory = (struct cert_directory){
-        .cli = cli, .path = text_copy(slice_make(path, len))};
+    *directory =
+        (struct cert_directory){.cli = cli,
+                                .now = time(NULL),
+                                .path = text_copy(slice_make(path, len))};
     (void)cert_directory_add(directory, CERT_CA, "");
 }
 

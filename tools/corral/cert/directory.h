@@ -26,6 +26,7 @@ struct cert_entry {
 struct cert_directory {
     const struct cli *cli;
     char *path;
+    time_t now; /* The start of the command, from which validity is counted. */
     struct cert_entry **entries;
     size_t count, capacity;
 };

@@ -317,8 +317,9 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
             cli_println(cli, CLI_BLUE, server);
         }
         if (failure != NULL) {
-            status = cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s", word, server,
-                               failure);
+            status =
+                cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s%s", word, server,
+                          failure, cli_tls_mismatch_hint(cli, failure));
         } else if (answer.len == 0) {
             /* Servers close the connection without a reply if the command is
              * unknown. */
