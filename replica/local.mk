@@ -88,6 +88,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/forwarded.c \
 	replica/write/lost_replies.c \
 	replica/write/resend.c replica/write/resend.h \
+	replica/write/root_acl.c \
 	replica/write/space.c replica/write/space.h \
 	replica/write/txn_reply.c \
 	replica/write/write.c

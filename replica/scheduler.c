@@ -249,6 +249,7 @@ static void run_periodic_cleanup(struct replica *r)
 {
     r->scheduler.cleanup_due = false;
     expire_sessions(r);
+    root_acl_continue(r);
     containers_tick(r);
     members_tick(r);
 }

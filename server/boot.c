@@ -234,6 +234,7 @@ static void fill_replica_config(const struct config *config,
         replica->sasl || (config->providers & CONFIG_SASL_PROVIDER) != 0;
     replica->x509_acls = config_clients_may_use_tls(config) ||
                          (config->providers & CONFIG_X509_PROVIDER) != 0;
+    replica->restricts_root = config->tls_dir != NULL;
     replica->x509_by_san = config->client_ids.by_san;
     if (config->ensemble_name == NULL &&
         (config->providers & CONFIG_ENSEMBLE_PROVIDER) != 0) {

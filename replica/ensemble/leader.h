@@ -85,6 +85,9 @@ struct role {
     /* Requests wait until this zxid is applied. It belongs to the last
      * automatic change of the membership or of /zookeeper/config. */
     zxid_t quiet_zxid;
+    /* The number of built-in znodes that root_acl.c has yet to handle. Requests
+     * wait until it is 0. */
+    size_t root_acls_due;
     /* True from the client's last restore request until the restore is applied
      * or aborted. Nothing else may be proposed during that time. */
     bool restoring;
@@ -291,6 +294,13 @@ void multi_propose(struct replica *r, const struct origin *origin,
                    const struct client_request *request, struct slice frame);
 bool large_multi_can_continue(const struct replica *r);
 void large_multi_continue(struct replica *r);
+
+/* ---- root_acl.c */
+/* Starts restricting the built-in znodes if the tree is new. Called at the
+ * start of a leadership. */
+void root_acl_begin(struct replica *r);
+/* Proposes the ACLs for which there was no capacity earlier. */
+void root_acl_continue(struct replica *r);
 
 /* ---- members.c */
 /* Updates /zookeeper/config from this server's configuration if necessary.

@@ -82,6 +82,7 @@ static void start_leading(struct replica *r)
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
                 session_count(r->sessions));
     members_publish_config(r);
+    root_acl_begin(r);
     members_tick(r);
 }
 

@@ -32,7 +32,8 @@ bool propose_accepts_requests(const struct replica *r)
 {
     return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
-           !r->members.record_due && r->zxid_delivered >= r->role.quiet_zxid &&
+           r->role.root_acls_due == 0 && !r->members.record_due &&
+           r->zxid_delivered >= r->role.quiet_zxid &&
            !(r->members.joint && zab_must_finalize_members(r->zab));
 }
 
