@@ -142,6 +142,26 @@ static bool is_identity_scheme(struct slice name)
     return false;
 }
 
+/* Warns if every client can satisfy the required scheme. */
+static void warn_about_open_scheme(struct config_parser *parser,
+                                   struct slice name)
+{
+    const char *cause =
+        slice_equal_text(name, "ip") ? "every client has an IP address"
+        : slice_equal_text(name, "digest") && parser->config->digest_enabled
+            ? "any user name and password are accepted"
+            : NULL;
+
+    if (cause != NULL) {
+        config_warning(parser,
+                       config_key_line_number(parser, "enforce.auth.schemes"),
+                       "enforce.auth.schemes: the %.*s scheme admits every "
+                       "client that can connect, because %s; list only sasl or "
+                       "x509, or protect the znodes with ACLs",
+                       (int)name.len, (const char *)name.ptr, cause);
+    }
+}
+
 static void check_schemes(struct config_parser *parser, const char *schemes)
 {
     size_t len;
@@ -156,6 +176,7 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
                          "list of digest, ip, sasl or x509");
             return;
         }
+        warn_about_open_scheme(parser, slice_make(name, len));
     }
 }
 
