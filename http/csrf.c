@@ -54,8 +54,7 @@ void csrf_rotate_token_if_due(struct csrf *csrf, int64_t now_ms)
     }
 }
 
-/* Copies the host part of "name:port" or "[address]:port" into name. */
-static void strip_port(const char *host, char *name, size_t size)
+void csrf_strip_port(const char *host, char *name, size_t size)
 {
     size_t len = *host == '[' ? strcspn(++host, "]") : strcspn(host, ":");
 
@@ -74,7 +73,7 @@ bool csrf_host_is_allowed(const struct csrf *csrf, const char *host)
     if (host == NULL) {
         return true;
     }
-    strip_port(host, name, sizeof(name));
+    csrf_strip_port(host, name, sizeof(name));
     /* Always allow IP addresses and names without a dot. A DNS rebinding attack
      * cannot use them, because it needs a name that the attacker can publish in
      * DNS. */

@@ -42,6 +42,8 @@ void csrf_make_token(char token[CSRF_TOKEN_SIZE]);
 /* Compares two tokens in constant time. */
 bool csrf_tokens_equal(const char *token, const char *given);
 
+/* Copies the host part of "name:port" or "[address]:port" into name. */
+void csrf_strip_port(const char *host, char *name, size_t size);
 /* Returns true if requests with this Host header are allowed. */
 bool csrf_host_is_allowed(const struct csrf *csrf, const char *host);
 /* Returns true if the browser's headers show that the request comes from

@@ -39,8 +39,8 @@ struct http_settings {
     uint16_t port;       /* 0 selects a free port; see http_port() */
     /* A comma-separated list of additional host names that browsers may use to
      * reach the listener, or "*" for any name. IP addresses, names without a
-     * dot (such as "localhost") and the machine's own name are always
-     * allowed. */
+     * dot (such as "localhost"), the machine's own name and, over TLS, the
+     * names in the listener's certificate are always allowed. */
     const char *names;
     enum http_transport speaks;
     /* The TLS context, which HTTP_PLAIN does not use. See also
@@ -49,6 +49,9 @@ struct http_settings {
     /* The rule by which http_certificate_id() derives an ID from a certificate.
      */
     const struct tls_id_rule *ids;
+    /* If true, only HTTP_PUBLIC routes accept requests without a verified
+     * client certificate. */
+    bool needs_certificate;
     int nice;               /* increment to the thread's nice value */
     int idle_ms;            /* idle connection timeout; default 60 s */
     size_t connections_max; /* default 1,000 */
@@ -76,6 +79,8 @@ enum http_route_flags {
     /* Accept any Host header. Use this only for metrics and health routes,
      * which monitoring systems request under names that are not configured. */
     HTTP_ANY_NAME = 1,
+    /* Exempt requests without a body from http_settings.needs_certificate. */
+    HTTP_PUBLIC = 2,
 };
 /* Registers fn for requests whose path equals prefix or lies below it. The
  * longest matching prefix wins, so "/" is the fallback. prefix must outlive the

@@ -54,6 +54,46 @@ static int check_body_length(const struct http_request *request, uint64_t size,
     return 413;
 }
 
+static bool path_matches_route(const char *path, const struct http_route *route)
+{
+    return strncmp(path, route->prefix, route->len) == 0 &&
+           (path[route->len] == '\0' || path[route->len] == '/');
+}
+
+static const struct http_route *find_route(const struct http *http,
+                                           const char *path)
+{
+    const struct http_route *best = NULL;
+
+    for (size_t i = 0; i < http->routes_count; i++) {
+        const struct http_route *route = &http->routes[i];
+
+        if (path_matches_route(path, route) &&
+            (best == NULL || route->len > best->len)) {
+            best = route;
+        }
+    }
+    return best;
+}
+
+/* Enforces http_settings.needs_certificate. This happens before the body is
+ * read, so that an unauthenticated client cannot occupy memory. */
+static int check_certificate(const struct http_request *request,
+                             const char **why)
+{
+    if (!request->http->settings.needs_certificate ||
+        request->certificate != NULL ||
+        (request->route != NULL && (request->route->flags & HTTP_PUBLIC) != 0 &&
+         request->head.length == 0 && !request->head.chunked)) {
+        return 0;
+    }
+    *why = request->tls ? "this server requires a client certificate; install "
+                          "one in your browser, or use curl --cert and --key"
+                        : "this server requires TLS and a client certificate; "
+                          "use https:// instead of http:// with the same port";
+    return 403;
+}
+
 int http_request_parse(struct http_request *request, struct slice head,
                        const char **why)
 {
@@ -65,6 +105,11 @@ int http_request_parse(struct http_request *request, struct slice head,
     if (status != 0) {
         /* Discard the partially parsed head. */
         memset(&request->head, 0, sizeof(request->head));
+        return status;
+    }
+    request->route = find_route(request->http, request->head.path);
+    status = check_certificate(request, why);
+    if (status != 0) {
         return status;
     }
     /* Check only the declared length here. The body counts toward the memory
@@ -111,28 +156,6 @@ bool http_request_is_complete(const struct http_request *request)
                                  : request->body.len == request->head.length;
 }
 
-static bool path_matches_route(const char *path, const struct http_route *route)
-{
-    return strncmp(path, route->prefix, route->len) == 0 &&
-           (path[route->len] == '\0' || path[route->len] == '/');
-}
-
-static const struct http_route *find_route(const struct http *http,
-                                           const char *path)
-{
-    const struct http_route *best = NULL;
-
-    for (size_t i = 0; i < http->routes_count; i++) {
-        const struct http_route *route = &http->routes[i];
-
-        if (path_matches_route(path, route) &&
-            (best == NULL || route->len > best->len)) {
-            best = route;
-        }
-    }
-    return best;
-}
-
 /* Returns true if another ordinary request can be admitted. Some connections
  * and memory are reserved for health and metrics requests. */
 static bool can_admit_request(const struct http *http)
@@ -143,19 +166,33 @@ static bool can_admit_request(const struct http *http)
            http->held <= http->settings.memory_max;
 }
 
+static bool host_is_allowed(const struct http_request *request)
+{
+    const char *host = http_find_header(&request->head.headers, "Host");
+    char name[256];
+
+    if (csrf_host_is_allowed(&request->http->csrf, host)) {
+        return true;
+    }
+    /* A DNS rebinding attack cannot use a name that a CA has certified for this
+     * server. */
+    csrf_strip_port(host, name, sizeof(name));
+    return request->tls &&
+           tls_own_certificate_matches(request->conn->stream.tls, name);
+}
+
 void http_request_handle(struct http_request *request)
 {
     const struct http_fields *headers = &request->head.headers;
     const struct csrf *csrf = &request->http->csrf;
     const char *wrong = NULL;
 
-    request->route = find_route(request->http, request->head.path);
     if (request->route == NULL) {
         http_error(request, 404, "NOT_FOUND", "page not found");
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0 &&
-        !csrf_host_is_allowed(csrf, http_find_header(headers, "Host"))) {
+        !host_is_allowed(request)) {
         http_error(request, 421, "HOST",
                    "the host name in the Host header is not allowed; use an IP "
                    "address, or add the name to admin.serverNames (corrald) or "

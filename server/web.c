@@ -2,18 +2,22 @@
  * commands, the metrics, the web console and the HTTP API. */
 #include "server/web.h"
 
+#include <event2/event.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "http/console.h"
 #include "http/gateway/gateway.h"
 #include "http/http.h"
 #include "io/tls/tls.h"
+#include "proto/address.h"
 #include "server/admin/web.h"
 #include "server/api_access.h"
 #include "server/certificates.h"
@@ -46,14 +50,17 @@ struct web {
     /* the TLS settings used to load the certificates */
     struct config_tls certificates;
     struct certificate_load
-        *certificate_load; /* the certificate load in progress, or NULL */
-    bool reload_again;     /* another SIGHUP arrived during the load */
+        *certificate_load;    /* the certificate load in progress, or NULL */
+    bool reload_again;        /* another SIGHUP arrived during the load */
+    struct event *file_check; /* NULL unless the listener uses TLS */
+    /* config_tls_files_hash() at the last check and at the last load */
+    uint64_t files_seen, files_loaded;
     struct tls_context *tls;
     /* derives client identities from certificates; NULL uses the subject */
     struct tls_id_rule *ids;
     char *password;    /* password of the key that /v1/ensemble connects with */
     char clients[300]; /* the connect string of this server's client port */
-    char page[128];
+    char page[300];
 };
 
 static size_t http_memory_limit(const struct config *config)
@@ -110,19 +117,55 @@ static void log_listener_error(enum log_level level, const char *key,
     log_end(&line);
 }
 
-/* Starts loading the HTTPS certificates. As in ZooKeeper, the listener uses the
- * quorum certificates, or the client certificates if there are none. */
-static void start_certificate_load(struct web *web)
+/* Selects the HTTPS settings. If HTTPS is configured with ZooKeeper's keys, the
+ * listener uses the quorum certificates as ZooKeeper does, or the client
+ * certificates if there are none. */
+static void select_certificates(struct web *web)
 {
     const struct config *config = web->config;
+    const struct config_admin *admin = &config->admin;
+    struct config_tls *tls = &web->certificates;
 
-    web->certificates = config->peer_tls.key_store.file != NULL
-                            ? config->peer_tls
-                            : config->client_tls;
-    web->certificates.client_auth =
-        config->admin.client_auth ? TLS_PEER_MUST : TLS_PEER_MAY;
-    web->certificates.check_client_name = false;
+    *tls = !admin->uses_client_tls && config->peer_tls.key_store.file != NULL
+               ? config->peer_tls
+               : config->client_tls;
+    tls->client_auth = admin->client_auth ? TLS_PEER_MUST : TLS_PEER_MAY;
+    /* A server that does not verify clients needs no trust store. */
+    if (config_tls_trust_store(tls, true)->file == NULL &&
+        !admin->client_auth && !admin->needs_certificate) {
+        tls->client_auth = TLS_PEER_ANY;
+    }
+    tls->check_client_name = false;
+}
+
+static void start_certificate_load(struct web *web)
+{
+    web->files_loaded = config_tls_files_hash(&web->certificates);
     web->certificate_load = certificates_start_load(&web->certificates, false);
+}
+
+/* Reloads changed files once two consecutive checks have found the same
+ * metadata, because the files may still be being written. */
+static void on_file_check(evutil_socket_t fd, short what, void *arg)
+{
+    struct web *web = arg;
+    uint64_t files = config_tls_files_hash(&web->certificates);
+
+    (void)fd;
+    (void)what;
+    if (files == web->files_seen && files != web->files_loaded &&
+        web->certificate_load == NULL) {
+        start_certificate_load(web);
+    }
+    web->files_seen = files;
+}
+
+static void watch_certificate_files(struct web *web, struct event_base *base)
+{
+    static const struct timeval second = {1, 0};
+
+    web->file_check = event_new(base, -1, EV_PERSIST, on_file_check, web);
+    CHECK(web->file_check != NULL && event_add(web->file_check, &second) == 0);
 }
 
 /* Waits for the certificates to load and installs them. A failure is logged,
@@ -152,10 +195,15 @@ static void finish_certificate_load(struct web *web)
 static void open_admin_listener(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
+    const struct server_line *line = config_own_server_line(web->config);
+    char *names =
+        text_printf("%s,%s", admin->names != NULL ? admin->names : "",
+                    line != NULL && admin->needs_certificate ? line->host : "");
     struct http_settings settings = {
         .address = address_to_bind(admin_address(admin)),
         .port = admin->port,
-        .names = admin->names,
+        .names = names,
+        .needs_certificate = admin->needs_certificate,
         .speaks = admin->https_only ? HTTP_TLS
                   : admin->unified  ? HTTP_EITHER
                                     : HTTP_PLAIN,
@@ -168,6 +216,7 @@ static void open_admin_listener(struct web *web)
     struct buf why = {0};
 
     if (uses_tls(admin)) {
+        select_certificates(web);
         start_certificate_load(web);
         finish_certificate_load(web);
     }
@@ -181,6 +230,7 @@ static void open_admin_listener(struct web *web)
                                "admin.serverPort", &why);
         }
     }
+    mem_free(names);
     buf_deinit(&why);
 }
 
@@ -213,15 +263,69 @@ static void log_listener_opened(const char *what, const char *address,
     log_end(&line);
 }
 
+/* Returns the name in the certificate under which the listener is most likely
+ * to be reachable, or NULL. The caller must free the result. */
+static char *find_certified_host(const struct web *web, const char *address)
+{
+    const struct server_line *line = config_own_server_line(web->config);
+    bool all = config_is_wildcard_address(address);
+    bool loopback = address_host_is_local(address);
+    struct buf names = {0};
+    char *found = NULL;
+
+    if (!all && tls_context_matches(web->tls, address)) {
+        return mem_copy_text(address);
+    }
+    if (!all && loopback) {
+        return tls_context_matches(web->tls, "localhost")
+                   ? mem_copy_text("localhost")
+                   : NULL;
+    }
+    if (line != NULL && tls_context_matches(web->tls, line->host)) {
+        return mem_copy_text(line->host);
+    }
+    tls_context_names(web->tls, &names);
+    for (struct slice rest = buf_bytes(&names); rest.len > 0;) {
+        char *name = text_copy(parse_field(&rest, '\n'));
+
+        /* Prefer the first name that other machines can use. */
+        if (address_host_is_local(name)
+                ? all && found == NULL
+                : found == NULL || address_host_is_local(found)) {
+            mem_free(found);
+            found = name;
+        } else {
+            mem_free(name);
+        }
+    }
+    buf_deinit(&names);
+    return found;
+}
+
 static void set_console_url(struct web *web, const char *address)
 {
-    bool six = strchr(address, ':') != NULL;
+    const struct config *config = web->config;
+    const struct config_admin *admin = &config->admin;
+    bool https = admin->https_only || admin->needs_certificate ||
+                 (admin->unified && !admin->api_unrestricted &&
+                  config_clients_must_use_tls(config));
+    char *certified = https ? find_certified_host(web, address) : NULL;
+    const char *host = certified != NULL                     ? certified
+                       : config_is_wildcard_address(address) ? "localhost"
+                                                             : address;
 
     (void)snprintf(web->page, sizeof(web->page),
-                   six ? "%s://[%s]:%u/" : "%s://%s:%u/",
-                   web->config->admin.https_only ? "https" : "http",
-                   config_is_wildcard_address(address) ? "localhost" : address,
-                   http_port(web->main));
+                   strchr(host, ':') != NULL ? "%s://[%s]:%u/" : "%s://%s:%u/",
+                   https ? "https" : "http", host, http_port(web->main));
+    if (https && certified == NULL) {
+        log_single_field(
+            LOG_WARN, "config", "text",
+            "browsers will reject the web console's certificate, because it is "
+            "not valid for the address of the HTTP port; add that address to "
+            "the certificate, or set admin.serverAddress to a name in the "
+            "certificate and admin.requireCertificate=true");
+    }
+    mem_free(certified);
 }
 
 static void ignore_log(void *arg, enum corral_log_level level, const char *line)
@@ -343,6 +447,9 @@ struct web *web_start(struct event_base *base, const struct config *config,
     web->admin = admin_web_create(base, loop);
     web->connect = web_connect_create(base, clients);
     start_listeners(web, clients);
+    if (web->tls != NULL) {
+        watch_certificate_files(web, base);
+    }
     return web;
 }
 
@@ -379,6 +486,9 @@ void web_stop(struct web *web)
     }
     if (web->certificate_load != NULL) {
         finish_certificate_load(web);
+    }
+    if (web->file_check != NULL) {
+        event_free(web->file_check);
     }
     admin_web_stop(web->admin);
     if (web->gateway != NULL) {

@@ -1,5 +1,7 @@
 /* Creates TLS contexts, which hold the certificates and verification settings
  * of one endpoint. */
+#include <arpa/inet.h>
+#include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
@@ -338,6 +340,50 @@ int tls_context_days_left(const struct tls_context *context)
      * invalid. */
     (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(own));
     return days < 0 || seconds < 0 ? -1 : days;
+}
+
+static bool is_host_name(struct slice name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        if (!isalnum(name.ptr[i]) && name.ptr[i] != '-' && name.ptr[i] != '.') {
+            return false;
+        }
+    }
+    return name.len > 0;
+}
+
+static void append_name(const GENERAL_NAME *name, struct buf *names)
+{
+    char address[INET6_ADDRSTRLEN];
+    const ASN1_STRING *value;
+    struct slice bytes;
+
+    if (name->type != GEN_DNS && name->type != GEN_IPADD) {
+        return;
+    }
+    value = GENERAL_NAME_get0_value(name, NULL);
+    bytes = slice_make(ASN1_STRING_get0_data(value),
+                       (size_t)ASN1_STRING_length(value));
+    if (name->type == GEN_DNS && is_host_name(bytes)) {
+        buf_append(names, bytes);
+        buf_append_text(names, "\n");
+    } else if (name->type == GEN_IPADD && (bytes.len == 4 || bytes.len == 16)) {
+        buf_printf(names, "%s\n",
+                   inet_ntop(bytes.len == 4 ? AF_INET : AF_INET6, bytes.ptr,
+                             address, sizeof(address)));
+    }
+}
+
+void tls_context_names(const struct tls_context *context, struct buf *names)
+{
+    GENERAL_NAMES *all =
+        X509_get_ext_d2i(SSL_CTX_get0_certificate(context->ssl),
+                         NID_subject_alt_name, NULL, NULL);
+
+    for (int i = 0; i < sk_GENERAL_NAME_num(all); i++) {
+        append_name(sk_GENERAL_NAME_value(all, i), names);
+    }
+    GENERAL_NAMES_free(all);
 }
 
 bool tls_context_allows_client_auth(const struct tls_context *context)

@@ -470,6 +470,14 @@ bool tls_peer_matches(const struct tls_stream *stream, const char *host)
     return certificate_matches(SSL_get0_peer_certificate(stream->ssl), host);
 }
 
+bool tls_own_certificate_matches(const struct tls_stream *stream,
+                                 const char *host)
+{
+    /* OpenSSL treats a leading dot as a wildcard for subdomains. */
+    return *host != '.' &&
+           certificate_matches(SSL_get_certificate(stream->ssl), host);
+}
+
 bool tls_context_matches(const struct tls_context *context, const char *host)
 {
     return certificate_matches(SSL_CTX_get0_certificate(context->ssl), host);

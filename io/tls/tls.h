@@ -95,6 +95,9 @@ int tls_context_days_left(const struct tls_context *context);
 /* Returns true if the context's own certificate is valid for this host name or
  * address. */
 bool tls_context_matches(const struct tls_context *context, const char *host);
+/* Appends the DNS names and IP addresses in the context's own certificate, each
+ * followed by a newline. Omits names with wildcards or unusual characters. */
+void tls_context_names(const struct tls_context *context, struct buf *names);
 /* Returns true if the context's own certificate may authenticate outgoing
  * connections. */
 bool tls_context_allows_client_auth(const struct tls_context *context);
@@ -143,6 +146,10 @@ size_t tls_output_buffer_size(const struct tls_stream *stream);
 /* Returns true if the peer's certificate is valid for this host name or
  * address. The handshake must be complete. */
 bool tls_peer_matches(const struct tls_stream *stream, const char *host);
+
+/* Works like tls_peer_matches(), for this endpoint's certificate. */
+bool tls_own_certificate_matches(const struct tls_stream *stream,
+                                 const char *host);
 
 /* Determines the peer's ID from its certificate, following ZooKeeper's rules.
  * If exactly one subject alternative name of the given type matches the regular

@@ -96,10 +96,13 @@ static bool authenticate_credentials(const struct replica *r,
                                      const struct inspect_credentials *who)
 {
     struct zk_auth_request request = {.scheme = who->scheme, .auth = who->auth};
+    bool by_address = slice_equal(who->scheme, SLICE_LITERAL("ip"));
 
-    if (slice_equal(who->scheme, SLICE_LITERAL("ip"))) {
+    if (by_address) {
         auth_add_address(list, who->address);
-    } else if (slice_equal(who->scheme, SLICE_LITERAL("x509"))) {
+    }
+    /* As on a client port, a certificate applies alongside the address. */
+    if (by_address || slice_equal(who->scheme, SLICE_LITERAL("x509"))) {
         if (who->certificate.ptr != NULL) {
             auth_add_certificate(list, who->certificate, r->config.x509_super);
         }

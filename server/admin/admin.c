@@ -119,7 +119,7 @@ static void set_job_error(struct admin_job *job, int status, const char *why)
 
 /* Verifies that the request comes from an administrator. As in ZooKeeper, the
  * Authorization header is "digest USER:PASSWORD", "ip" or "x509". HTTP Basic
- * authentication is treated as digest. */
+ * authentication is treated as digest. A client certificate needs no header. */
 static void authorize_request(struct admin_job *job)
 {
     const struct admin_request *request = job->request;
@@ -127,20 +127,23 @@ static void authorize_request(struct admin_job *job)
         .address = slice_from_text(request->address),
         .migrates = (job->command->flags & ADMIN_MIGRATES) != 0 &&
                     job->view.config->sources_count > 0};
+    const char *header =
+        request->authorization == NULL && request->certificate != NULL
+            ? "x509"
+            : request->authorization;
     struct buf basic = {0};
     const char *space;
     int code;
 
-    if (request->authorization == NULL) {
+    if (header == NULL) {
         set_job_error(
             job, 401,
             "Auth info is missing for the command: send an administrator's "
             "credentials in the Authorization header");
         return;
     }
-    space = strchrnul(request->authorization, ' ');
-    credentials.scheme = slice_make(request->authorization,
-                                    (size_t)(space - request->authorization));
+    space = strchrnul(header, ' ');
+    credentials.scheme = slice_make(header, (size_t)(space - header));
     credentials.auth = slice_from_text(*space == ' ' ? space + 1 : space);
     if (request->certificate != NULL) {
         credentials.certificate = slice_from_text(request->certificate);

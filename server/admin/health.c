@@ -102,6 +102,9 @@ static void print_checks(struct admin_job *job, const char *page,
 {
     const char *excluded = job->request->exclude;
     const char *problem = NULL;
+    /* The reasons can contain the IDs and addresses of servers. */
+    bool withheld = job->view.config->admin.needs_certificate &&
+                    job->request->certificate == NULL;
 
     if (excluded != NULL && !exclude_check(excluded, checks, &count)) {
         buf_printf(out,
@@ -122,7 +125,10 @@ static void print_checks(struct admin_job *job, const char *page,
         bool passed = checks[i].problem[0] == '\0';
 
         buf_printf(out, passed ? "[+]%s ok%s\n" : "[-]%s failed: %s\n",
-                   checks[i].name, checks[i].problem);
+                   checks[i].name,
+                   withheld && !passed
+                       ? "reason withheld (use HTTPS with a client certificate)"
+                       : checks[i].problem);
     }
     buf_printf(out, "%s check %s\n", page,
                problem == NULL ? "passed" : "failed");

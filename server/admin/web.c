@@ -300,8 +300,10 @@ void admin_web_route(struct admin_web *web, struct http *http,
     web->main.web = web;
     web->main.http = http;
     http_route(http, commands, 0, on_command, &web->main);
-    http_route(http, "/livez", HTTP_ANY_NAME, on_page, &web->main);
-    http_route(http, "/readyz", HTTP_ANY_NAME, on_page, &web->main);
+    http_route(http, "/livez", HTTP_ANY_NAME | HTTP_PUBLIC, on_page,
+               &web->main);
+    http_route(http, "/readyz", HTTP_ANY_NAME | HTTP_PUBLIC, on_page,
+               &web->main);
     http_route(http, "/version", HTTP_ANY_NAME, on_page, &web->main);
     http_route(http, "/metrics", HTTP_ANY_NAME, on_page, &web->main);
 }

@@ -335,6 +335,18 @@ static void check_admin_settings(struct config_parser *parser)
         config_error(parser, config_key_line_number(parser, "admin.commandURL"),
                      "admin.commandURL must begin with /");
     }
+    /* The HTTP API accepts the certificates of clients only over HTTPS. */
+    if (config_clients_may_use_tls(parser->config) && !admin->https_only &&
+        config_key_line_number(parser, "admin.portUnification") == 0) {
+        admin->unified = true;
+        admin->uses_client_tls = true;
+    }
+    if (admin->needs_certificate && !admin->unified && !admin->https_only) {
+        config_error(parser,
+                     config_key_line_number(parser, "admin.requireCertificate"),
+                     "admin.requireCertificate requires HTTPS: set "
+                     "admin.portUnification=true");
+    }
     if (admin->metrics_class != NULL &&
         strcmp(admin->metrics_class, prometheus) == 0 &&
         config_key_line_number(parser, "metricsProvider.httpPort") == 0 &&

@@ -19,7 +19,10 @@ struct buf;
  * metrics. proto/config_keys.def describes the members. */
 struct config_admin {
     bool enabled, unified, https_only, client_auth;
-    bool api_unrestricted, commands_need_auth;
+    bool api_unrestricted, commands_need_auth, needs_certificate;
+    /* True if HTTPS uses the certificates of the client ports even if
+     * ssl.quorum.* is set. */
+    bool uses_client_tls;
     char *address, *names, *url;
     uint16_t port;
     bool port_given;

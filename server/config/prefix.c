@@ -47,6 +47,7 @@ static const struct rule {
     {"quorumSecretRequired", ON, NULL},
     {"sessionPasswords", "random", NULL},
     {"admin.unrestrictedApi", OFF, NULL},
+    {"admin.requireCertificate", ON, NULL},
     {"clientPort", "0", "secureClientPort"},
     TLS("clientAuth", "need"),
     TLS("hostnameVerification", ON),

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/hash.h"
@@ -355,6 +356,10 @@ static uint64_t hash_file_metadata(uint64_t stamp, const char *file)
         stamp = hash_number(stamp, (uint64_t)status.st_size);
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_sec);
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_nsec);
+        /* Retry after a chmod or chown has made the file readable. */
+        stamp = hash_number(stamp, status.st_mode);
+        stamp = hash_number(stamp, status.st_uid);
+        stamp = hash_number(stamp, status.st_gid);
     }
     return stamp;
 }
@@ -506,15 +511,43 @@ static void check_peer_certificate(const struct config *config,
     }
 }
 
+/* Returns true if a file in tlsDir is readable. Otherwise, writes the reason
+ * and the remedy to why. */
+static bool is_readable(const char *file, struct buf *why)
+{
+    int error = access(file, R_OK) == 0 ? 0 : errno;
+
+    if (error != 0) {
+        buf_printf(
+            why, "tlsDir: cannot read %s: %s (%s)", file, errno_text(error),
+            error == EACCES ? "make the user that runs corrald the owner of "
+                              "the directory and its files"
+                            : "the directory must contain ca.crt, tls.crt and "
+                              "tls.key, as created by corral cert server");
+    }
+    return error == 0;
+}
+
+static bool dir_is_readable(const struct config_tls *tls, bool accepts,
+                            struct buf *why)
+{
+    return (select_key_store(tls, accepts) != DIR_KEYS ||
+            (is_readable(tls->dir_keys.file, why) &&
+             is_readable(tls->dir_keys.key_file, why))) &&
+           (select_trust_store(tls, accepts) != DIR_TRUST ||
+            is_readable(tls->dir_trust.file, why));
+}
+
 /* Creates and discards a TLS context to check the configured files. Returns
  * false after reporting an error. */
 static bool check_tls_files(struct config_parser *parser,
                             const struct config_tls *tls, bool accepts)
 {
-    struct tls_context *context;
+    struct tls_context *context = NULL;
     struct buf why = {0};
 
-    if (config_tls_create_context(tls, accepts, &context, &why) == 0 &&
+    if (dir_is_readable(tls, accepts, &why) &&
+        config_tls_create_context(tls, accepts, &context, &why) == 0 &&
         tls->between_servers && select_key_store(tls, accepts) == DIR_KEYS) {
         check_peer_certificate(parser->config, context, &why);
     }

@@ -72,8 +72,8 @@ int config_tls_create_id_rule(const struct config_tls_ids *ids,
  * function. */
 int config_tls_create_context(const struct config_tls *tls, bool accepts,
                               struct tls_context **context, struct buf *why);
-/* Returns a hash of the files' inode numbers, sizes and modification times, for
- * detecting that a file has changed. */
+/* Returns a hash of the files' inode numbers, sizes, modification times and
+ * permissions, for detecting that a file has changed. */
 uint64_t config_tls_files_hash(const struct config_tls *tls);
 
 #endif

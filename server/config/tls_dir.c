@@ -19,6 +19,22 @@ static void set_default_stores(struct config_tls *tls, const char *dir)
     tls->dir_trust.file = text_printf("%s%sca.crt", dir, slash);
 }
 
+static void set_http_defaults(struct config_parser *parser)
+{
+    struct config_admin *admin = &parser->config->admin;
+
+    admin->uses_client_tls = true;
+    admin->unified |= !is_set(parser, "admin.portUnification");
+    admin->commands_need_auth |= !is_set(parser, "admin.commandsRequireAuth");
+    if (!is_set(parser, "admin.requireCertificate")) {
+        admin->needs_certificate = admin->unified || admin->https_only;
+    }
+    /* Expose the port to other machines only if it is protected. */
+    if (admin->address == NULL && admin->needs_certificate) {
+        admin->address = mem_copy_text("0.0.0.0");
+    }
+}
+
 void config_tls_dir_apply(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -32,6 +48,14 @@ void config_tls_dir_apply(struct config_parser *parser)
     config->peers_use_tls |= !is_set(parser, "sslQuorum");
     if (!is_set(parser, "administrators")) {
         config->administrators = mem_copy_text(ADMINISTRATOR);
+    }
+    set_http_defaults(parser);
+    if (config->sources_count > 0 && !is_set(parser, "sslQuorum")) {
+        config_warning(
+            parser, config_key_line_number(parser, "tlsDir"),
+            "tlsDir makes the server connect to the migrateFrom servers with "
+            "TLS; if ZooKeeper does not use sslQuorum, set sslQuorum=false and "
+            "portUnification=true until the migration is complete");
     }
 }
 
