@@ -169,7 +169,8 @@ static struct api_session *open_client(struct gateway *gateway,
     /* An in-process connection does not need TLS. */
     if (ensemble->connect != NULL) {
         options.tls = CORRAL_TLS_OFF;
-        options.tls_ca = options.tls_cert = options.tls_password = NULL;
+        options.tls_ca = options.tls_cert = options.tls_key = NULL;
+        options.tls_password = NULL;
     }
     if (corral_open(&options, &session->client) != CORRAL_OK) {
         http_error(request, 503, "SYSTEM_ERROR",
