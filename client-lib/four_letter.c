@@ -46,7 +46,7 @@ static const char *send_and_read_response(struct stream *stream,
     ssize_t result = blocking_send(stream, request, limit);
 
     if (result != 0) {
-        return result == ERR_IO ? "connection closed by the server"
+        return result == ERR_IO ? FOUR_LETTER_CLOSED
                                 : error_text(stream, result);
     }
     while ((result = blocking_recv(stream, bytes, sizeof(bytes), limit)) > 0) {
@@ -128,4 +128,13 @@ int four_letter_send_to_host(const struct host_name *name,
 {
     return four_letter_send_raw(name, secure, slice_from_text(word), timeout_ms,
                                 answer, why);
+}
+
+bool four_letter_was_cut_off(const char *why)
+{
+    return strstr(why, FOUR_LETTER_CLOSED) != NULL ||
+           strstr(why, errno_text(ECONNRESET)) != NULL ||
+           strstr(why, errno_text(EPIPE)) != NULL ||
+           strstr(why, "the other end broke off") != NULL ||
+           strstr(why, "the other end closed") != NULL;
 }

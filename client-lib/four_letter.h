@@ -6,6 +6,8 @@
 #include "base/buf.h"
 #include "client-lib/hosts.h"
 
+#define FOUR_LETTER_CLOSED "connection closed by the server"
+
 struct secure;
 
 struct four_letter_server {
@@ -36,5 +38,8 @@ int four_letter_send_raw(const struct host_name *name,
  * closes. */
 int four_letter_send_on_socket(int fd, const char *word, int timeout_ms,
                                struct buf *answer, const char **why);
+/* Returns true if the error message why means that the server
+ * accepted the connection and then closed it. */
+bool four_letter_was_cut_off(const char *why);
 
 #endif

@@ -155,10 +155,11 @@ static void read_secrets(struct operator_socket *operator_socket)
     /* A failure to write the file has already been logged. */
     (void)text_file_read_first_line(path, &operator_socket->credentials, &why);
     mem_free(path);
-    operator_socket->tls_password = config_store_password(&tls->key_store);
+    operator_socket->tls_password =
+        config_store_password(config_tls_key_store(tls, false));
     if (operator_socket->tls_password == NULL) {
         operator_socket->tls_password =
-            config_store_password(&tls->trust_store);
+            config_store_password(config_tls_trust_store(tls, false));
     }
 }
 
@@ -227,8 +228,9 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
         secure->number == 0 && config->client_port_unified ? plain : secure);
     char *loopback = text_printf("127.0.0.1:%u", first->number);
     char *network = text_printf("%" PRIu64, unix_socket_network_id());
-    char *ca = make_absolute(tls->trust_store.file);
-    char *cert = make_absolute(tls->key_store.file);
+    char *ca = make_absolute(config_tls_trust_store(tls, false)->file);
+    char *cert = make_absolute(config_tls_key_store(tls, false)->file);
+    char *key = make_absolute(config_tls_key_store(tls, false)->key_file);
     struct operator_info info = {
         /* The other servers are probably configured like this server, so their
          * plaintext ports are of no use if only the TLS port is exposed. */
@@ -239,6 +241,7 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
         .credentials = colon == NULL ? NULL : colon + 1,
         .tls_ca = ca,
         .tls_cert = cert,
+        .tls_key = key,
         .tls_password = operator_socket->tls_password,
         .tls_any_name = tls->check_server_name ? NULL : "true",
     };
@@ -250,6 +253,7 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
     mem_free(network);
     mem_free(ca);
     mem_free(cert);
+    mem_free(key);
 }
 
 /* ---- lifetime ---- */

@@ -148,6 +148,8 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         state->number = (uint64_t)parse_number_field(hlth, "server\t");
     }
     state->memory_low = parse_number_field(hlth, "memory_low\t") > 0;
+    state->connections_full =
+        parse_number_field(hlth, "connections_full\t") > 0;
     state->damaged = parse_number_field(hlth, "damaged\t");
     state->lost = parse_number_field(hlth, "lost\t");
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
@@ -398,6 +400,11 @@ static void diagnose_problem(struct server_state *state,
             state,
             refuses_writes ? "disk full: writes are rejected" : "disk full",
             "free up disk space; see docs/operate/server.md, \"Full disk\"");
+    } else if (state->connections_full) {
+        set_problem(
+            state, "connection limit reached: new clients are refused",
+            "find the client with the most connections ('corral sessions --by "
+            "address'), or raise maxCnxns or the file descriptor limit");
     } else if (state->lost > 0) {
         (void)snprintf(state->problem, sizeof(state->problem),
                        "the ensemble has lost committed writes; this server "

@@ -55,6 +55,9 @@ struct server_state {
      * reported. */
     int64_t disk_free_bytes, disk_low;
     bool memory_low; /* True if hlth reports that treeMemoryMax is reached. */
+    /* True if the client ports refuse new connections. Only the operator socket
+     * reports this condition. */
+    bool connections_full;
     /* reported only by the leader */
     int64_t voters, synced_followers, leader_uptime_ms;
     int64_t watches, ephemerals, data_bytes;

@@ -57,8 +57,8 @@ const char *fence_list_explain_error(int code)
     switch (code) {
         case CORRAL_NO_AUTH:
             return "only a superuser can list or change subtree ACLs "
-                   "(authenticate with the credentials in operator.auth in a "
-                   "server's dataDir)";
+                   "(use 'sudo corral --operator' on a server's machine, or "
+                   "the credentials in operator.auth in its dataDir)";
         case CORRAL_UNIMPLEMENTED:
             return "subtree ACLs exist, but this server does not enforce them "
                    "because it runs ZooKeeper, or Corral 0.2.0 or older (see "

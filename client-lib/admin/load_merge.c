@@ -459,7 +459,7 @@ static bool build_summary(const struct merge *merge, struct buf *out)
     if (!merge->has_clients) {
         buf_append_text(out,
                         " Only administrators can see per-client statistics: "
-                        "corral --auth-file DATADIR/operator.auth top");
+                        "run 'sudo corral top' on a server's machine.");
     }
     return false;
 }

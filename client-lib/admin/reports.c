@@ -110,8 +110,9 @@ static void init_server_report(struct report *report,
                    server->address);
     if (!server->state.answered) {
         report->code = CORRAL_CONNECTION_LOSS;
-        (void)snprintf(report->why, sizeof(report->why), "%s",
-                       server->state.problem);
+        (void)snprintf(report->why, sizeof(report->why), "%s%s%s",
+                       server->state.problem, server->cut_off ? "; " : "",
+                       server->cut_off ? server->state.advice : "");
     }
 }
 

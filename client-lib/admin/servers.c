@@ -39,6 +39,10 @@ static bool send_four_letter_command(const struct status_query *query,
                     query->access->operator_link, query->name, query->secure,
                     word, query->access->timeout_ms, answer, why) == 0;
 
+    if (came && answer->len == 0) {
+        *why = FOUR_LETTER_CLOSED;
+        came = false;
+    }
     buf_append(answer, slice_make("", 1));
     return came;
 }
@@ -48,19 +52,21 @@ static const char advice_for_stopped_server[] =
     "end of its log; if the host is permanently lost, use 'corral server "
     "replace'";
 
+#define ADVICE_FOR_CUT_OFF                                                     \
+    "look for the reason in the server's log, or run 'sudo corral status' on " \
+    "the server's machine"
+
 /* Returns the recommended action for a server that did not reply. why is the
  * connection error, and tls is true if the query used TLS. */
 static const char *advice_for_no_reply(const char *why, bool tls)
 {
-    /* A TLS port resets a plaintext connection without replying. */
-    if (!tls && strcmp(why, errno_text(ECONNRESET)) == 0) {
-        return "the port may accept only TLS; connect with --tls-dir or "
-               "--tls-ca (see "
-               "'corral help tls'), or look for the reason in the server's log";
-    }
-    if (strstr(why, "check that the port uses TLS") != NULL) {
-        return "if the port does not use TLS, omit --tls-dir and the other TLS "
-               "options; otherwise, look for the reason in the server's log";
+    if (four_letter_was_cut_off(why)) {
+        return tls ? "the server may be at its connection limit, or the port "
+                     "may not use TLS (omit --tls-dir and the other TLS "
+                     "options); " ADVICE_FOR_CUT_OFF
+                   : "the server may be at its connection limit, or the port "
+                     "may accept only TLS (connect with --tls-dir or --tls-ca; "
+                     "see 'corral help tls'); " ADVICE_FOR_CUT_OFF;
     }
     if (strncmp(why, "TLS: ", 5) != 0) {
         return advice_for_stopped_server;
@@ -118,6 +124,7 @@ static void *query_server_status(void *arg)
             server->state.problem, sizeof(server->state.problem), "%s%s",
             strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
         server->state.advice = advice_for_no_reply(why, query->secure != NULL);
+        server->cut_off = four_letter_was_cut_off(why);
         server->refused = strstr(why, errno_text(ECONNREFUSED)) != NULL;
     } else {
         bool more = send_four_letter_command(query, "mntr", &mntr, &ignored) &&

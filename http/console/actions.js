@@ -42,7 +42,7 @@ export function createNode(parent) {
 /** Shows the shell commands for backup and restore. The console does not run
  * them, because a restore closes all sessions, including the console's own. */
 export function explainBackup() {
-    const corral = "corral --auth-file /var/lib/corral/operator.auth";
+    const corral = "sudo corral";
 
     return showDialog("Backup and restore", [
         ["To create a consistent backup of all data, run this command on a server:",

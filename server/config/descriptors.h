@@ -10,7 +10,7 @@ struct config;
 
 /* The maximum number of connections on the operator socket. They do not count
  * toward any other limit. */
-#define OPERATOR_CONNS_MAX 32
+#define OPERATOR_CONNS_MAX 12
 
 struct descriptors {
     size_t clients; /* client connections, including those of the HTTP API */

@@ -212,6 +212,7 @@ def own_files(build: str, made: int) -> Tree:
         tree.link(path, target)
     for path in WRITABLE:
         tree.add(path, tarfile.DIRTYPE, 0o1777, USER)
+    tree.add('run/corral', tarfile.DIRTYPE, 0o755)  # for the operator socket
     with tempfile.TemporaryDirectory() as directory:
         for name in OURS:
             stripped = os.path.join(directory, name)

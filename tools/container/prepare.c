@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "proto/operator_socket.h"
 #include "server/config/config.h"
 #include "tools/container/layout.h"
 #include "tools/container/settings.h"
@@ -485,6 +486,16 @@ static void set_up_directory(const char *dir, const char *replaced,
     }
 }
 
+/* Hands the image's directory for the operator socket to the server's user, so
+ * that commands that run as root in the container find the socket. Otherwise,
+ * the server uses a directory in /tmp. */
+static void set_up_socket_directory(struct user user)
+{
+    if (is_owned_by(OPERATOR_SOCKET_SYSTEM_DIR, (struct user){0, 0})) {
+        chown_recursively(OPERATOR_SOCKET_SYSTEM_DIR, user);
+    }
+}
+
 /* Creates the directories and files. *config is the path of a mounted zoo.cfg,
  * or NULL to generate one. Returns false after printing the reason. */
 static bool set_up_files_and_user(struct settings *settings, bool serves,
@@ -517,6 +528,7 @@ static bool set_up_files_and_user(struct settings *settings, bool serves,
         restore_effective_user();
     }
     if (done && serves) {
+        set_up_socket_directory(user);
         drop_privileges(user);
     }
     mem_free(named_data);

@@ -299,12 +299,12 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
                                 "cannot connect to %.300s%s", cli->hosts, why);
             break;
         case FAILURE_TRANSIENT:
-            *status =
-                cli_error(cli, CLI_UNREACHABLE,
-                          "cannot connect to %.300s within %d ms%s%s; run "
-                          "'corral status' to check the servers",
-                          cli->hosts, cli->timeout_ms, why,
-                          cli_tls_mismatch_hint(cli, why));
+            *status = cli_error(
+                cli, CLI_UNREACHABLE,
+                "cannot connect to %.300s within %d ms%s%s; run "
+                "'corral status' to check the servers",
+                cli->hosts, cli->timeout_ms, why,
+                cli->operator_link != NULL ? "" : cli_cut_off_hint(cli, why));
     }
     return NULL;
 }
@@ -464,7 +464,7 @@ int cli_fail_needs_admin_with(struct cli *cli, const char *what,
                 cli, CLI_NO_AUTH,
                 "%s: not authorized: you are an administrator, but "
                 "this also requires %s. To act as the superuser, use "
-                "--auth-file DATADIR/operator.auth on a server's machine",
+                "'sudo corral --operator' on a server's machine",
                 what, requirement);
         default:
             return cli_error(cli, CLI_NO_AUTH,

@@ -16,6 +16,7 @@
 #include "base/text_file.h"
 #include "base/utf8.h"
 #include "client-lib/admin/servers.h"
+#include "client-lib/four_letter.h"
 #include "proto/path.h"
 #include "tools/corral/text.h"
 
@@ -377,8 +378,8 @@ static int report_missing_privilege(const struct cli *cli, const char *what,
     status = cli_error(
         cli, CLI_NO_AUTH,
         "%s: not authorized: only %s can do this. On a server's machine, use "
-        "--auth-file DATADIR/operator.auth (usually "
-        "/var/lib/corral/operator.auth). On other machines, authenticate as "
+        "'sudo corral --operator' without --servers. On other machines, "
+        "authenticate as "
         "%s%s",
         what, whom, others, buf_text(&hints));
     buf_deinit(&hints);
@@ -392,18 +393,16 @@ int cli_fail_needs_admin(const struct cli *cli, const char *what)
         "the superuser or a user listed under 'administrators' in zoo.cfg");
 }
 
-const char *cli_tls_mismatch_hint(const struct cli *cli, const char *why)
+const char *cli_cut_off_hint(const struct cli *cli, const char *why)
 {
-    /* A TLS port resets a plaintext connection without replying. */
-    if (cli->access.options.tls == CORRAL_TLS_OFF) {
-        return strstr(why, errno_text(ECONNRESET)) != NULL
-                   ? "; if the port requires TLS, use --tls-dir DIR"
-                   : "";
+    if (!four_letter_was_cut_off(why)) {
+        return "";
     }
-    return strstr(why, "check that the port uses TLS") != NULL
-               ? "; for a plaintext port, omit --tls-dir and the other TLS "
-                 "options"
-               : "";
+    return cli_client_options(cli).tls == CORRAL_TLS_OFF
+               ? "; the server may be at its connection limit; if the port "
+                 "requires TLS, use --tls-dir DIR"
+               : "; the server may be at its connection limit; for a plaintext "
+                 "port, omit --tls-dir and the other TLS options";
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)

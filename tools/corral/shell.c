@@ -98,6 +98,9 @@ static char *format_prompt(EditLine *edit)
     if (client != NULL) {
         corral_server(client, server, sizeof(server));
     }
+    if (server[0] != '\0' && shell->cli->operator_link != NULL) {
+        (void)snprintf(server, sizeof(server), "operator");
+    }
     (void)snprintf(shell->prompt, sizeof(shell->prompt), "corral %s> ",
                    client == NULL      ? "(no session)"
                    : server[0] == '\0' ? corral_state_text(corral_state(client))

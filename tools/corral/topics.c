@@ -41,6 +41,46 @@ static const char options_text[] =
     "supplies data within two seconds, the command fails without writing "
     "anything.\n";
 
+static const char operator_text[] =
+    "Each server listens on a Unix socket, the operator socket, which only "
+    "root and the user that runs the server can open. A client of the socket "
+    "is a superuser and needs no credentials, even if the server requires TLS "
+    "or SASL or has reached its connection limit:\n"
+    "\n"
+    "    sudo corral status\n"
+    "    sudo corral backup corral.backup\n"
+    "    sudo corral --operator get /private\n"
+    "\n"
+    "The following administrative commands use the socket automatically, "
+    "unless you specify servers, credentials or TLS settings in an option, the "
+    "environment or the configuration file:\n"
+    "\n"
+    "    status  top  usage  sessions  session  word  quota  fence\n"
+    "    server  leader  reconfig  upgrade  backup  restore\n"
+    "\n"
+    "They use the socket of the server at " CLI_DEFAULT_HOSTS
+    ". If nothing listens at that address, they use the only socket in "
+    "/run/corral. If they cannot open such a socket, they connect over TCP "
+    "like other commands.\n"
+    "\n"
+    "If CORRAL_SOCKET is set, administrative commands use that socket or fail. "
+    "They do so even if the environment or the configuration file contains "
+    "credentials, but not if you specify servers, or credentials in an "
+    "option.\n"
+    "\n"
+    "All other commands are subject to ACLs, even if root runs them. To run "
+    "such a command or the whole shell as the operator, add --operator or "
+    "--socket PATH. These options override CORRAL_SERVERS, and cannot be "
+    "combined with --servers, with a chroot, or with the commands guard, "
+    "proxy, web and migrate. With --timeout or --wait, corral waits for the "
+    "socket to appear.\n"
+    "\n"
+    "A command that contacts every server authenticates to the other servers "
+    "with the local server's operator credentials. If the servers require TLS, "
+    "corral presents the local server's certificate. If that certificate is "
+    "not suitable for clients, add --operator and specify another certificate "
+    "(see 'corral help tls').\n";
+
 static const char configuration_text[] =
     "To avoid repeating connection options, put them in the file "
     "~/.config/corral/config:\n"
@@ -212,6 +252,7 @@ const struct cli_topic cli_topics[] = {
      CLI_OPTION_ACCESS - 1, false},
     {"configuration", "The per-user configuration file",
      .text = configuration_text},
+    {"operator", "The operator socket", .text = operator_text},
     {"tls", "Encrypted connections", tls_text, CLI_OPTION_ACCESS + ACCESS_TLS,
      CLI_OPTION_ACCESS + ACCESS_TLS_INSECURE, false},
     {"sasl", "SASL and Kerberos authentication", sasl_text,

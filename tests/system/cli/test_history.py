@@ -312,11 +312,11 @@ def test_long_revert_preview_ends_with_a_summary_of_skipped_znodes() -> None:
         equal((code, out.decode().splitlines()[-2:]), (2, [
             '1 skipped: ephemeral znodes cannot be restored',
             '1 skipped: no permission to read the znode']))
-        assert b'operator.auth' in err and b'nothing was changed' in err, err
+        assert b'--operator' in err and b'nothing was changed' in err, err
         zk.create('/q')
         zk.create('/q/hidden', acl=[BOB_ALL])
         zk.delete('/q', recursive=True)
-        assert 'operator.auth' in said(cli, 'revert', '--deleted', '/q',
+        assert '--operator' in said(cli, 'revert', '--deleted', '/q',
                                        '--dry-run', status=0)
         assert 'without the chroot' in said(
             Cli(server.hosts + '/p/app'), *operator, 'revert', '--deleted',
@@ -652,7 +652,7 @@ def test_query_outside_the_history_reports_the_available_range() -> None:
         zxid = hex(created['stat']['czxid'])
         cli(*operator, 'restore', '--yes', backup)
         assert 'is missing changes up to this zxid' in cli('log')
-        assert 'operator.auth' in said(cli, 'get', '/a', '--at', zxid,
+        assert '--operator' in said(cli, 'get', '/a', '--at', zxid,
                                        status=6)
         assert 'add --at' in said(cli, *operator, 'revert', '--deleted', '/a',
                                   status=UNKNOWN)

@@ -141,7 +141,7 @@ def test_whoami_warns_only_about_unverified_passwords() -> None:
 def test_only_administrators_can_list_or_close_sessions() -> None:
     status, out, error = Cli(ENSEMBLE.hosts).result('sessions')
     equal((status, out.count(b'\n')), (6, 0))
-    assert b'operator.auth' in error, error
+    assert b'--operator' in error, error
     # These credentials could predate a restart, or come from an old release.
     status, _, error = Cli(
         ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old').result('sessions')

@@ -198,7 +198,7 @@ def test_corrupt_backups_and_unauthorized_clients_are_rejected() -> None:
     CLI('restore', name, status=2)  # --yes is missing.
     for words in (['backup', wrong], ['restore', '--yes', name]):
         status, _, error = Cli(ENSEMBLE.hosts).result(*words)
-        equal((status, b'operator.auth' in error), (6, True))
+        equal((status, b'--operator' in error), (6, True))
     found_tree = tree(ENSEMBLE.hosts)
     found_tree.pop('/')
     wanted.pop('/')

@@ -53,7 +53,7 @@ def test_the_root_shows_health_and_children() -> None:
 def test_the_root_page_explains_how_to_restore_a_backup() -> None:
     page.go('/')
     page.choose('Backup and restore')
-    page.see('operator.auth restore FILE', 'dialog')
+    page.see('sudo corral restore FILE', 'dialog')
     page.click('dialog button', 'Close')
 
 

@@ -134,7 +134,7 @@ def test_each_error_names_its_cause() -> None:
             says(root, status, pattern, 'fence', *words.split())
         for words in ('list', 'set /shop read', 'remove /shpo'):
             for cli in (people.anybody, people.shop):
-                says(cli, 6, 'only the superuser.*operator.auth',
+                says(cli, 6, 'only the superuser.*--operator',
                      'fence', *words.split())
         says(Cli(people.hosts, CORRAL_AUTH='digest:super:old'), 6,
              "superuser password is wrong", 'fence', 'list')
@@ -327,7 +327,7 @@ def test_only_administrators_change_quotas_under_a_subtree_acl() -> None:
         for words in ('set /shop -N 99', 'set /shop/cart -N 1',
                       'delete /shop'):
             for cli in (people.shop, people.stranger):
-                says(cli, 6, 'only administrators.*operator.auth',
+                says(cli, 6, 'only administrators.*--operator',
                      'quota', *words.split())
         answer = web('DELETE', '/v1/quota/shop', **basic(SHOP))
         assert 'an administrator' in answer.json['message'], answer

@@ -317,16 +317,16 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
             cli_println(cli, CLI_BLUE, server);
         }
         if (failure != NULL) {
-            status =
-                cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s%s", word, server,
-                          failure, cli_tls_mismatch_hint(cli, failure));
+            status = cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s%s", word,
+                               server, failure, cli_cut_off_hint(cli, failure));
         } else if (answer.len == 0) {
             /* Servers close the connection without a reply if the command is
              * unknown. */
             status = cli_error(cli, CLI_FAILED,
                                "%s: %s: connection closed without a reply (the "
-                               "command may be unknown)",
-                               word, server);
+                               "command may be unknown)%s",
+                               word, server,
+                               cli_cut_off_hint(cli, FOUR_LETTER_CLOSED));
         } else {
             print_4lw_reply(cli, server, word, buf_bytes(&answer));
             failure = find_rejection_reason(buf_bytes(&answer));

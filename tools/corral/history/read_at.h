@@ -13,8 +13,7 @@
 
 /* Hint appended to error messages that explains how to authenticate as the
  * superuser. */
-#define CLI_AS_OPERATOR \
-    "on a server host, use --auth-file DATADIR/operator.auth"
+#define CLI_AS_OPERATOR "on a server host, use 'sudo corral --operator'"
 
 /* Parses the option id as a point in time, which defaults to the present.
  * Returns CLI_OK, or CLI_USAGE after reporting an error. */

@@ -77,7 +77,7 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     *why = "cannot retrieve client addresses from any server";
     if (code == CORRAL_NO_AUTH) {
         *why = "only administrators can see client addresses; on a server "
-               "host, use --auth-file /var/lib/corral/operator.auth";
+               "host, use 'sudo corral --operator'";
     } else if (code == CORRAL_UNIMPLEMENTED) {
         *why = "these servers do not report client addresses";
     }

@@ -1,0 +1,394 @@
+#!/usr/bin/python3
+"""Tests the operator socket with corrald and corral.
+
+The script runs in private mount and network namespaces, so that it can use
+port 2181, /run/corral and /tmp/corral-0 without disturbing the machine."""
+
+import contextlib
+import json
+import os
+import re
+import resource
+import shutil
+import socket
+import stat
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from harness import SOURCE, named_tests, zkwire
+from harness.certificates import Authority, jaas_file
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble
+from harness.programs import BUILD, CORRAL
+
+INSIDE = 'OPERATOR_SOCKET_NAMESPACE'
+USER_DIR, SYSTEM_DIR = '/tmp/corral-0', '/run/corral'
+DEFAULT = USER_DIR + '/2181.sock'
+NOBODY = 65534
+OPERATOR_CONNS_MAX = 12
+CLI = Cli('')
+
+
+def script_fixture():
+    if INSIDE not in os.environ:
+        for flags in ('-mn', '-mnr'):
+            if subprocess.run(['unshare', flags, 'true'],
+                              stderr=subprocess.DEVNULL).returncode == 0:
+                os.environ[INSIDE] = flags
+                os.execvp('unshare',
+                          ['unshare', flags, sys.executable] + sys.argv)
+        raise named_tests.Skip('mount and network namespaces are unavailable')
+    # The source and the build may be below /tmp.
+    kept = [(path, os.open(path, os.O_RDONLY)) for path in (SOURCE, BUILD)]
+    subprocess.run('ip link set lo up && mount -t tmpfs tmpfs /tmp && '
+                   'mount -t tmpfs -o mode=755 tmpfs /run', shell=True,
+                   check=True)
+    for path, fd in kept:
+        os.makedirs(path, exist_ok=True)
+        subprocess.run(['mount', '--no-canonicalize', '--rbind',
+                        '/proc/self/fd/%d' % fd, path], pass_fds=[fd],
+                       check=True)
+    tempfile.tempdir = '/tmp'
+    yield
+
+
+def case_fixture():
+    yield
+    for directory in (USER_DIR, SYSTEM_DIR):
+        shutil.rmtree(directory, ignore_errors=True)
+
+
+def says(status, pattern, *words, stdin=b'', **env):
+    """Runs corral, and checks its exit status and its output."""
+    code, out, err = CLI.result(*words, stdin=stdin, env=env)
+    text = (out + err).decode()
+    assert code == status and re.search(pattern, text, re.S), \
+        (words, code, text)
+    return text
+
+
+def default_server(config='', **options):
+    return CorralServer('clientPort=2181\n' + config, **options)
+
+
+def socket_of(server):
+    return re.findall(r'event=operator_socket path=(\S+)',
+                      server.log_text())[-1]
+
+
+def connect_raw(path):
+    conn = socket.socket(socket.AF_UNIX)
+    conn.settimeout(20)
+    conn.connect(path)
+    return conn
+
+
+def test_only_administrative_commands_use_the_socket():
+    with default_server('audit.enable=true\n') as server:
+        equal(stat.S_IMODE(os.stat(DEFAULT).st_mode), 0o600)
+        equal(stat.S_IMODE(os.stat(USER_DIR).st_mode), 0o700)
+        CLI('create', '/secret', 'old')
+        CLI('setacl', '/secret', 'digest:bob:secret:cdrwa')
+        says(6, 'permission denied', 'set', '/secret', 'new')
+        says(6, 'permission denied', 'set', '/secret', 'new',
+             CORRAL_SOCKET=DEFAULT)
+        CLI('--operator', 'set', '/secret', 'new')
+        server.wait_log('ip=operator-socket\toperation=setData')
+        equal(CLI('get', '/secret', '--socket', DEFAULT).strip(), 'new')
+        equal(CLI('whoami').split(), ['ip:127.0.0.1'])
+        equal(CLI('--operator', 'whoami').split(),
+              ['ip:operator-socket', 'super:', 'digest:super'])
+
+        backup = server.directory + '/backup'
+        CLI('backup', backup)
+        CLI('restore', '--yes', backup)
+        CLI('fence', 'set', '/secret', 'world:anyone:r')
+        says(0, 'connections watching', 'word', 'wchs')
+        says(1, 'whitelist', '-s', server.hosts, 'word', 'wchs')
+        watcher = Follower(CLI, '--operator', 'watch', '/secret')
+        wait_for(lambda: 'operator-socket' in CLI('sessions'), 'the session')
+        watcher.end()
+
+        # Servers or credentials keep the behavior of earlier releases.
+        says(6, 'sudo corral --operator', '-s', server.hosts, 'sessions')
+        says(6, 'only admin', 'sessions', CORRAL_SERVERS=server.hosts)
+        says(6, 'only admin', '--auth', 'digest:bob:x', 'sessions')
+        says(6, 'only admin', 'sessions', CORRAL_AUTH='digest:bob:x')
+        CLI('--auth-file', server.operator_file, 'sessions')
+        says(0, 'sessions', 'sessions', CORRAL_AUTH='digest:bob:x',
+             CORRAL_SOCKET=DEFAULT)
+        equal(server.stop(), 0)
+        equal(os.listdir(USER_DIR), [])
+
+
+def test_the_shell_keeps_its_session_and_its_role():
+    with default_server():
+        says(6, r'/mine.*EPHEMERALS.*ip:127.0.0.1.*here.*permission denied',
+             stdin=b'create -e /mine here\nsessions\nwhoami\nget /mine\n'
+             b'setacl /mine digest:bob:secret:cdrwa\nget /mine\n')
+        says(2, 'single line', stdin=b'whoami --operator\n')
+        says(0, 'super:', '--operator', stdin=b'sessions\nwhoami\n')
+        says(2, 'cannot switch', '--operator',
+             stdin=b'sessions -s 127.0.0.1:2182\n')
+
+
+def test_the_role_does_not_follow_the_session_to_tcp():
+    with default_server() as server, connect_raw(DEFAULT) as local, \
+            zkwire.Conn(server.address) as conn:
+        CLI('create', '/secret', '')
+        CLI('setacl', '/secret', 'digest:bob:secret:cdrwa')
+        tcp, conn.sock = conn.sock, local
+        conn.handshake()
+        conn.must('getData', path='/secret')
+        session, conn.sock = conn.session, tcp
+        conn.handshake(session=session, password=conn.password)
+        equal(conn.session, session)
+        equal(conn.ask('getData', path='/secret').err, -102)
+        for word in ('conf operator\n', 'conf'):
+            assert 'credentials' not in server.word(word)
+
+
+def test_requests_for_the_socket_fail_clearly():
+    says(7, 'cannot find an operator socket', '--operator', 'ls', '/')
+    says(7, 'no server is listening.*/tmp/none', '--socket', '/tmp/none',
+         'status')
+    says(7, 'no server is listening.*/tmp/none', 'status',
+         CORRAL_SOCKET='/tmp/none')
+    says(2, '107 bytes', '--socket', '/tmp/' + 'x' * 200, 'status')
+    says(2, 'empty', '--socket', '', 'status')
+    says(2, 'cannot be combined', '--operator', '-s', '127.0.0.1', 'status')
+    says(2, 'chroot', '--operator', 'ls', '/', CORRAL_SERVERS='127.0.0.1/a')
+    says(2, 'cannot use the operator', '--operator', 'guard', '--', 'true')
+    with CorralServer() as first:
+        says(0, first.hosts, '--operator', 'status')
+        says(7, '127.0.0.1:2181', 'status')
+        with CorralServer() as second:
+            says(2, 'several servers', '--operator', 'status')
+            says(0, second.hosts, '--socket', socket_of(second), 'status')
+
+
+def test_the_socket_of_another_server_is_not_selected():
+    with default_server('clientPortAddress=127.0.0.2\n'), \
+            default_server() as wanted:
+        assert 'another process is using' in wanted.log_text()
+        says(6, 'only admin', 'sessions')
+    # This server has port 2181 in another network namespace.
+    with default_server('clientPortAddress=0.0.0.0\n', start=False) as other:
+        command = other.command()
+        other.command = lambda: ['unshare', '-n'] + command
+        other.start()
+        equal(socket_of(other), DEFAULT)
+        says(7, 'no server replied', 'status')
+
+
+def test_the_system_service_is_found_on_any_port():
+    os.mkdir(SYSTEM_DIR, 0o755)
+    with CorralServer() as service:
+        equal(socket_of(service), '%s/%d.sock' % (SYSTEM_DIR, service.port))
+        says(0, service.hosts, 'status')
+        with default_server('operatorSocket=none\n'):
+            says(0, '127.0.0.1:2181', 'status')
+            says(6, 'only admin', 'sessions')
+
+
+def test_other_users_have_no_access():
+    if os.environ[INSIDE] != '-mn':
+        raise named_tests.Skip('switching users requires root')
+    os.mkdir(SYSTEM_DIR, 0o755)
+    program = shutil.copy(CORRAL, '/tmp/corral')
+    with default_server(preexec=lambda: os.umask(0)):
+        for words, text in ((['--operator', 'ls', '/'], 'use sudo'),
+                            (['sessions'], 'only administrators')):
+            done = subprocess.run([program] + words, user=NOBODY, env={},
+                                  cwd='/', capture_output=True, text=True)
+            assert done.returncode == 6 and text in done.stderr, done
+        # The directory's owner is not the user of the server.
+        os.chown(SYSTEM_DIR, NOBODY, NOBODY)
+        says(6, 'does not belong', '--operator', 'ls', '/')
+
+
+def test_an_unsafe_default_directory_is_not_used():
+    with tempfile.TemporaryDirectory() as elsewhere:
+        os.symlink(elsewhere, USER_DIR)
+        with default_server() as server:
+            assert 'operator_socket_skipped' in server.log_text()
+            equal(os.listdir(elsewhere), [])
+        os.unlink(USER_DIR)
+    with default_server():
+        os.chmod(USER_DIR, 0o777)
+        says(6, 'only admin', 'sessions')
+
+
+def test_socket_files_are_replaced_only_if_stale():
+    def fails(path, reason):
+        with CorralServer({'operatorSocket': path}, start=False) as server:
+            equal(server.start(wait=False).wait_exit(), 1)
+            assert reason in server.log_text(), server.log_text()
+
+    with CorralServer('operatorSocket=/tmp/own.sock') as server:
+        fails('/tmp/own.sock', 'another process is using')
+        server.kill()
+        server.start()
+        CLI('--socket', '/tmp/own.sock', 'sessions')
+    Path('/tmp/file').write_text('kept')
+    fails('/tmp/file', 'is not a socket')
+    equal(Path('/tmp/file').read_text(), 'kept')
+    fails('/tmp/missing/own.sock', 'No such file')
+    fails('/tmp/' + 'x' * 200, '107 bytes')
+
+    with CorralServer() as killed, CorralServer() as stopped:
+        killed.kill()
+        stopped.pause()
+        for server in (killed, stopped):
+            os.utime(socket_of(server), (0, 0))
+        with CorralServer():
+            assert not os.path.exists(socket_of(killed))
+            assert os.path.exists(socket_of(stopped))
+
+
+def test_the_socket_works_at_the_connection_limit():
+    def limit_descriptors():
+        resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))
+
+    with default_server('maxClientCnxns=0\n', preexec=limit_descriptors) \
+            as server, contextlib.ExitStack() as leaked:
+        with contextlib.suppress(OSError, AssertionError, zkwire.Malformed):
+            for _ in range(128):
+                conn = leaked.enter_context(zkwire.Conn(server.address))
+                if not conn.handshake():
+                    break
+        server.wait_log('too many connections')
+        causes = 'connection limit.*TLS.*--tls-dir'
+        tcp = '-s', server.hosts, '-t', '700ms'
+        for words in (['status'], ['sessions'], ['ls', '/']):
+            says(7, causes, *tcp, *words)
+        assert re.search(causes.encode(), CLI.result(*tcp, 'word', 'srvr')[2])
+        says(7, 'connection limit', *tcp, '--tls', 'status')
+        says(1, 'connection limit reached', 'status')
+        says(0, '127.0.0.1', 'sessions', '--by', 'address')
+        CLI('--operator', 'create', '/works', '')
+
+    with default_server() as server, contextlib.ExitStack() as operators:
+        for _ in range(OPERATOR_CONNS_MAX):
+            operators.enter_context(connect_raw(DEFAULT))
+        says(7, 'too many operator connections', '--operator', 'status')
+        CLI('ls', '/')
+
+
+class Machines(Ensemble):
+    """Each server has a loopback address and the usual ports. Only the first
+    server has the default socket, as if the test ran on its machine."""
+
+    def __init__(self, security):
+        super().__init__(config='tickTime=200\n4lw.commands.whitelist=srvr\n',
+                         network=self)
+        for member in self.servers:
+            member.config += security(self, member)
+            if member.id > 1:
+                member.config += 'operatorSocket=%s/socket\n' % \
+                    member.directory
+
+    def host(self, index):
+        return '127.0.0.%d' % (index + 1)
+
+    def prefix(self, index):
+        return []
+
+
+def tls_dir(ensemble, member):
+    certs = ensemble.directory + '/certs'
+    if member.id == 1:
+        CLI('cert', 'init', '--dir', certs)
+    CLI('cert', 'server', member.host, '--dir', certs)
+    return 'tlsDir=../certs/servers/%s\n' % member.host
+
+
+def ssl_keys(ensemble, member):
+    if member.id == 1:
+        ensemble.authority = Authority(ensemble.directory)
+    return ('secureClientPort=2281\nsecureClientPortAddress=%s\n'
+            'ssl.keyStore.location=%s\nssl.trustStore.location=%s\n' % (
+                member.host,
+                ensemble.authority.issue(str(member.id),
+                                         san='IP:' + member.host),
+                ensemble.authority.file))
+
+
+def required_sasl(ensemble, member):
+    return ('sessionRequireClientSASLAuth=true\nleaderServes=no\n'
+            'java.security.auth.login.config=%s\n' % jaas_file())
+
+
+class TlsPortOnly(Machines):
+    def config_text(self, member):
+        return re.sub('(?m)^clientPort.*\n', '', super().config_text(member))
+
+
+def administer(ensemble, *how):
+    """Checks the commands that contact every server, with and without a quorum,
+    from the machine of server 1."""
+    def roles():
+        status = json.loads(CLI.result(*how, '--json', 'status')[1])
+        return {row['number']: row['role'] for row in status['servers']}
+
+    def lead(number):
+        CLI(*how, 'leader', 'move', str(number))
+        wait_for(lambda: roles()[number] == 'leader', 'the new leader')
+        CLI(*how, 'status', '--wait', '30s')
+
+    for member in ensemble.servers:
+        member.start()
+    says(0, r'Healthy.*3 of 3 voters', *how, 'status', '--wait', '30s')
+    lead(1)
+    if 'leaderServes' not in ensemble.servers[0].config:
+        lead(2)
+        backup = ensemble.directory + '/backup'
+        CLI(*how, 'backup', backup)
+        CLI(*how, 'restore', '--yes', backup)
+        CLI(*how, 'status', '--wait', '30s')
+    for words in (['sessions'], ['top', '--once'], ['usage'],
+                  ['upgrade', 'finish']):
+        CLI(*how, *words)
+    says(1, 'server 2 is running at', *how, 'server', 'add',
+         '4=127.0.0.2:2888:3888;%d' % (2281 if how else 2181))
+    for member in ensemble.servers[1:]:
+        member.kill()
+    wait_for(lambda: roles() == {1: None, 2: None, 3: None}, 'no quorum')
+    says(7, 'requires 2 of the 3 voters', *how, 'status')
+
+
+def test_an_ensemble_with_tls_dir():
+    with Machines(tls_dir) as ensemble:
+        administer(ensemble)
+
+
+def test_an_ensemble_with_only_a_secure_client_port():
+    with TlsPortOnly(ssl_keys) as ensemble:
+        administer(ensemble, '--operator')
+
+
+def test_an_ensemble_with_required_sasl():
+    with Machines(required_sasl) as ensemble:
+        administer(ensemble)
+
+
+def test_a_server_removes_itself():
+    with Machines(tls_dir) as ensemble:
+        for member in ensemble.servers:
+            member.start()
+        second = '--socket', ensemble.servers[1].directory + '/socket'
+        CLI('status', '--wait', '30s')
+        CLI('leader', 'move', '2')
+        says(0, 'is now an observer', 'server', 'demote', '1')
+        says(0, 'is now a voter', 'server', 'promote', '1')
+        says(0, 'server 1 (was removed|is no longer)', 'server', 'remove', '1')
+        says(0, 'server 2 (was removed|is no longer)', *second, 'server',
+             'remove', '2')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
