@@ -38,6 +38,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .certificate_days = days,
         .quorum_certificate_expired =
             net_peer_certificate_has_expired(loop->peers),
+        .quorum_secret_shared = net_peer_secret_is_shared(loop->peers),
     };
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_get_memory_usage(loop->clients, &view->client_memory);

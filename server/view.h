@@ -70,6 +70,7 @@ struct loop_view {
      * unreachable. */
     int64_t voters_missing_ms;
     struct wait_reason wait_reason; /* why the server is not serving */
+    bool quorum_secret_shared;      /* see net_peer_secret_is_shared() */
     bool uses_tls;
     /* With TLS, the days until the first certificate expires, or -1 if one has
      * expired. */

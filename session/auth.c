@@ -175,6 +175,12 @@ bool auth_is_operator(const struct auth_policy *policy, struct slice id)
     return matches_superuser_id(id, policy->operator_digest);
 }
 
+bool auth_is_super_digest(const struct auth_policy *policy, struct slice id)
+{
+    return policy->digest_enabled &&
+           matches_superuser_id(id, policy->super_digest);
+}
+
 static enum zk_code handle_digest_auth(struct auth_list *list,
                                        struct slice credentials,
                                        const struct auth_policy *policy)
@@ -187,9 +193,7 @@ static enum zk_code handle_digest_auth(struct auth_list *list,
         return ZK_AUTH_FAILED;
     }
     id = slice_make(text, write_digest_id(credentials, text));
-    super = (policy->digest_enabled &&
-             matches_superuser_id(id, policy->super_digest)) ||
-            auth_is_operator(policy, id);
+    super = auth_is_super_digest(policy, id) || auth_is_operator(policy, id);
     if (!super && !policy->digest_enabled) {
         return ZK_AUTH_FAILED;
     }

@@ -67,6 +67,8 @@ void auth_add_operator(struct auth_list *list,
 
 /* Returns true if the digest ID belongs to an operator. */
 bool auth_is_operator(const struct auth_policy *policy, struct slice id);
+/* Returns true if the digest ID is the superDigest, and digests are enabled. */
+bool auth_is_super_digest(const struct auth_policy *policy, struct slice id);
 
 /* Returns true if the comma-separated list contains the name. Whitespace around
  * list items is ignored. */

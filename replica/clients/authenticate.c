@@ -12,9 +12,18 @@
  * many, but kazoo retries forever if the server returns no token. */
 #define TOKENS_MAX 8
 
+/* Returns true if this digest ID needs none of the required schemes. The
+ * operator password is always accepted, so that an operator can repair a broken
+ * SASL configuration. */
+static bool is_exempt_digest(const struct replica *r, struct slice id)
+{
+    return auth_is_operator(&r->policy, id) ||
+           (r->config.super_digest_exempt &&
+            auth_is_super_digest(&r->policy, id));
+}
+
 /* Returns true if the client has authenticated with one of the required
- * schemes, or if none is required. The operator password is always accepted, so
- * that an operator can repair a broken SASL configuration. */
+ * schemes, or if none is required. */
 static bool has_required_auth(const struct replica *r, const struct conn *conn)
 {
     if (slice_is_absent(r->config.schemes_required) || conn->is_operator) {
@@ -25,7 +34,7 @@ static bool has_required_auth(const struct replica *r, const struct conn *conn)
 
         if (auth_name_list_contains(r->config.schemes_required, auth->scheme) ||
             (slice_equal(auth->scheme, SLICE_LITERAL("digest")) &&
-             auth_is_operator(&r->policy, auth->id))) {
+             is_exempt_digest(r, auth->id))) {
             return true;
         }
     }

@@ -331,6 +331,10 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_differing_voters(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
+    if (config->quorum_secret_file != NULL) {
+        print_number_field(job, out, "quorum_secret_shared",
+                           job->view.quorum_secret_shared);
+    }
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;
 

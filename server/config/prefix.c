@@ -43,6 +43,7 @@ static const struct rule {
     {"superUser", "", NULL},
     {"superUser.X", "", NULL},
     {"allowSaslFailedClients", OFF, NULL},
+    {"enforce.auth.exemptSuperDigest", OFF, NULL},
     {"portUnification", OFF, NULL},
     {"quorumSecretRequired", ON, NULL},
     {"sessionPasswords", "random", NULL},

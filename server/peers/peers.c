@@ -118,6 +118,7 @@ static void on_periodic_check(evutil_socket_t fd, short what, void *arg)
     peer_resolve_missing_addresses(net, now_ms);
     peer_listeners_update(net, now_ms);
     peer_secrets_reload_if_changed(net, now_ms);
+    peer_secret_require_if_shared(net);
     peer_check_certificates(net, now_ms);
     expire_connections(&net->unidentified, now_ms, late_ms);
     expire_connections(&net->closing, now_ms, late_ms);

@@ -97,5 +97,8 @@ int net_peer_certificate_days(const struct net_peer *net);
 /* Returns true if new links require TLS and would fail because the quorum
  * certificate or one of its CAs has expired. */
 bool net_peer_certificate_has_expired(const struct net_peer *net);
+/* Returns true if every other member is connected, and has proved that it knows
+ * the first secret in quorumSecretFile. */
+bool net_peer_secret_is_shared(const struct net_peer *net);
 
 #endif

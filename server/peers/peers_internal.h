@@ -83,6 +83,9 @@ struct peer_proof {
     uint8_t nonces[2][HELLO_NONCE_SIZE];
     bool begun;  /* both ends have a secret and have exchanged nonces */
     bool proven; /* the peer has proved that it knows one of our secrets */
+    /* The value of peer_secrets.generation when the peer proved our first
+     * secret, or 0 if the peer has not proved that secret. */
+    uint64_t generation;
 };
 
 struct peer_proofs {
@@ -94,6 +97,8 @@ struct peer_secrets {
     struct config_secrets known; /* if empty, links are not authenticated */
     struct stat status;
     int64_t next_check_ms; /* time of the next check for a changed file */
+    uint64_t generation;   /* increases whenever the first secret changes */
+    bool auto_required;    /* quorumSecretAutoRequire has taken effect */
 };
 
 /* TLS state shared by all links (see secure.c). */
@@ -443,6 +448,8 @@ const char *peer_secure_error_text(const struct peer_conn *conn);
 int peer_secrets_read(struct net_peer *net);
 void peer_secrets_reload_if_changed(struct net_peer *net, int64_t now_ms);
 bool peer_secret_is_set(const struct net_peer *net);
+/* Applies quorumSecretAutoRequire once all members have proved the secret. */
+void peer_secret_require_if_shared(struct net_peer *net);
 /* Generates the nonce for our first hello. Its ptr is NULL if no secret is
  * configured. */
 struct slice peer_secret_begin(struct peer_conn *conn);

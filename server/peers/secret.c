@@ -40,6 +40,13 @@ static bool file_changed(struct peer_secrets *secrets, const char *file)
     return true;
 }
 
+static bool same_first_secret(const struct config_secrets *a,
+                              const struct config_secrets *b)
+{
+    return a->count > 0 && b->count > 0 && a->items[0].len == b->items[0].len &&
+           memcmp(a->items[0].bytes, b->items[0].bytes, a->items[0].len) == 0;
+}
+
 int peer_secrets_read(struct net_peer *net)
 {
     const char *file = net->config->quorum_secret_file;
@@ -54,6 +61,9 @@ int peer_secrets_read(struct net_peer *net)
     (void)file_changed(&net->secrets, file);
     err = config_secrets_read(file, &found, &why);
     if (err == 0) {
+        if (!same_first_secret(&net->secrets.known, &found)) {
+            net->secrets.generation++;
+        }
         net->secrets.known = found;
         log_begin(&line, LOG_INFO, "quorum_secret_read");
         log_int(&line, "secrets", (int64_t)found.count);
@@ -165,32 +175,73 @@ struct slice peer_secret_prove(const struct peer_conn *conn,
     return slice_make(storage->items, known->count * HELLO_PROOF_SIZE);
 }
 
-static bool has_valid_proof(const struct peer_conn *conn, struct slice proofs)
+/* Returns the index of our first secret that the peer has proved, or SIZE_MAX
+ * if no proof is valid. */
+static size_t find_proved_secret(const struct peer_conn *conn,
+                                 struct slice proofs)
 {
     const struct config_secrets *known = &conn->net->secrets.known;
 
-    for (size_t i = 0; i < known->count; i++) {
+    for (size_t i = 0; conn->proof.begun && i < known->count; i++) {
         uint8_t wanted[HELLO_PROOF_SIZE];
 
         compute_proof(conn, conn->accepted, &known->items[i], wanted);
         for (size_t at = 0; at < proofs.len; at += HELLO_PROOF_SIZE) {
             if (CRYPTO_memcmp(proofs.ptr + at, wanted, sizeof(wanted)) == 0) {
-                return true;
+                return i;
             }
         }
     }
-    return false;
+    return SIZE_MAX;
+}
+
+static bool is_secret_required(const struct net_peer *net)
+{
+    return peer_secret_is_set(net) &&
+           (net->config->quorum_secret_required || net->secrets.auto_required);
 }
 
 const char *peer_secret_check(struct peer_conn *conn, struct slice proofs)
 {
-    conn->proof.proven = conn->proof.begun && has_valid_proof(conn, proofs);
-    if (conn->proof.proven || !peer_secret_is_set(conn->net) ||
-        !conn->net->config->quorum_secret_required) {
+    size_t secret = find_proved_secret(conn, proofs);
+
+    conn->proof.proven = secret != SIZE_MAX;
+    conn->proof.generation = secret == 0 ? conn->net->secrets.generation : 0;
+    if (conn->proof.proven || !is_secret_required(conn->net)) {
         return NULL;
     }
     return conn->proof.begun ? "the servers use different shared secrets "
                                "(check quorumSecretFile)"
                              : "only one of the two servers uses a shared "
                                "secret (check quorumSecretFile)";
+}
+
+/* ---- Introducing a secret ---- */
+
+bool net_peer_secret_is_shared(const struct net_peer *net)
+{
+    if (net == NULL || !peer_secret_is_set(net)) {
+        return false;
+    }
+    for (size_t i = 0; i < net->members_count; i++) {
+        const struct peer_member *member = &net->members[i];
+        const struct peer_conn *link = member->links[PEER_LINK_ELECTION];
+
+        if (member->named && i != net->self &&
+            (link == NULL ||
+             link->proof.generation != net->secrets.generation)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void peer_secret_require_if_shared(struct net_peer *net)
+{
+    if (net->config->quorum_secret_auto_require && !is_secret_required(net) &&
+        net_peer_secret_is_shared(net)) {
+        net->secrets.auto_required = true;
+        log_event(LOG_INFO, "quorum_secret_required",
+                  "reason=\"all servers have proved the secret\"");
+    }
 }

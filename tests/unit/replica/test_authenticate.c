@@ -217,6 +217,28 @@ Test(replica_authenticate, operator_is_exempt_from_required_schemes)
     rig_expect(client, "-4 auth z0\n-2 ping z3\n");
 }
 
+Test(replica_authenticate, superuser_is_exempt_only_on_request)
+{
+    /* This is the digest of "super:test". */
+    rig.config.super_digest =
+        slice_from_text("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
+    require("sasl");
+    client = rig_connect(&rig);
+    rig_ask(&rig, client, request_auth("digest", "super:test"));
+    rig_ask(&rig, client, request_plain(ZK_OP_PING));
+    cr_assert(client->closed);
+    rig.config.super_digest_exempt = true;
+    restart();
+    client = rig_connect(&rig);
+    rig_ask(&rig, client, request_auth("digest", "super:wrong"));
+    rig_ask(&rig, client, request_plain(ZK_OP_PING));
+    cr_assert(client->closed);
+    client = rig_connect(&rig);
+    rig_ask(&rig, client, request_auth("digest", "super:test"));
+    rig_ask(&rig, client, request_plain(ZK_OP_PING));
+    cr_assert_not(client->closed);
+}
+
 Test(replica_authenticate, one_of_several_required_schemes_is_enough)
 {
     require("sasl, digest");

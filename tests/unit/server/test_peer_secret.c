@@ -157,6 +157,32 @@ Test(peer_secret, peers_without_the_secret_are_accepted_while_it_is_optional)
     RIG_UNTIL(&rig, was_said("id=1 version=7 secret=yes"));
 }
 
+Test(peer_secret, secret_is_required_once_all_servers_have_proved_it)
+{
+    struct loop *two = serve(2, FIRST SECOND, false);
+
+    two->config.quorum_secret_auto_require = true;
+    (void)serve(1, FIRST, false);
+    (void)serve(3, SECOND, false);
+    RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 1) == 1);
+    RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 3) == 1);
+    cr_assert_not(net_peer_secret_is_shared(two->net));
+    rig_stop(&rig, 3);
+    (void)serve(3, NULL, false);
+    RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 3) == 2);
+    cr_assert_not(was_said("event=quorum_secret_required"));
+    rig_stop(&rig, 3);
+    (void)serve(3, FIRST, false);
+    RIG_UNTIL(&rig, was_said("event=quorum_secret_required"));
+    cr_assert(net_peer_secret_is_shared(two->net));
+    write_secrets(2, SECOND FIRST);
+    RIG_UNTIL(&rig, !net_peer_secret_is_shared(two->net));
+    rig_stop(&rig, 3);
+    (void)serve(3, NULL, false);
+    RIG_UNTIL(&rig, was_said("only one of the two servers uses a shared"));
+    cr_assert_eq(ups(two, PEER_LINK_ELECTION, 3), 3);
+}
+
 /* Each server's file is changed twice, at different times and without a
  * restart. */
 Test(peer_secret, secret_can_be_rotated_without_a_restart)
