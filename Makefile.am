@@ -23,8 +23,7 @@ CLEANFILES =
 MOSTLYCLEANFILES =
 EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	contrib/docker/sidecar.yaml \
-	contrib/grafana/corral.json contrib/kubernetes/corral-pod \
-	contrib/kubernetes/corral.yaml contrib/kubernetes/chart \
+	contrib/grafana/corral.json contrib/kubernetes \
 	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \
 	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \

@@ -1,5 +1,5 @@
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/disruption-budget.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -13,8 +13,9 @@ spec:
     matchLabels:
       app.kubernetes.io/name: corral
       app.kubernetes.io/instance: corral
+
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/rbac.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -23,10 +24,11 @@ metadata:
     app.kubernetes.io/name: corral
     app.kubernetes.io/instance: corral
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/bootstrap.yaml
 # Permits the creation of one ensemble. The pods add the key "created" as soon as
 # the ensemble exists, and from then on a pod with an empty volume can only join.
-# The key is absent here, so that upgrading or reapplying preserves it.
+# They add the key "peerSecret" as soon as all servers use the shared secret.
+# The keys are absent here, so that upgrading or reapplying preserves them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -34,8 +36,9 @@ metadata:
   labels:
     app.kubernetes.io/name: corral
     app.kubernetes.io/instance: corral
+
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -57,8 +60,12 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [list]
+  # A pod that is about to stop must know which other pods are terminating.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
@@ -73,8 +80,9 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: corral
+
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/services.yaml
 # Clients connect to this Service.
 apiVersion: v1
 kind: Service
@@ -91,7 +99,7 @@ spec:
     - name: client
       port: 2181
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/services.yaml
 # Publishes the DNS names that the pods use to find each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -113,8 +121,9 @@ spec:
       port: 2888
     - name: election
       port: 3888
+
 ---
-# Source: corral/templates/corral.yaml
+# Source: corral/templates/statefulset.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -128,6 +137,8 @@ spec:
   # No pod is ready without a quorum, so the pods must start together. Updates
   # still replace one pod at a time.
   podManagementPolicy: Parallel
+  # An update waits until DNS caches have the new address of a replaced pod.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: corral
@@ -143,6 +154,8 @@ spec:
       # to release 0.3.0, whose pods could then not be created.
       serviceAccount: corral
       automountServiceAccountToken: true
+      # QUORUM_WAIT_SECONDS, plus the time to leave the ensemble and to drain.
+      terminationGracePeriodSeconds: 345
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -163,6 +176,11 @@ spec:
         - name: corral
           image: corral
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           command: [corral-pod, start]
           lifecycle:
             preStop:
@@ -171,8 +189,18 @@ spec:
           env:
             - name: SERVICE
               value: corral-headless
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: DOMAIN
+              value: $(NAMESPACE).svc
             - name: BOOTSTRAP_CONFIGMAP
               value: corral-bootstrap
+            - name: QUORUM_WAIT_SECONDS
+              value: "300"
+            - name: CORRAL_SOCKET
+              value: /data/operator.sock
             - name: PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -216,11 +244,6 @@ spec:
             requests:
               cpu: 100m
               memory: 256Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data

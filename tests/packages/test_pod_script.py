@@ -79,6 +79,7 @@ def test_invalid_environment_variable_is_named_in_the_error() -> None:
     for name, value, message in (
             ('SERVICE', '', 'SERVICE must be'),
             ('REPLICAS', '08', 'REPLICAS must be'),
+            ('QUORUM_WAIT_SECONDS', '5m', 'QUORUM_WAIT_SECONDS must be'),
             ('CORRAL_AUTH', 'digest:super:', 'CORRAL_AUTH must be'),
             ('CORRAL_AUTH', 'digest:super:a\r\nb\r\n', 'a line break')):
         with new_pod(**{name: value}) as pod:
@@ -126,7 +127,8 @@ def test_new_ensemble_command_passes_its_options_to_the_server() -> None:
     with new_pod() as pod:
         pod.start()
         assert pod.run(SCRIPT, 'new-ensemble', '--yes').returncode == 2
-        for options in '', '--keep-sessions --min-zxid 0x100000000':
+        for options in '', ('--keep-sessions --no-lock-wait '
+                            '--min-zxid 0x100000000'):
             result = pod.run(SCRIPT, 'new-ensemble', *options.split())
             assert result.returncode == 0, result
             pod.wait()
@@ -165,12 +167,46 @@ def test_pod_starts_on_a_full_volume() -> None:
             subprocess.run(['umount', '--lazy', pod.data], check=True)
 
 
+def test_pod_gets_the_full_name_from_the_hosts_file() -> None:
+    with new_pod(DOMAIN='shop.svc') as pod:
+        pod.start()
+        assert '=corral-0.headless.shop.svc.example.internal:2888' in \
+            pod.run('cat', os.path.join(pod.data, 'zoo.cfg')).stdout
+
+
+def test_backup_job_deletes_old_backups_only_after_a_success() -> None:
+    def run_job() -> int:
+        return subprocess.run(
+            [os.path.join(os.path.dirname(SCRIPT), 'corral-backup-job'),
+             'corral', '2'], env=pod.env, cwd=backups, capture_output=True,
+            timeout=30).returncode
+
+    old = ['corral-2.20200101T000000Z.backup',
+           'corral.20200101T000000Z.backup', 'corral.20200102T000000Z.backup']
+    with new_pod() as pod, tempfile.TemporaryDirectory() as backups:
+        for name in old:
+            open(os.path.join(backups, name), 'w').close()
+        pod.start()
+        pod.env['CORRAL_SERVERS'] = 'localhost:2181'
+        pod.env['CORRAL_AUTH'] = 'digest:super:wrong'
+        assert run_job() == 6
+        assert sorted(os.listdir(backups)) == old
+        pod.env['CORRAL_AUTH'] = 'digest:super:test'
+        assert run_job() == 0
+        *kept, new = sorted(os.listdir(backups))
+        assert kept == [old[0], old[2]]
+        assert pod.run('corral', 'backup', 'verify',
+                       os.path.join(backups, new)).returncode == 0
+
+
 def script_fixture() -> Iterator[None]:
     if not names.enter():
         raise named_tests.Skip('cannot create a network namespace')
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
     with tempfile.NamedTemporaryFile('w') as hosts:
-        print('127.0.0.1 localhost corral-0.headless', file=hosts, flush=True)
+        print('127.0.0.1 localhost corral-0.headless\n'
+              '127.0.0.1 corral-0.headless.shop.svc.example.internal',
+              file=hosts, flush=True)
         subprocess.run(['mount', '--bind', hosts.name, '/etc/hosts'],
                        check=True)
         yield

@@ -218,8 +218,13 @@ def own_files(build: str, made: int) -> Tree:
             stripped = os.path.join(directory, name)
             output('strip', '-o', stripped, os.path.join(build, name))
             tree.file('usr/bin/' + name, read(stripped), 0o755)
-    pod = 'contrib/kubernetes/corral-pod'
-    tree.file('usr/bin/corral-pod', read(os.path.join(SOURCE, pod)), 0o755)
+    scripts = os.path.join(SOURCE, 'contrib', 'kubernetes')
+    for name in 'corral-pod', 'corral-backup-job':
+        tree.file('usr/lib/corral/' + name, read(os.path.join(scripts, name)),
+                  0o755)
+        tree.link('usr/bin/' + name, '../lib/corral/' + name)
+    for path in glob.glob(os.path.join(glob.escape(scripts), 'pod', '*.sh')):
+        tree.file('usr/lib/corral/pod/' + os.path.basename(path), read(path))
     tree.file('usr/share/doc/corral/copyright',
               read(os.path.join(SOURCE, 'debian', 'copyright')))
     return tree

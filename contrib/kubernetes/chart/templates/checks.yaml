@@ -1,0 +1,32 @@
+{{- if and .Values.tlsRequired (not .Values.tls) }}
+{{- fail "tlsRequired needs certificates: set tls to the name of a Secret with the keys ca.crt, tls.crt and tls.key" }}
+{{- end }}
+
+{{- /*
+Refuses an upgrade while a pod is down, because Kubernetes would stop a second
+pod. If no pod is ready, there is no quorum to protect. The override names one
+revision, because Helm can carry values over to later upgrades. "helm template"
+looks up nothing, and therefore always passes.
+*/}}
+{{- if and .Release.IsUpgrade (ne (int .Values.forceRevision) .Release.Revision) }}
+{{- $name := include "corral.name" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $down := list }}
+{{- $up := false }}
+{{- range until (dig "spec" "replicas" 0 $running | int) }}
+  {{- $pod := lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) }}
+  {{- $ready := false }}
+  {{- range dig "status" "conditions" list $pod }}
+    {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
+  {{- end }}
+  {{- if and $ready (not (dig "metadata" "deletionTimestamp" "" $pod)) }}
+    {{- $up = true }}
+  {{- else if lt . (int $.Values.replicas) }}
+    {{- $down = append $down (print $name "-" .) }}
+  {{- end }}
+{{- end }}
+{{- if and $up $down }}
+{{- $prefix := ternary (print .Chart.Name ".") "" (eq (include "corral.isSubchart" .) "true") }}
+{{- fail (printf "cannot upgrade while a pod is down (%s): stopping another pod could cost the ensemble its quorum. Wait until all pods are ready. To upgrade anyway, add --set %sforceRevision=%d, which applies only to this upgrade" (join ", " $down) $prefix .Release.Revision) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,72 @@
+# shellcheck shell=sh
+# Reads and updates objects through the Kubernetes API.
+# shellcheck disable=SC2154 # corral-pod sets the variables.
+
+# Sends a request for a resource in the pod's namespace, and prints the response
+# without whitespace. The token is piped to keep it off the command line.
+api() { # GROUP RESOURCE [CURL_OPTION...]
+    address=${KUBERNETES_SERVICE_HOST-}
+    case $address in *:*) address="[$address]" ;; esac
+    namespace=$(cat "$account/namespace") || return
+    url=https://$address:${KUBERNETES_SERVICE_PORT-}/$1/namespaces/$namespace/$2
+    shift 2
+    response=$(echo "Authorization: Bearer $(cat "$account/token")" |
+        curl --fail --silent --show-error --globoff --noproxy '*' --max-time 5 \
+            --cacert "$account/ca.crt" --header @- "$@" "$url") || return
+    echo "$response" | tr -d ' \n'
+}
+
+# Prints the desired replica count. The API omits the field if it is zero.
+desired_replicas() {
+    scale=$(api apis/apps/v1 "statefulsets/$statefulset/scale") || return
+    case $scale in
+        *'"spec":{}'*) echo 0 ;;
+        *) echo "$scale" | sed -n 's/.*"spec":{"replicas":\([0-9]*\)}.*/\1/p' |
+            grep . ;;
+    esac
+}
+
+# Prints the keys and values of the bootstrap ConfigMap.
+bootstrap_data() {
+    object=$(api api/v1 "configmaps/$configmap") || return
+    echo "$object" | sed -n 's/.*"data":{\([^}]*\)}.*/\1/p'
+}
+
+# Prints "created" if the ensemble has ever existed, and otherwise "new".
+bootstrap_state() {
+    recorded=$(bootstrap_data) || return
+    case $recorded in
+        *'"created":"'*) echo created ;;
+        *) echo new ;;
+    esac
+}
+
+# Prints the volume claims of the pods beyond the replica count. These pods are
+# not running, so they cannot report whether their volumes contain data.
+retained_claims() { # COUNT
+    claims=$(api api/v1 persistentvolumeclaims) || return
+    echo "$claims" | grep -o '"metadata":{"name":"[^"]*' | sed 's/.*"//' |
+        grep -x "data-$statefulset-[0-9]*" |
+        awk -F - -v count="$1" '$NF >= count' | paste -sd ' ' -
+}
+
+# Tells future pods with empty volumes that the ensemble exists, and whether all
+# of its servers use the shared secret.
+record_bootstrap_state() {
+    wanted='"created":"true"'
+    ! secret_is_required || wanted=$wanted',"peerSecret":"required"'
+    recorded=$(bootstrap_data) || return
+    case $recorded in *"$wanted"*) return ;; esac
+    api api/v1 "configmaps/$configmap" --request PATCH \
+        --header 'Content-Type: application/merge-patch+json' \
+        --data "{\"data\":{$wanted}}" >/dev/null
+}
+
+# Prints the names of the terminating pods, one per line. The endpoints reveal
+# this without the permission to read other pods.
+terminating_pods() {
+    slices=$(api apis/discovery.k8s.io/v1 endpointslices --get --data \
+        "labelSelector=kubernetes.io/service-name=${SERVICE%%.*}") || return
+    echo "$slices" | grep -o '"terminating":true},"hostname":"[^"]*' |
+        sed 's/.*"//'
+}

@@ -1,0 +1,164 @@
+# shellcheck shell=sh
+# Makes the membership follow the replica count. The leader's pod makes the
+# changes through its operator socket, and therefore needs no credentials.
+# shellcheck disable=SC2154 # corral-pod sets the variables.
+
+admin() {
+    corral --socket "$socket" --timeout 3s "$@"
+}
+
+# Prints the local server's role, or nothing if it does not serve clients. This
+# needs no session, and therefore causes no write.
+local_role() {
+    admin word srvr 2>/dev/null | sed -n 's/^Mode: //p'
+}
+
+local_health() { # FIELD
+    admin word hlth 2>/dev/null | awk -v field="$1" '$1 == field { print $2 }'
+}
+
+is_running() { # ORDINAL
+    nc -z -w 2 "$(host "$1")" 3888 2>/dev/null
+}
+
+# Succeeds if the pod is running and is meant to stay. Without the API, this takes
+# a second look, because a pod stops soon after it has removed its own server.
+wants_to_join() { # ORDINAL
+    is_running "$1" || return
+    if [ -n "$configmap" ]; then
+        [ "$1" -lt "$(desired_replicas || echo 0)" ]
+    else
+        sleep 3 && is_running "$1"
+    fi
+}
+
+# Changes the membership. The time limit is shorter than the delay in "leave", so
+# that a change cannot undo the removal of a departing pod.
+change_member() { # add|promote ARGUMENT...
+    action=$1
+    shift
+    admin --quiet server "$action" --wait 2s "$@"
+}
+
+# Gives a voter its full name and its client port. Curator switches to the client
+# addresses in the membership, so these must lead to servers that are serving.
+publish_address() { # ORDINAL
+    getent hosts "$(host "$1")" >/dev/null &&
+        change_member add --force "$(server_line "$1")"
+}
+
+# Makes a pod a voter. Its server joins as an observer, and is promoted only after
+# it has synchronized, for which it must prove that it knows the shared secret.
+reconcile_pod() { # ORDINAL
+    member=$(members | grep "^$(($1 + 1)) ")
+    name=$(echo "$member" | cut -d ' ' -f 2)
+    [ -z "$member" ] || is_pod $(($1 + 1)) "$name" || return 0
+    case $member in
+        '') wants_to_join "$1" &&
+            change_member add --force "$(peer_line "$1")" &&
+            publish_address "$1" ;;
+        *:observer*) wants_to_join "$1" && change_member promote $(($1 + 1)) &&
+            publish_address "$1" ;;
+        *" $(host "$1") "*';'*) ;;
+        *) publish_address "$1" ;;
+    esac
+}
+
+# Without the API, the pods beyond REPLICAS are found by their DNS names.
+count_pods() {
+    if [ -n "$configmap" ]; then
+        desired_replicas
+        return
+    fi
+    found=$replicas
+    while [ "$found" -lt "$members_max" ] &&
+        getent hosts "$(host "$found")" >/dev/null; do
+        found=$((found + 1))
+    done
+    echo "$found"
+}
+
+# Removes the servers of the pods beyond the desired replica count, but not those
+# outside the StatefulSet. Scaling to zero only stops the ensemble.
+remove_excess_members() {
+    count=$(desired_replicas) || return
+    [ "$count" -gt 0 ] || return 0
+    excess=$(members | while read -r id name _; do
+        if [ "$id" -gt "$count" ] && is_pod "$id" "$name"; then
+            echo "$id"
+        fi
+    done)
+    # shellcheck disable=SC2086 # The IDs are separate arguments.
+    [ -z "$excess" ] || admin server remove --wait 10s $excess
+}
+
+# The first membership change requires all members to be running. Making it
+# right away lets later changes succeed while a pod is down.
+store_membership() {
+    grep -q '^dynamicConfigFile=' "$data/zoo.cfg" ||
+        admin upgrade finish --wait 5s >/dev/null 2>&1
+}
+
+reconcile_members() { # ROLE
+    if [ -n "$configmap" ] && [ "$1" = leader ]; then
+        store_membership
+        remove_excess_members
+    fi
+    pods=$(count_pods) || return
+    [ "$1" = leader ] || [ "$pods" -gt 1 ] || return 0
+    for each in $(seq 0 $((pods - 1))); do
+        [ -e "$data/leaving" ] || reconcile_pod "$each"
+    done
+}
+
+# The pods of release 0.4.0 and older add no other pods, so a pod adds itself with
+# the password until it knows that all members have been upgraded. Copying the
+# data can take long, so the command is cancelled when the pod begins to terminate.
+join_older_release() {
+    ! secret_is_required || return 0
+    if [ -n "$configmap" ] && count=$(desired_replicas); then
+        [ "$ordinal" -lt "$count" ] || return 0
+    fi
+    corral -s "$(known_servers)" --timeout 5s server add --wait 10m \
+        "$(server_line "$ordinal")" >/dev/null 2>&1 &
+    while kill -0 $! 2>/dev/null; do
+        [ ! -e "$data/leaving" ] || kill $!
+        sleep 0.5
+    done
+}
+
+# Restarts a pod that is still empty if its configuration is outdated, because
+# the replica count, the ConfigMap or the retained volume claims have changed.
+restart_if_outdated() { # MEMBERSHIP
+    if current=$(membership_from_api) && [ "$current" != "$1" ] && ! has_data; then
+        log "the replica count, ConfigMap $configmap or the volume claims have" \
+            "changed; restarting"
+        kill $$
+    fi
+}
+
+reconcile_with_api() { # MEMBERSHIP_IF_STARTED_EMPTY
+    if has_data; then
+        record_bootstrap_state
+    elif [ -n "$1" ]; then
+        restart_if_outdated "$1"
+    fi
+}
+
+# Runs alongside corrald until the pod terminates. Any step that fails is
+# repeated in the next round.
+reconcile() { # MEMBERSHIP_IF_STARTED_EMPTY
+    set +e
+    while sleep 1 && kill -0 $$ && [ ! -e "$data/leaving" ]; do
+        role=$(local_role)
+        [ -z "$role" ] || commit_secret_if_shared
+        if [ -n "$configmap" ] && [ "$role" != follower ]; then
+            reconcile_with_api "$1"
+        fi
+        case $role in
+            leader | standalone) reconcile_members "$role"; sleep 4 ;;
+            follower) sleep 4 ;;
+            *) join_older_release; sleep 1 ;;
+        esac
+    done
+}
