@@ -1,16 +1,20 @@
 """Starts the cluster of kubernetes-cluster.sh for a test, and controls it."""
 
+import functools
+import io
 import json
 import os
 import shutil
 import subprocess
 import sys
+import tarfile
 import time
-from typing import Any, Callable, NoReturn, Optional, TypeVar
+from typing import IO, Any, Callable, NoReturn, Optional, TypeVar, cast
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(SOURCE, 'tests'))
+from harness import named_tests  # noqa: E402
 from harness.programs import BUILD  # noqa: E402
 
 SCRIPT = os.path.join(HERE, 'kubernetes-cluster.sh')
@@ -19,6 +23,9 @@ RUNNING = os.environ.get('CORRAL_TEST_CLUSTER')
 DIRECTORY = RUNNING or os.path.join(SOURCE, 'build-tests', 'cluster')
 STATE = os.path.join(DIRECTORY, 'state')
 NODES = 'node1', 'node2', 'node3'
+# The commit of each release, and the path of its image.py.
+RELEASES = {'0.3.0': ('765da80d', 'container/image.py'),
+            '0.4.0': ('d9761a1f', 'tools/container/image.py')}
 
 T = TypeVar('T')
 
@@ -34,6 +41,15 @@ def run(*command: str, stdin: Optional[str] = None) -> str:
         raise CommandFailed('%s exited with status %d: %s%s' % (
             ' '.join(command), done.returncode, done.stdout, done.stderr))
     return done.stdout
+
+
+def refused(command: Callable[[], Any]) -> str:
+    """Returns the error message of a command that has to fail."""
+    try:
+        command()
+    except CommandFailed as error:
+        return str(error)
+    raise AssertionError('the command succeeded')
 
 
 def wait_for(condition: Callable[[], Optional[T]], what: str,
@@ -91,20 +107,49 @@ def add_volumes(prefix: str, count: int) -> str:
     return directory
 
 
-def load_image(script: str, *options: str) -> None:
-    """Builds an image with a release's image.py and imports it on every node,
-    with the tags corral:VERSION and corral:latest."""
-    archive = os.path.join(STATE, 'image-%d.tar' % os.getpid())
-    subprocess.run([script, *options, '--out', archive], check=True)
+def load_image(tag: str, script: str, *options: str) -> None:
+    """Builds an image with a release's image.py, and imports it on every node
+    as corral:TAG."""
+    path = os.path.join(STATE, 'image-%d.tar' % os.getpid())
+    subprocess.run([script, *options, '--out', path], check=True)
+    with tarfile.open(path) as archive:
+        manifest = json.load(cast(IO[bytes],
+                                  archive.extractfile('manifest.json')))
+    manifest[0]['RepoTags'] = ['corral:' + tag]
+    text = json.dumps(manifest).encode()
+    entry = tarfile.TarInfo('manifest.json')
+    entry.size = len(text)
+    with tarfile.open(path, 'a') as archive:
+        archive.addfile(entry, io.BytesIO(text))  # The last entry is used.
     for node in NODES:
-        control('exec', node, 'ctr', '-n', 'k8s.io', 'images', 'import',
-                archive)
-    os.remove(archive)
+        control('exec', node, 'ctr', '-n', 'k8s.io', 'images', 'import', path)
+    os.remove(path)
 
 
 def load_current_image() -> None:
-    load_image(os.path.join(SOURCE, 'tools/container/image.py'),
+    load_image('latest', os.path.join(SOURCE, 'tools/container/image.py'),
                '--build', BUILD)
+
+
+@functools.lru_cache(None)
+def load_release(version: str) -> str:
+    """Loads the image corral:VERSION, and returns that release's source. The
+    programs are built unless CORRALD_RELEASED belongs to that release."""
+    commit, script = RELEASES[version]
+    source = os.path.join(DIRECTORY, 'release-' + version)
+    if not os.path.exists(source):
+        archive = subprocess.run(['git', '-C', SOURCE, 'archive', commit],
+                                 stdout=subprocess.PIPE)
+        if archive.returncode != 0:
+            raise named_tests.Skip('the Git history lacks release ' + version)
+        os.mkdir(source)
+        subprocess.run(['tar', '-xC', source], input=archive.stdout,
+                       check=True)
+    corrald = os.environ.get('CORRALD_RELEASED')
+    built = corrald and run(corrald, '--version').split()[1] == version
+    load_image(version, os.path.join(source, script), *(
+        ['--build', os.path.dirname(corrald)] if corrald and built else []))
+    return source
 
 
 def skip(reason: str) -> NoReturn:

@@ -7,10 +7,12 @@ import os
 import secrets
 import shutil
 import threading
+import time
 from typing import Any, Dict, Iterator, List, Optional, Set
 
 import kubernetes_cluster as cluster
 from kubernetes_cluster import CommandFailed, run, wait_for
+from harness.programs import BUILD
 
 try:
     from kazoo import exceptions
@@ -21,6 +23,7 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 CHART = os.path.join(cluster.SOURCE, 'contrib', 'kubernetes', 'chart')
 MANIFEST = os.path.join(cluster.SOURCE, 'contrib', 'kubernetes', 'corral.yaml')
+SERVER_PODS = 'app.kubernetes.io/name=corral'
 
 Pod = Dict[str, Any]
 
@@ -38,6 +41,7 @@ class Installation:
     def __init__(self) -> None:
         self.namespace = 'test-' + secrets.token_hex(3)
         self.service = 'corral.' + self.namespace
+        self.domain = 'corral-headless.%s.svc.cluster.local' % self.namespace
         self.volumes = cluster.add_volumes(self.namespace, 16)
         cluster.create({
             'apiVersion': 'v1', 'kind': 'Namespace',
@@ -58,13 +62,47 @@ class Installation:
 
     def pods(self) -> Dict[int, Pod]:
         return {int(pod['metadata']['name'].split('-')[-1]): pod
-                for pod in self.get('pods')['items']}
+                for pod in self.get('pods', '-l', SERVER_PODS)['items']}
 
     def exec(self, ordinal: int, *command: str) -> str:
         return self.kubectl('exec', 'corral-%d' % ordinal, '--', *command)
 
     def log(self, ordinal: int) -> str:
         return self.kubectl('logs', 'corral-%d' % ordinal)
+
+    def wait_for_log(self, ordinal: int, text: str) -> None:
+        wait_for(lambda: text in self.log(ordinal),
+                 'corral-%d to log "%s"' % (ordinal, text))
+
+    def read(self, path: str, ordinal: int = 0) -> str:
+        self.exec(ordinal, 'corral', 'sync', '/')
+        return self.exec(ordinal, 'corral', 'get', path)
+
+    def servers(self, count: int = 3) -> str:
+        """Returns a connection string that lists the pods."""
+        return ','.join('corral-%d.%s:2181' % (n, self.domain)
+                        for n in range(count))
+
+    def add_certificates(self, directory: str) -> str:
+        """Creates the Secret "certificates" for the servers. Returns the
+        certificate directory of the client "app"."""
+        for words in (['init'], ['client', 'app'],
+                      ['server', 'corral', '*.' + self.domain]):
+            run(os.path.join(BUILD, 'corral'), 'cert', *words,
+                '--dir', directory)
+        self.kubectl('create', 'secret', 'generic', 'certificates',
+                     '--from-file=%s/servers/corral' % directory)
+        return os.path.join(directory, 'clients', 'app')
+
+    def break_pod(self, ordinal: int) -> None:
+        """Keeps a pod's server from starting until repair_pod is called."""
+        self.exec(ordinal, 'sh', '-c', 'echo broken=yes >>/data/extra.cfg')
+        self.kubectl('delete', 'pod', 'corral-%d' % ordinal)
+        self.wait_for_log(ordinal, 'unknown key broken')
+
+    def repair_pod(self, ordinal: int) -> None:
+        os.remove(os.path.join(self.volume(ordinal), 'extra.cfg'))
+        self.kubectl('delete', 'pod', 'corral-%d' % ordinal)
 
     def volume(self, ordinal: int) -> str:
         """Returns the directory that backs the volume of a pod."""
@@ -86,11 +124,12 @@ class Installation:
                      *('corral-%d' % n for n in ordinals))
 
     def voters(self, ordinal: int = 0) -> List[int]:
-        """Returns the ordinals of the voters, according to one pod."""
+        """Returns the ordinals of the voters that have published their client
+        port, according to one pod."""
         text = self.exec(ordinal, 'corral', '--timeout', '3s', 'get',
                          '/zookeeper/config')
         return sorted(int(line[len('server.'):line.index('=')]) - 1
-                      for line in text.splitlines() if ':participant' in line)
+                      for line in text.splitlines() if ':participant;' in line)
 
     def settle(self, count: int) -> None:
         """Waits until exactly this many pods exist, and all of them are up to
@@ -120,7 +159,7 @@ class Installation:
                                               self.log(ordinal)[-5000:]))
 
     def delete(self) -> None:
-        self.kubectl('delete', 'statefulset', '--all')
+        self.kubectl('delete', 'statefulsets,cronjobs,jobs', '--all')
         self.kubectl('delete', 'pods', '--all', '--now')
         self.kubectl('delete', 'namespace', self.namespace, '--wait=false')
         self.kubectl('delete', 'pv', '--wait=false', '-l',
@@ -162,7 +201,8 @@ class Session:
         self.client.start(60)
         self.id = self.client.client_id[0]
         self.client.create('/alive', ephemeral=True)
-        self.client.create('/writes')
+        self.client.ensure_path('/writes')
+        self.longest_pause_s = 0.0  # between two acknowledged writes
         self.acknowledged: Set[str] = set()
         self.error: Optional[Exception] = None
         self.closing = threading.Event()
@@ -170,9 +210,13 @@ class Session:
         self.thread.start()
 
     def write(self) -> None:
+        last = time.monotonic()
         while not self.closing.wait(0.2):
             try:
                 path = self.client.create('/writes/', sequence=True)
+                now = time.monotonic()
+                self.longest_pause_s = max(self.longest_pause_s, now - last)
+                last = now
                 self.acknowledged.add(os.path.basename(path))
             except (exceptions.ConnectionLoss, exceptions.SessionMovedError):
                 pass
@@ -180,19 +224,25 @@ class Session:
                 self.error = error
                 return
 
+    def wait_for_write(self, step: str) -> None:
+        count = len(self.acknowledged)
+        wait_for(lambda: len(self.acknowledged) > count or self.error,
+                 'a write')
+        assert self.error is None, (step, self.error)
+        assert self.client.client_id[0] == self.id, step
+
     def check(self, corral: Installation, step: str) -> None:
         """Checks that the session still works, and that every pod has its
         ephemeral znode and all the acknowledged writes."""
         expected = set(self.acknowledged)
-        wait_for(lambda: len(self.acknowledged) > len(expected) or self.error,
-                 'a write')
-        assert self.error is None, (step, self.error)
+        self.wait_for_write(step)
         for pod in corral.pods().values():
             with connect(pod['status']['podIP']) as client:
                 client.sync('/')
                 assert client.exists('/alive').ephemeralOwner == self.id, step
                 assert expected <= set(client.get_children('/writes')), step
-        print('    the session survived: ' + step, flush=True)
+        print('    the session survived: %s (longest pause so far: %.1f s)' % (
+            step, self.longest_pause_s), flush=True)
 
     def close(self) -> None:
         self.closing.set()

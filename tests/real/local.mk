@@ -3,7 +3,10 @@ EXTRA_DIST += \
 	tests/real/kubernetes_cluster.py \
 	tests/real/kubernetes_installation.py \
 	tests/real/test_kubernetes.py \
-	tests/real/test_kubernetes_faults.py
+	tests/real/test_kubernetes_chart.py \
+	tests/real/test_kubernetes_faults.py \
+	tests/real/test_kubernetes_secure.py \
+	tests/real/test_kubernetes_smoke.py
 EXTRA_DIST += \
 	tests/real/compose/alone.yml \
 	tests/real/compose/bitnami.yml \

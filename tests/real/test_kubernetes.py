@@ -4,49 +4,27 @@ under the "restricted" Pod Security profile.
 
     test_kubernetes.py [TEST...]
 
-The upgrade tests build release 0.3.0 from the Git history, unless
+The upgrade tests build releases 0.3.0 and 0.4.0 from the Git history, unless
 CORRALD_RELEASED is the path of that release's corrald. The exit status is 77
 if the cluster cannot be installed."""
 
 import contextlib
-import functools
 import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
-from typing import Any, Callable, Iterator, List
+from typing import Any, Callable, Iterator, List, Set
 
 import kubernetes_cluster as cluster
-from kubernetes_cluster import CommandFailed, run, wait_for
+from kubernetes_cluster import refused, run, wait_for
 from kubernetes_installation import (
     CHART, MANIFEST, Installation, Session, installation, is_ready)
 from harness import named_tests
 from harness.certificates import Authority
 
-RELEASE_COMMIT = '765da80d'  # 0.3.0
 CHART_PATH = 'contrib/kubernetes/chart'
 TEMPLATE = 'templates/corral.yaml'
-
-
-def refused(command: Callable[[], Any]) -> str:
-    """Returns the error message of a command that has to fail."""
-    try:
-        command()
-    except CommandFailed as error:
-        return str(error)
-    raise AssertionError('the command succeeded')
-
-
-def read(corral: Installation, path: str, ordinal: int = 0) -> str:
-    corral.exec(ordinal, 'corral', 'sync', '/')
-    return corral.exec(ordinal, 'corral', 'get', path)
-
-
-def wait_for_log(corral: Installation, ordinal: int, text: str) -> None:
-    wait_for(lambda: text in corral.log(ordinal),
-             'corral-%d to log "%s"' % (ordinal, text))
 
 
 def assert_unavailable(corral: Installation) -> None:
@@ -54,42 +32,6 @@ def assert_unavailable(corral: Installation) -> None:
         assert not is_ready(pod), ordinal
         assert 'status 7' in refused(lambda: corral.exec(
             ordinal, 'corral', '--timeout', '2s', 'ls', '/'))
-
-
-# ---- Rendering ----
-
-def test_manifest_matches_chart() -> None:
-    with open(MANIFEST) as file:
-        assert file.read() == run('helm', 'template', 'corral', CHART), \
-            'run: helm template corral contrib/kubernetes/chart ' \
-            '>contrib/kubernetes/corral.yaml'
-
-
-def test_chart_accepts_valid_values_and_rejects_invalid_ones() -> None:
-    """Helm reads the numbers in a values file as floats."""
-    def render(values: str) -> str:
-        return run('helm', 'template', 'corral', CHART, '--values', '-',
-                   stdin=values)
-
-    with installation() as corral:
-        corral.kubectl('label', 'namespace', corral.namespace,
-                       'pod-security.kubernetes.io/warn=restricted')
-        every_value = render(
-            '{replicas: 5, image: "registry.example/corral:1", secret: other,'
-            ' storage: {size: 20Gi, class: fast}, tls: certificates,'
-            ' uid: null, resources: {limits: {memory: 1Gi}}}')
-        windows = render('uid: 1000680000\r\nsecret: "2026"\r\nconfig: |\r\n'
-                         '  tickTime=1000\r\n  maxClientCnxns=0\r\n')
-        assert 'runAsUser: 1000680000\n' in windows, windows
-        for text in every_value, windows:
-            corral.kubectl('apply', '--dry-run=server', '--warnings-as-errors',
-                           '-f', '-', stdin=text)
-    for key, values in (('replicaCount', 'replicaCount: 5'),
-                        ('image', 'image: {tag: "0.3.0"}'),
-                        ('config', 'config: {tickTime: 1000}'),
-                        ('size', 'storage: {size: 10}'),
-                        ('tls', 'tls: true')):
-        assert key in refused(lambda: render(values)), values
 
 
 # ---- One session through the life of an installation ----
@@ -101,7 +43,7 @@ def exercise(corral: Installation, session: Session,
         session.check(corral, name)
 
     step('installation')
-    members = read(corral, '/zookeeper/config')
+    members = corral.read('/zookeeper/config')
     corral.kubectl('rollout', 'restart', 'statefulset', 'corral')
     step('a rolling update')
     corral.kubectl('delete', 'pod', 'corral-2')
@@ -113,7 +55,7 @@ def exercise(corral: Installation, session: Session,
     finally:
         corral.kubectl('uncordon', node)
     # The text includes the version, so even a temporary removal would show.
-    assert read(corral, '/zookeeper/config') == members
+    assert corral.read('/zookeeper/config') == members
     scale(5)
     step('scaling to 5', 5)
     scale(3)
@@ -187,15 +129,15 @@ def test_empty_pods_never_create_a_second_ensemble() -> None:
         corral.delete_volumes(0, 1, 2)
         corral.kubectl('apply', '-f', MANIFEST)
         for ordinal in range(3):
-            wait_for_log(corral, ordinal, 'other servers have no data either')
+            corral.wait_for_log(ordinal, 'other servers have no data either')
         assert_unavailable(corral)
         assert 'has no data' in refused(
             lambda: corral.exec(0, 'corral-pod', 'new-ensemble'))
         corral.scale(5)
-        wait_for_log(corral, 4, 'too many voters have lost their data')
+        corral.wait_for_log(4, 'too many voters have lost their data')
         corral.exec(4, 'corral-pod', 'new-ensemble')
         corral.settle(5)
-        assert read(corral, '/kept') == 'value'
+        assert corral.read('/kept') == 'value'
 
 
 def test_no_new_ensemble_is_created_if_a_pod_has_data() -> None:
@@ -207,11 +149,11 @@ def test_no_new_ensemble_is_created_if_a_pod_has_data() -> None:
         wait_for(lambda: not corral.pods(), 'all pods to stop')
         corral.delete_volumes(0, 1)
         corral.helm('install', 'corral', CHART)
-        wait_for_log(corral, 2, 'too many voters have lost their data')
+        corral.wait_for_log(2, 'too many voters have lost their data')
         assert_unavailable(corral)
         corral.exec(2, 'corral-pod', 'new-ensemble')
         corral.settle(3)
-        assert read(corral, '/kept') == 'value'
+        assert corral.read('/kept') == 'value'
 
 
 def test_no_new_ensemble_is_created_if_a_stopped_pod_has_a_volume() -> None:
@@ -230,7 +172,7 @@ def test_no_new_ensemble_is_created_if_a_stopped_pod_has_a_volume() -> None:
         assert_unavailable(corral)
         corral.scale(3)
         corral.settle(3)
-        assert read(corral, '/kept') == 'value'
+        assert corral.read('/kept') == 'value'
 
 
 def test_ensemble_creation_is_blocked_only_by_its_own_retained_pvcs() -> None:
@@ -247,7 +189,7 @@ def test_ensemble_creation_is_blocked_only_by_its_own_retained_pvcs() -> None:
             'replicas: 3', 'replicas: 2').replace(
             '\n  labels:\n', '\n  labels:\n    created: today\n'))
         for ordinal in range(2):
-            wait_for_log(corral, ordinal, 'event=waiting')
+            corral.wait_for_log(ordinal, 'event=waiting')
             assert 'data: data-corral-10.' in corral.log(ordinal)
         corral.kubectl('delete', 'pvc', 'data-corral-10')
         corral.settle(2)
@@ -263,7 +205,7 @@ def test_single_pod_can_be_reset_and_restored_after_volume_loss() -> None:
         wait_for(lambda: corral.get('configmap', 'corral-bootstrap').get(
             'data'), 'the creation to be recorded')
         corral.delete_volumes(0)
-        wait_for_log(corral, 0, 'event=waiting')
+        corral.wait_for_log(0, 'event=waiting')
         assert_unavailable(corral)
         corral.kubectl('patch', 'configmap', 'corral-bootstrap', '--patch',
                        '{"data": {"created": null}}')
@@ -272,7 +214,7 @@ def test_single_pod_can_be_reset_and_restored_after_volume_loss() -> None:
         run('sh', '-c', kubectl + 'corral restore --yes - <"$0"', backup)
         corral.scale(3)
         corral.settle(3)
-        assert read(corral, '/lost', 2) == ''
+        assert corral.read('/lost', 2) == ''
 
 
 def test_stopped_pods_remain_members_of_the_ensemble() -> None:
@@ -296,7 +238,7 @@ def test_stopped_pods_remain_members_of_the_ensemble() -> None:
         finally:
             corral.kubectl('uncordon', *cluster.NODES)
         corral.settle(3)
-        assert read(corral, '/kept') == 'value'
+        assert corral.read('/kept') == 'value'
 
 
 def test_members_without_a_pod_are_removed() -> None:
@@ -326,16 +268,25 @@ def evict(corral: Installation, ordinal: int) -> None:
                           'metadata': {'name': name}}))
 
 
+def peer_secrets(corral: Installation) -> Set[str]:
+    return {line for ordinal in corral.pods() for line in corral.exec(
+        ordinal, 'cat', '/data/quorum.secret').split()}
+
+
 def test_session_survives_password_change_and_volume_resize() -> None:
     """Follows the procedures in docs/operate/kubernetes.md."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait')
         with contextlib.closing(Session(corral.service)) as session:
+            old_secrets = peer_secrets(corral)
             corral.kubectl('patch', 'secret', 'corral', '--patch',
                            '{"stringData": {"password": "changed"}}')
             corral.kubectl('rollout', 'restart', 'statefulset', 'corral')
             corral.settle(3)
             session.check(corral, 'a new password')
+            wait_for(lambda: len(peer_secrets(corral)) == 1,
+                     'the pods to discard the old secret')
+            assert peer_secrets(corral) != old_secrets
 
             for ordinal in range(3):
                 corral.kubectl(
@@ -363,9 +314,9 @@ def test_stuck_rolling_update_recovers_when_all_pods_are_deleted() -> None:
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--set=config=tickTime=typo')
         for ordinal in range(3):
-            wait_for_log(corral, ordinal, 'typo')
+            corral.wait_for_log(ordinal, 'typo')
         corral.helm('upgrade', 'corral', CHART, '--set=config=tickTime=2000')
-        wait_for_log(corral, 2, 'event=waiting')
+        corral.wait_for_log(2, 'event=waiting')
         corral.kubectl('delete', 'pod', '-l',
                        'app.kubernetes.io/instance=corral')
         corral.settle(3)
@@ -405,27 +356,65 @@ def test_pod_with_a_full_volume_stays_ready_and_recovers() -> None:
         assert status['restartCount'] == 0
 
 
+# ---- Upgrading from release 0.4.0 ----
+
+def wait_for_upgraded_membership(corral: Installation, count: int) -> None:
+    corral.settle(count)
+    wait_for(lambda: corral.read('/zookeeper/config').count(
+        '.%s:2888' % corral.domain) == count, 'the full names')
+    wait_for(lambda: 'peerSecret' in corral.get(
+        'configmap', 'corral-bootstrap')['data'], 'the secret to be required')
+    for ordinal in range(count):
+        wait_for(lambda: 'quorumSecretRequired=false' not in corral.exec(
+            ordinal, 'cat', '/data/zoo.cfg') or
+            'event=quorum_secret_required' in corral.log(ordinal),
+            'corral-%d to require the secret' % ordinal)
+
+
+def install_0_4_0(corral: Installation, *values: str) -> None:
+    corral.helm('install', 'corral',
+                os.path.join(cluster.load_release('0.4.0'), CHART_PATH),
+                '--wait', '--set=image=corral:0.4.0', *values)
+    corral.exec(0, 'corral', 'create', '/old', 'value')
+
+
+def test_chart_of_0_4_0_can_be_upgraded_and_rolled_back() -> None:
+    with installation() as corral:
+        install_0_4_0(corral)
+        with contextlib.closing(Session(corral.service)) as session:
+            corral.helm('upgrade', 'corral', CHART, '--reuse-values',
+                        '--set=image=corral')
+            wait_for_upgraded_membership(corral, 3)
+            session.check(corral, 'the upgrade')
+            assert corral.read('/old') == 'value'
+            assert session.longest_pause_s < 5
+
+            corral.helm('rollback', 'corral')
+            corral.settle(3)
+            session.check(corral, 'the rollback')
+            # The old pods recognize each other only by their short names.
+            corral.exec(0, 'corral', 'server', 'add', *(
+                '%d=corral-%d.corral-headless:2888:3888;2181' % (n + 1, n)
+                for n in range(3)))
+            corral.scale(1)
+            corral.settle(1)
+            assert corral.read('/old') == 'value'
+
+
+def test_chart_of_0_4_0_can_be_upgraded_while_scaling_up() -> None:
+    """The new pods must join a server that has no shared secret and adds no
+    pods."""
+    with installation() as corral:
+        install_0_4_0(corral, '--set=replicas=1')
+        corral.helm('upgrade', 'corral', CHART, '--set=replicas=3')
+        wait_for_upgraded_membership(corral, 3)
+        assert corral.read('/old', 2) == 'value'
+
+
 # ---- Upgrading from release 0.3.0 ----
 
-@functools.lru_cache(None)
 def released_source() -> str:
-    """Loads the image corral:0.3.0, and returns that release's source."""
-    source = os.path.join(cluster.DIRECTORY, 'release-0.3.0')
-    if not os.path.exists(source):
-        archive = subprocess.run(
-            ['git', '-C', cluster.SOURCE, 'archive', RELEASE_COMMIT],
-            stdout=subprocess.PIPE)
-        if archive.returncode != 0:
-            raise named_tests.Skip('the Git history lacks release 0.3.0')
-        os.mkdir(source)
-        subprocess.run(['tar', '-xC', source], input=archive.stdout,
-                       check=True)
-    corrald = os.environ.get('CORRALD_RELEASED')
-    cluster.load_image(
-        os.path.join(source, 'container/image.py'),
-        *(['--build', os.path.dirname(corrald)] if corrald else []))
-    cluster.load_current_image()  # Takes back the tag corral:latest.
-    return source
+    return cluster.load_release('0.3.0')
 
 
 def without_start_hook(path: str) -> str:
@@ -447,7 +436,7 @@ def check_upgrade(corral: Installation, upgrade: Callable[[], Any]) -> None:
         session.check(corral, 'the upgrade')
         for ordinal in range(3):
             assert ' 0.3.0' not in corral.exec(ordinal, 'corrald', '--version')
-            assert read(corral, '/old', ordinal) == 'value'
+            assert corral.read('/old', ordinal) == 'value'
         assert corral.get('configmap', 'corral-bootstrap')['data']['created']
         corral.delete_volumes(0)
         corral.settle(3)
@@ -479,7 +468,7 @@ def test_chart_upgrade_keeps_sessions_and_can_be_rolled_back() -> None:
         corral.settle(3)
         for ordinal in range(3):
             assert ' 0.3.0' in corral.exec(ordinal, 'corrald', '--version')
-            assert read(corral, '/old', ordinal) == 'value'
+            assert corral.read('/old', ordinal) == 'value'
 
 
 def test_released_manifest_works_with_the_current_image() -> None:
@@ -496,7 +485,7 @@ def test_released_manifest_works_with_the_current_image() -> None:
         corral.stop()
         corral.delete_volumes(0)
         corral.scale(3)
-        wait_for(lambda: read(corral, '/kept') == 'value', 'the data')
+        wait_for(lambda: corral.read('/kept') == 'value', 'the data')
         corral.settle(3)
 
 

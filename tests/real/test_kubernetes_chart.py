@@ -1,0 +1,250 @@
+#!/usr/bin/python3
+"""Tests the values of the Helm chart, and the safeguards for updates, on a
+real Kubernetes cluster.
+
+    test_kubernetes_chart.py [TEST...]
+
+The cluster does not enforce NetworkPolicies, so they are only validated. The
+exit status is 77 if the cluster cannot be installed."""
+
+import contextlib
+import json
+import os
+import shutil
+import tempfile
+import urllib.request
+from typing import Any, Dict, Iterator, List
+
+import kubernetes_cluster as cluster
+from kubernetes_cluster import refused, run, wait_for
+from kubernetes_installation import (
+    CHART, SERVER_PODS, Installation, Session, installation, is_ready)
+from harness import named_tests
+
+EVERY_VALUE = {
+    'replicas': 5, 'image': 'registry.example/corral:1', 'secret': 'other',
+    'storage': {'size': '20Gi', 'class': 'fast'}, 'uid': None,
+    'resources': {'limits': {'memory': '1Gi'}},
+    'tls': 'certificates', 'tlsRequired': True, 'jaas': 'users',
+    'clusterDomain': 'example.internal', 'fullnameOverride': 'zk',
+    'minReadySeconds': 0, 'quorumWaitSeconds': 0, 'forceRevision': 2,
+    'imagePullSecrets': [{'name': 'registry'}],
+    'nodeSelector': {'disk': 'ssd'}, 'priorityClassName': 'high',
+    'tolerations': [{'key': 'dedicated', 'operator': 'Exists'}],
+    'affinity': {'podAntiAffinity': {
+        'requiredDuringSchedulingIgnoredDuringExecution': [
+            {'topologyKey': 'rack', 'labelSelector': {}}]}},
+    'zoneSpread': 'DoNotSchedule', 'podAnnotations': {'note': 'a: b'},
+    'metrics': {'enabled': True},
+    'networkPolicy': {'enabled': True, 'clients': [{'podSelector': {}}],
+                      'metricsClients': [{'namespaceSelector': {}}]},
+    'backup': {'claim': 'backups', 'schedule': '*/5 * * * *', 'keep': 1000000,
+               'resources': {'limits': {'memory': '1Gi'}}}}
+
+
+def render(values: str) -> str:
+    return run('helm', 'template', 'corral', CHART, '--is-upgrade',
+               '--values', '-', stdin=values)
+
+
+# ---- Values ----
+
+def test_chart_accepts_valid_values_and_rejects_invalid_ones() -> None:
+    """Helm reads the numbers in a values file as floats."""
+    with installation() as corral:
+        corral.kubectl('label', 'namespace', corral.namespace,
+                       'pod-security.kubernetes.io/warn=restricted')
+        windows = render('uid: 1000680000\r\nsecret: "2026"\r\nconfig: |\r\n'
+                         '  tickTime=1000\r\n  maxClientCnxns=0\r\n')
+        assert 'runAsUser: 1000680000\n' in windows, windows
+        for text in windows, render(json.dumps(EVERY_VALUE)):
+            objects = {item['kind']: item for item in json.loads(
+                corral.kubectl('apply', '--dry-run=server', '-o', 'json',
+                               '--warnings-as-errors', '-f', '-', stdin=text)
+            )['items']}
+    statefulset = objects['StatefulSet']['spec']
+    pod = statefulset['template']
+    job = objects['CronJob']['spec']['jobTemplate']['spec']['template']
+    for key in 'imagePullSecrets', 'nodeSelector', 'tolerations':
+        assert pod['spec'][key] == job['spec'][key] == EVERY_VALUE[key], key
+    for key in 'affinity', 'priorityClassName':
+        assert pod['spec'][key] == EVERY_VALUE[key], key
+    assert pod['metadata']['annotations'] == EVERY_VALUE['podAnnotations']
+    assert len(pod['spec']['topologySpreadConstraints']) == 2
+    assert not statefulset.get('minReadySeconds')
+    assert not pod['metadata']['labels'].items() & \
+        job['metadata']['labels'].items()
+    for key, values in (('replicaCount', 'replicaCount: 5'),
+                        ('image', 'image: {tag: "0.3.0"}'),
+                        ('config', 'config: {tickTime: 1000}'),
+                        ('size', 'storage: {size: 10}'),
+                        ('tls', 'tls: true'),
+                        ('set tls to', 'tlsRequired: true'),
+                        ('keep', 'backup: {keep: 0}'),
+                        ('zoneSpread', 'zoneSpread: true')):
+        assert key in refused(lambda: render(values)), values
+
+
+# ---- Subcharts ----
+
+def write_parent(directory: str, chart: str, *aliases: str) -> None:
+    """Writes a chart that includes the given chart once for each alias."""
+    shutil.rmtree(directory)
+    shutil.copytree(chart, os.path.join(directory, 'charts', 'corral'))
+    os.mkdir(os.path.join(directory, 'templates'))
+    files: Dict[str, Any] = {
+        'Chart.yaml': {
+            'apiVersion': 'v2', 'name': 'shop', 'version': '1.0.0',
+            'dependencies': [{'name': 'corral', 'version': '*', 'alias': alias,
+                              'condition': alias + '.enabled'}
+                             for alias in aliases]},
+        'values.yaml': {'global': {'region': 'north'}, **{
+            alias: {'enabled': True, 'replicas': 1} for alias in aliases}}}
+    for name, content in files.items():
+        with open(os.path.join(directory, name), 'w') as file:
+            json.dump(content, file)
+
+
+def statefulsets(corral: Installation) -> List[str]:
+    return corral.kubectl('get', 'statefulsets', '-o',
+                          'jsonpath={.items[*].metadata.name}').split()
+
+
+def test_subcharts_are_named_after_their_aliases() -> None:
+    with installation() as corral, tempfile.TemporaryDirectory() as parent:
+        write_parent(parent, CHART, 'locks', 'Main_zk', 'unused')
+        corral.helm('install', 'shop', parent, '--wait',
+                    '--set=unused.enabled=false')
+        assert statefulsets(corral) == ['shop-locks', 'shop-main-zk']
+        assert '/shop\n' not in corral.kubectl(
+            'get', 'all,serviceaccounts,roles,pdb', '-o', 'name')
+        # The znode would exist if both Services led to the same pod.
+        for name in statefulsets(corral):
+            corral.kubectl('exec', name + '-0', '--', 'corral', '-s', name,
+                           'create', '/once')
+            selector = corral.get('service', name)['spec']['selector']
+            assert selector['app.kubernetes.io/instance'] == name
+
+
+def test_subchart_of_0_4_0_keeps_its_names_and_data() -> None:
+    old = os.path.join(cluster.load_release('0.4.0'),
+                       'contrib/kubernetes/chart')
+    with installation() as corral, tempfile.TemporaryDirectory() as parent:
+        write_parent(parent, old, 'zk')
+        corral.helm('install', 'corral', parent, '--wait',
+                    '--set=zk.image=corral:0.4.0')
+        corral.exec(0, 'corral', 'create', '/old', 'value')
+        write_parent(parent, CHART, 'zk')
+        corral.helm('upgrade', 'corral', parent, '--wait', '--reset-values')
+        assert statefulsets(corral) == ['corral']
+        write_parent(parent, CHART, 'zk', 'second')
+        corral.helm('upgrade', 'corral', parent, '--wait')
+        assert statefulsets(corral) == ['corral', 'corral-second']
+        assert corral.read('/old') == 'value'
+
+
+# ---- Stopping pods ----
+
+def install(corral: Installation, *values: str) -> None:
+    corral.helm('install', 'corral', CHART, '--wait', *values)
+    corral.settle(3)
+
+
+def test_pods_that_are_deleted_together_stop_one_at_a_time() -> None:
+    with installation() as corral:
+        install(corral)
+        with contextlib.closing(Session(corral.service)) as session:
+            corral.kubectl('delete', 'pod', '--timeout=200s', 'corral-0',
+                           'corral-2')
+            corral.settle(3)
+            session.check(corral, 'deleting two pods')
+            assert session.longest_pause_s < 5
+
+
+def test_pod_waits_only_for_the_configured_time() -> None:
+    with installation() as corral:
+        install(corral, '--set=quorumWaitSeconds=10')
+        corral.break_pod(0)
+        corral.kubectl('delete', 'pod', '--wait=false', 'corral-2')
+        corral.wait_for_log(2, 'is waiting up to 10 s')
+        # Kubernetes would kill the pod after 55 seconds.
+        corral.kubectl('delete', 'pod', '--timeout=40s', 'corral-2')
+
+
+def test_stopping_all_pods_does_not_wait_for_a_pod_that_is_down() -> None:
+    """A pod that waited would exceed the timeouts, because it waits 300 s."""
+    with installation() as corral:
+        install(corral)
+        corral.break_pod(0)
+        corral.kubectl('delete', 'pod', '--timeout=60s', '-l', SERVER_PODS)
+        for stop in (lambda: corral.scale(0),
+                     lambda: corral.helm('uninstall', 'corral')):
+            corral.scale(3)
+            wait_for(lambda: sum(map(is_ready, corral.pods().values())) == 2,
+                     'a quorum')
+            stop()
+            wait_for(lambda: not corral.pods(), 'all pods to stop', 60)
+
+
+# ---- Security ----
+
+def test_pods_scale_without_the_api_and_without_client_credentials() -> None:
+    """Stands for a StatefulSet of the user's. The servers reject the password,
+    so only the leader's operator socket can add the new pods."""
+    def wait_for_members(count: int) -> None:
+        wait_for(lambda: len(corral.pods()) == count and [
+            ':participant;' in line for line in corral.exec(
+                0, 'corral', 'server', 'list').splitlines()] == [True] * count,
+            '%d voters' % count)
+
+    with installation() as corral:
+        corral.kubectl('apply', '-f', '-', stdin=render(
+            '{replicas: 1, config: DigestAuthenticationProvider.enabled=false}'
+        ).replace('name: BOOTSTRAP_CONFIGMAP', 'name: UNUSED'))
+        wait_for(lambda: corral.exec(0, 'corral', 'status'), 'the first pod')
+        for count in 3, 2, 1:
+            corral.scale(count)
+            wait_for_members(count)
+
+
+def test_tls_can_be_required_on_a_running_installation() -> None:
+    """Follows the procedure in docs/operate/kubernetes.md."""
+    def upgrade(config: str) -> None:
+        corral.helm('upgrade', 'corral', CHART, '--reuse-values',
+                    '--set=tls=certificates,tlsRequired=true',
+                    '--set-literal=config=' + config.replace(' ', '\n'))
+        corral.settle(3)
+
+    with installation() as corral, tempfile.TemporaryDirectory() as directory:
+        install(corral, '--set=metrics.enabled=true')
+        client = corral.add_certificates(directory)
+        both = 'portUnification=true client.portUnification=true'
+        with contextlib.closing(Session(corral.service)) as session:
+            for config in both + ' sslQuorum=false', both:
+                upgrade(config)
+                session.check(corral, config)
+            assert session.longest_pause_s < 5
+        with contextlib.closing(Session(
+                corral.servers().replace(':2181', ':2281'), use_ssl=True,
+                ca=client + '/ca.crt', certfile=client + '/tls.crt',
+                keyfile=client + '/tls.key')) as session:
+            upgrade('')
+            session.wait_for_write('requiring TLS')
+            assert session.longest_pause_s < 5
+        for ordinal, pod in corral.pods().items():
+            address = pod['status']['podIP']
+            refused(lambda: corral.exec(
+                ordinal, 'env', '-i', 'corral', '--timeout', '1s', 'ls', '/'))
+            with urllib.request.build_opener(
+                    urllib.request.ProxyHandler({})).open(
+                    'http://%s:7000/metrics' % address) as response:
+                assert b'corral_members 3' in response.read()
+
+
+def script_fixture() -> Iterator[None]:
+    cluster.enter()
+    yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
