@@ -5,6 +5,7 @@ EXTRA_DIST += \
 	docs/glossary.md \
 	docs/guarantees.md \
 	docs/install.md \
+	docs/known-issues.md \
 	docs/develop \
 	docs/images \
 	docs/installed-links.sed \
