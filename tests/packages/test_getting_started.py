@@ -31,7 +31,7 @@ clientPortAddress=127.0.0.1
 admin.serverPort=0
 '''
 # These commands keep running after they have printed the documented output.
-INTERACTIVE = re.compile(r'read reply|member (join|watch)|--repeat')
+INTERACTIVE = re.compile(r'read reply|member join')
 
 
 class Example(NamedTuple):
@@ -209,11 +209,12 @@ def test_getting_started_guide_works_from_start_to_finish() -> None:
         restarted = reader.follow(steps, 'build/corrald')
 
         member = reader.follow(steps, 'member join')
-        watcher = reader.follow(steps, 'member watch')
+        listing = steps.pop(0)
+        assert reader.type(listing) is None
         member.press_ctrl_c()
-        assert watcher.line() == 'left alpha'
-        watcher.close()
-        reader.follow(steps, 'queue take').close()
+        assert reader.run(listing.command) == ''
+        while 'corral queue' in steps[0].command:
+            assert reader.type(steps.pop(0)) is None
 
         while not ensemble.line().startswith('To restart it'):
             pass  # The script reports the killed leader within a second.
