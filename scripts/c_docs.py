@@ -1,9 +1,5 @@
 #!/usr/bin/env python3
-"""Generates the parts of the manual that are derived from C source files.
-
-docs/reference/c-api.md is generated from the public headers. In the pages of
-docs/develop/, a code block that follows a line such as
-"<!-- copy of examples/lock.c -->" is replaced by the contents of that file.
+"""Generates docs/reference/c-api.md from the public headers.
 
 Usage: c_docs.py [--check] [SOURCE_DIR]
 
@@ -52,7 +48,6 @@ AFTER_NAME = re.compile(r' (is called|callback|members|set to|at two)\b')
 PAGE_TITLES = {'docs/develop/c-library.md': 'The C library',
                'docs/develop/recipes.md': 'Recipes',
                'docs/operate/history.md': 'History'}
-COPY = re.compile(r'^(<!-- copy of (\S+) -->\n```c\n).*?^```$', re.S | re.M)
 
 
 @dataclass
@@ -284,18 +279,7 @@ def reference(root: Path) -> str:
 
 def pages(root: Path) -> Dict[Path, str]:
     """Returns the text that each generated page should have."""
-    def copy(match: 're.Match[str]') -> str:
-        return match[1] + (root / match[2]).read_text('utf-8') + '```'
-
-    texts = {}
-    for path in sorted(root.glob('docs/develop/*.md')):
-        texts[path], copies = COPY.subn(copy, path.read_text('utf-8'))
-        # A marker that does not match would leave its code block unchecked.
-        if copies != texts[path].count('<!-- copy of '):
-            raise ValueError('%s: a "copy of" comment is not directly '
-                             'followed by a C code block' % path)
-    texts[root / 'docs/reference/c-api.md'] = reference(root)
-    return texts
+    return {root / 'docs/reference/c-api.md': reference(root)}
 
 
 def main() -> int:

@@ -200,11 +200,13 @@ def test_all_examples_compile_as_their_comments_say():
 
 # The declarations that the fragments in docs/develop/recipes.md omit.
 AROUND = """#include <corral/recipes.h>
-#include <stddef.h>
+#include <stdio.h>
 corral_%s_fn changed;
 corral_cache_fn on_cache_event;
-corral_code_fn on_lost;
+corral_code_fn on_elected, on_failed, on_lost;
 corral_done_fn on_leader;
+corral_member_fn on_member;
+void do_step(int step, int64_t token);
 int use(struct corral *client, void *arg);
 int use(struct corral *client, void *arg)
 {
@@ -222,43 +224,34 @@ int use(struct corral *client, void *arg)
 """
 
 
-def recipe_blocks() -> typing.Dict[str, typing.List[str]]:
-    """Returns the C code blocks of each recipe in docs/develop/recipes.md."""
+def recipe_sections() -> typing.Dict[str, str]:
+    """Returns the text of each recipe in docs/develop/recipes.md."""
     with open(os.path.join(SOURCE, 'docs', 'develop/recipes.md')) as f:
         sections = f.read().split('\n## ')[1:]
-    return {section.split('\n')[0]:
-            re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
-            for section in sections
-            if not section.startswith(('Common behavior\n',
-                                       'Cost with many participants\n'))}
+    return {section.split('\n')[0]: section for section in sections
+            if not section.startswith('Common behavior\n')}
 
 
 def test_each_recipe_has_code_that_compiles() -> None:
     flags = pkg_config('--cflags', 'libcorral')
     source = os.path.join(PLACE, 'recipe.c')
-    for title, blocks in recipe_blocks().items():
+    for title, section in recipe_sections().items():
+        blocks = re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
         assert blocks, title
         for code in blocks:
-            if 'int main(' in code:
-                standard = []  # The programs use POSIX functions.
-            else:
-                standard = ['-std=c11']
-                code = AROUND % (
-                    'share' if 'partition' in code else 'code', code)
             with open(source, 'w') as f:
-                f.write(code)
-            run(['cc', *standard, *flags, '-fsyntax-only', source])
+                f.write(AROUND % (
+                    'share' if 'partition' in code else 'code', code))
+            run(['cc', '-std=c11', '-Werror', *flags, '-fsyntax-only', source])
 
 
-def test_the_main_recipes_show_a_complete_example() -> None:
+def test_the_main_recipes_link_to_a_complete_example() -> None:
     """tests/system/client/test_examples.py runs these programs."""
-    blocks = recipe_blocks()
+    sections = recipe_sections()
     for title, name in (('Locks', 'lock'), ('Leader election', 'election'),
                         ('Queues', 'queue'), ('Barriers', 'barrier'),
                         ('Group membership', 'membership')):
-        with open(example(name)) as f:
-            assert f.read() in blocks[title], \
-                '%s lacks a current copy of examples/%s.c' % (title, name)
+        assert '(../../examples/%s.c)' % name in sections[title], title
 
 
 def headers():
