@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Checks the instructions in docs/install.md for test suites that start
-ZooKeeper. The recipe tests of kazoo and Curator run on ZooKeeper and then on
-Corral, and their durations are printed. Every test that passes on ZooKeeper
-must also pass on Corral. The script also runs each language's example for
-starting corrald --ephemeral.
+"""Checks the instructions in docs/develop/other-clients.md for test suites
+that start ZooKeeper. The recipe tests of kazoo and Curator run on ZooKeeper
+and then on Corral, and their durations are printed. Every test that passes on
+ZooKeeper must also pass on Corral. The script also runs each language's
+example for starting corrald --ephemeral.
 
     LONG=yes test_suites.py [NAME...]
 
@@ -144,8 +144,10 @@ def run_lines(language: str) -> None:
     command, program = PROGRAMS[language]
     if not shutil.which(command[0]):
         raise named_tests.Skip('no ' + command[0])
-    with open(os.path.join(HERE, '..', '..', 'docs', 'install.md')) as page:
-        lines, = re.findall('```%s\n(.*?)```' % language, page.read(), re.S)
+    with open(os.path.join(HERE, '..', '..', 'docs', 'develop',
+                           'other-clients.md')) as page:
+        _, section = page.read().split('\n## A server for test suites\n')
+    lines, = re.findall('```%s\n(.*?)```' % language, section, re.S)
     with tempfile.TemporaryDirectory(prefix='suite-') as place:
         with open(os.path.join(place, command[-1]), 'w') as file:
             file.write(program % lines)
