@@ -45,7 +45,8 @@ BEFORE_NAME = re.compile(
     r'(^|[.,:] |\b([Ii]f|[Uu]nless|Only|Applies|and|as|at|contains|destroy|'
     r'has|in|of|on|or|owns|plus|replaces|to|with) )$')
 AFTER_NAME = re.compile(r' (is called|callback|members|set to|at two)\b')
-PAGE_TITLES = {'docs/develop/c-library.md': 'The C library',
+PAGE_TITLES = {'docs/develop/change-feed.md': 'The change feed',
+               'docs/develop/c-library.md': 'The C library',
                'docs/develop/recipes.md': 'Recipes',
                'docs/operate/history.md': 'History'}
 

@@ -1,6 +1,6 @@
 /* The change feed delivers every change to a subtree, with its data, in order
- * and exactly once, even across reconnects. See docs/operate/history.md for the
- * guarantees.
+ * and exactly once, even across reconnects. See docs/develop/change-feed.md for
+ * the guarantees.
  *
  * A subscriber to the feed (struct corral_follower) is a recipe, so the rules
  * in recipes.h apply. In particular, call corral_follow_stop() before you close
