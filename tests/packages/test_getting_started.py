@@ -212,7 +212,8 @@ def test_getting_started_guide_works_from_start_to_finish() -> None:
         listing = steps.pop(0)
         assert reader.type(listing) is None
         member.press_ctrl_c()
-        assert reader.run(listing.command) == ''
+        # The command may connect to a server that is slightly behind.
+        wait_for(lambda: reader.run(listing.command) == '', 'an empty group')
         while 'corral queue' in steps[0].command:
             assert reader.type(steps.pop(0)) is None
 
