@@ -335,13 +335,15 @@ static void print_log_entry(struct log_listing *log,
 }
 
 /* Returns true if the server withheld the entry's author from this client.
- * Changes to /zookeeper/config are excluded because servers write that znode
- * without a session. */
+ * Servers write /zookeeper/config and the initial ACLs of the built-in znodes
+ * without a session, so those changes are excluded. */
 static bool is_author_hidden(const struct corral_entry *entry)
 {
     return entry->kind != CORRAL_ENTRY_GAP && entry->session == 0 &&
            (entry->flags & CORRAL_ENTRY_BY_SERVER) == 0 &&
-           strcmp(entry->path, "/zookeeper/config") != 0;
+           strcmp(entry->path, "/zookeeper/config") != 0 &&
+           !(entry->kind == CORRAL_ENTRY_ACL_SET &&
+             path_is_builtin(slice_from_text(entry->path)));
 }
 
 /* Prints log->page, which must hold the first page, and then fetches and prints

@@ -211,7 +211,13 @@ static void parse_server_state(struct migration_server *server,
     if (!server->answered) {
         const char *message =
             cJSON_GetStringValue(cJSON_GetObjectItem(state, "message"));
+        const char *error =
+            cJSON_GetStringValue(cJSON_GetObjectItem(state, "error"));
 
+        if (message == NULL && error != NULL &&
+            strstr(error, "Not auth") == error) {
+            message = error;
+        }
         (void)snprintf(server->why, sizeof(server->why), "%s",
                        message != NULL
                            ? message
