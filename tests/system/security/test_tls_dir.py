@@ -81,7 +81,8 @@ def test_only_the_administrator_can_write_to_a_new_ensemble() -> None:
         corral(e, 'admin', 'create', '/limited')
         corral(e, 'admin', 'setquota', '-n', '5', '/limited')
         corral(e, 'admin', 'sessions')
-        corral(e, 'admin', 'history', 'forget', '--yes', '/limited')
+        corral(e, 'admin', 'log', '--forget', '--yes', '/limited')
+        assert 'only administrators' not in corral(e, 'admin', 'log', '/')
         backup = os.path.join(e.directory, 'backup')
         corral(e, 'admin', 'backup', backup)
         assert 'Healthy' in corral(e, 'alice', 'status')
@@ -171,6 +172,16 @@ def test_client_ports_require_tls_and_a_certificate() -> None:
             except ssl.SSLError:
                 continue
             raise AssertionError('port %d needs no certificate' % port)
+
+
+def test_the_container_health_check_uses_the_certificate() -> None:
+    programs = os.path.dirname(CORRAL)
+    with tls_ensemble(servers=1).running() as e:
+        script = os.path.join(e.directory, 'zkServer.sh')
+        os.symlink(os.path.join(programs, 'corral-container'), script)
+        assert 'Mode: standalone' in capture(
+            [script, 'status', e.servers[0].config_path], 0,
+            env=dict(os.environ, PATH=programs)).stdout
 
 
 def test_errors_name_the_key_and_the_file() -> None:

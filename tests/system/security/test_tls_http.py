@@ -13,7 +13,7 @@ from harness.checks import equal, wait_for
 from harness.corral_server import ADMIN, CorralServer
 from harness.ensemble import Ensemble
 from harness.processes import capture
-from harness.programs import CORRALD
+from harness.programs import CORRAL, CORRALD
 from harness.server_process import free_port, listens
 from harness.tls_dir import NAME, certificates, request, tls_ensemble
 
@@ -50,6 +50,11 @@ def test_tls_dir_requires_a_certificate_except_for_health_checks() -> None:
             for context, status in ((alice, 403), (admin, 200)):
                 equal(request(port, '/commands/connections', context,
                               headers=headers)[0], status)
+        for user, text in (('alice', 'Not authorized'),
+                           ('admin', 'no migration is configured')):
+            said = capture([CORRAL, 'migrate', 'status', '127.0.0.1:%d' % port,
+                            '--tls-dir', certs.client(user)], merge=True)
+            assert text in said.stdout, said
         for host, status in ((NAME, 200), ('other.example', 421),
                              ('.example', 421)):
             equal(request(port, '/v1', alice, headers={'Host': host})[0],

@@ -293,8 +293,8 @@ Test(server_jaas, inconsistent_authentication_settings_are_reported)
         "E not supported yet: X509ZNodeGroupAclProvider.enforceDedicatedDomain "
         "(z:4)\n");
     config_rig_accept(&config, CONFIG_BASE "enforce.auth.enabled=true\n"
-                                           "enforce.auth.schemes=digest\n");
-    cr_expect_str_eq(config.schemes_required, "digest");
+                                           "enforce.auth.schemes=x509\n");
+    cr_expect_str_eq(config.schemes_required, "x509");
     config_rig_accept(&config,
                       CONFIG_BASE "enforce.auth.schemes=sasl\n"
                                   "java.security.auth.login.config=/j\n"
