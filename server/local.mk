@@ -46,6 +46,7 @@ server_libserver_a_SOURCES = \
 	server/process/oracle.c server/process/oracle.h \
 	server/recent_stats.c server/recent_stats.h \
 	server/process/service_status.c server/process/service_status.h \
+	server/replace_file.c server/replace_file.h \
 	server/shutdown.c server/shutdown.h \
 	server/process/signals.c server/process/signals.h \
 	server/log/slow_steps.c server/log/slow_steps.h \
