@@ -25,4 +25,10 @@ int client_end_session(struct corral *client, int64_t id, corral_done_fn *done,
                        void *arg);
 int client_end_session_wait(struct corral *client, int64_t id);
 
+/* Works like corral_change_members_wait(), but fails with BAD_VERSION unless
+ * the membership has the given version. */
+int client_change_members_if_wait(struct corral *client,
+                                  enum corral_members_action action,
+                                  const char *servers, int64_t version);
+
 #endif

@@ -188,6 +188,19 @@ int client_report_wait(struct corral *client, enum zk_op op, const char *query,
     return submit_and_wait(client, &request, result);
 }
 
+int client_change_members_if_wait(struct corral *client,
+                                  enum corral_members_action action,
+                                  const char *servers, int64_t version)
+{
+    struct client_request request = {
+        .op = ZK_OP_MEMBERS,
+        .members = {.action = (int32_t)action,
+                    .servers = slice_from_text(servers),
+                    .config_id = version}};
+
+    return submit_and_wait(client, &request, NULL);
+}
+
 int client_end_session_wait(struct corral *client, int64_t id)
 {
     struct client_request request = {.op = ZK_OP_END_SESSION,

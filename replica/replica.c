@@ -21,6 +21,7 @@ static void config_copy(struct replica *r, const struct replica_config *config)
         &r->config.audit_user,
         &r->config.members_text,
         &r->config.own_address,
+        &r->config.shared_settings,
 #define REPLICA_TEXT(name) &r->config.name,
 #include "proto/config_keys.def"
     };

@@ -73,6 +73,9 @@ struct replica_config {
      * the format that follows "server.N=", or absent. The replica copies the
      * string. */
     struct slice own_address;
+    /* The settings for a joining server, in zoo.cfg format. The replica copies
+     * the string. */
+    struct slice shared_settings;
     /* True if this server's data directory was created by a release that
      * supports membership records. */
     bool data_is_new;

@@ -18,6 +18,7 @@
 #include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
+#include "server/config/sharing.h"
 #include "server/log/audit.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
@@ -365,6 +366,7 @@ int boot_open(struct config *config, struct restart_state *previous,
     struct replica_config settings = {0};
     struct member *members;
     struct buf members_text = {0}, own_address = {0}, password = {0};
+    struct buf shared = {0};
     const uint8_t *cluster_id;
     int err = 0;
 
@@ -408,6 +410,8 @@ int boot_open(struct config *config, struct restart_state *previous,
         server_line_print(&config->servers[0], "0.0.0.0:", &own_address);
         settings.own_address = buf_bytes(&own_address);
     }
+    config_format_shared(config, &shared);
+    settings.shared_settings = buf_bytes(&shared);
     settings.applying_zxid =
         crash_record_open(config->data_dir, store_durable_state(*store));
     operator_create_password(config->data_dir, &password);
@@ -421,6 +425,7 @@ int boot_open(struct config *config, struct restart_state *previous,
     *previous = (struct restart_state){0};
     buf_deinit(&members_text);
     buf_deinit(&own_address);
+    buf_deinit(&shared);
     explicit_bzero(password.data, password.len);
     buf_deinit(&password);
     mem_free(members);

@@ -1,6 +1,7 @@
 include $(srcdir)/server/admin/local.mk
 include $(srcdir)/server/clients/local.mk
 include $(srcdir)/server/config/local.mk
+include $(srcdir)/server/join/local.mk
 include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
@@ -72,7 +73,8 @@ if SERVER
 bin_PROGRAMS += corrald
 dist_man_MANS += docs/man/corrald.8
 endif
-corrald_SOURCES = server/main.c server/options.c server/options.h
+corrald_SOURCES = server/main.c server/options.c server/options.h \
+	$(server_join_sources)
 corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(corral_ldflags) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.

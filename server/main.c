@@ -23,6 +23,7 @@
 #include "server/boot.h"
 #include "server/config/config.h"
 #include "server/import/import.h"
+#include "server/join/join.h"
 #include "server/log/audit.h"
 #include "server/log/journal.h"
 #include "server/log/log_writer.h"
@@ -413,6 +414,12 @@ int main(int argc, char **argv)
     }
     reserve_standard_fds();
     signals_prepare();
+    if (options.join.host != NULL) {
+        status = join_start(&options.join, &options.file);
+    }
+    if (status >= 0) {
+        return status;
+    }
     raise_fd_limit();
     tune_malloc();
     log_set_sink(buffer_log_line, &held);
@@ -454,5 +461,5 @@ int main(int argc, char **argv)
     ephemeral_remove_dir(&service.ephemeral);
     config_deinit(&service.config);
     buf_deinit(&held);
-    return status;
+    return join_finish(status);
 }

@@ -16,6 +16,10 @@
 
 enum { EXIT_USAGE = 2 };
 
+/* Converts the name of an option's value, or NULL for a flag, for getopt. */
+#define HAS_ARGUMENT(value) \
+    _Generic((value), char *: required_argument, const char *: required_argument, default: no_argument)
+
 static const char usage[] =
     "usage: corrald [options] [zoo.cfg]\n"
     "\n"
@@ -40,6 +44,19 @@ static const char usage[] =
     "      --import-first       before the first start, import any ZooKeeper "
     "data\n"
     "                           found in dataDir\n"
+    "\n"
+    "Adding this server to a running ensemble:\n"
+    "      --join HOST[:PORT]   fetch the settings from this member, and "
+    "become a\n"
+    "                           voter; ignored once the server is a member\n"
+    "      --advertise ADDRESS  this server's HOST[:2888:3888][;2181] "
+    "(default:\n"
+    "                           the name in its certificate, or the host "
+    "name)\n"
+    "      --tls-dir DIR        an administrator's certificate directory\n"
+    "      --auth-file FILE     an administrator's credentials; --auth and "
+    "the\n"
+    "                           TLS and SASL options of corral(1) also work\n"
     "\n"
     "Maintenance options (these perform one task and exit):\n"
     "      --check-config FILE  validate FILE and print the effective "
@@ -110,12 +127,25 @@ static bool check_path_argument(const char *path)
     return typo == NULL;
 }
 
+static int add_credential(int option, struct join_options *join)
+{
+    if (join->credentials_count == JOIN_CREDENTIALS_MAX) {
+        return usage_error("too many options", "--auth, --tls or --sasl");
+    }
+    join->credentials[join->credentials_count++] =
+        (struct join_credential){.option = option, .value = optarg};
+    return -1;
+}
+
 /* Stores one command-line option in options. Returns -1 to continue, or the
  * status with which the process must exit. */
 static int handle_option(int option, struct options *options)
 {
     int64_t port;
 
+    if (option >= JOIN_AUTH) {
+        return add_credential(option, &options->join);
+    }
     switch (option) {
         case 'd':
             options->data_dir = optarg;
@@ -183,6 +213,12 @@ static int handle_option(int option, struct options *options)
         case 'D':
             options->downgrade = true;
             return -1;
+        case 'J':
+            options->join.host = optarg;
+            return -1;
+        case 'A':
+            options->join.advertise = optarg;
+            return -1;
         case 'h':
             (void)fputs(usage, stdout);
             return EXIT_SUCCESS;
@@ -206,6 +242,37 @@ find_recovery_option(const struct new_ensemble_options *options)
                                     : NULL;
 }
 
+/* Validates the options that concern --join. Returns -1 or EXIT_USAGE. */
+static int check_join_options(struct options *options)
+{
+    struct join_options *join = &options->join;
+
+    join->file = options->file;
+    join->data_dir = options->data_dir;
+    join->port = options->port;
+    if (join->host == NULL) {
+        return join->advertise == NULL && join->credentials_count == 0
+                   ? -1
+                   : usage_error("option requires --join",
+                                 join->advertise != NULL
+                                     ? "--advertise"
+                                     : "--auth, --tls or --sasl (the server's "
+                                       "own settings belong in zoo.cfg)");
+    }
+    if (*join->host == '\0' || strchr(join->host, '/') != NULL) {
+        return usage_error("--join expects HOST[:PORT]", join->host);
+    }
+    if (options->bootstrap || options->ephemeral || options->import_first ||
+        options->new_ensemble || options->downgrade || options->set_aside ||
+        options->check_file != NULL || options->import_from != NULL ||
+        options->export_to != NULL || options->port == 0) {
+        return usage_error("options cannot be used with --join",
+                           "--bootstrap, --ephemeral, --import-first, --port 0 "
+                           "and the maintenance options");
+    }
+    return -1;
+}
+
 int options_parse(int argc, char **argv, struct options *options)
 {
     static const struct option names[] = {
@@ -227,7 +294,15 @@ int options_parse(int argc, char **argv, struct options *options)
         {"import-first", no_argument, NULL, 'F'},
         {"export", required_argument, NULL, 'e'},
         {"downgrade", no_argument, NULL, 'D'},
-        {"help", no_argument, NULL, 'h'},
+        {"join", required_argument, NULL, 'J'},
+        {"advertise", required_argument, NULL, 'A'},
+        {"auth", required_argument, NULL, JOIN_AUTH},
+        {"auth-file", required_argument, NULL, JOIN_AUTH_FILE},
+#define X(id, name, value, help) \
+    {name, HAS_ARGUMENT(value), NULL, JOIN_SECURITY + (id)},
+        ACCESS_MAP(X)
+#undef X
+            {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'V'},
         {NULL, 0, NULL, 0}};
     int option;
@@ -278,7 +353,7 @@ int options_parse(int argc, char **argv, struct options *options)
         return usage_error("the configuration file path is empty",
                            "check for an unset shell variable");
     }
-    return -1;
+    return check_join_options(options);
 }
 
 static void replace_text(char **text, const char *with)

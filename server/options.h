@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "server/join/join.h"
 #include "server/maintenance/new_ensemble.h"
 
 struct config;
@@ -16,6 +17,7 @@ struct options {
     bool bootstrap, check, downgrade, ephemeral, import_first, new_ensemble;
     bool set_aside;
     struct new_ensemble_options recovery;
+    struct join_options join;
 };
 
 /* Parses and validates the command line. Returns -1 to continue, or the status

@@ -45,7 +45,7 @@ static int sync_parent_dir(const char *path)
 }
 
 int replace_file(const char *path, const struct buf *bytes,
-                        const struct stat *like)
+                 const struct stat *like)
 {
     char *temporary = text_printf("%s" TEMPORARY_SUFFIX, path);
     int fd, err;

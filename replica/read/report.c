@@ -8,6 +8,16 @@
 
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)
 
+/* Returns the settings for corrald --join in one page. */
+static enum zk_code settings_report(struct replica *r, struct report_page *page)
+{
+    if (r->config.shared_settings.len > page->bytes_max) {
+        return ZK_MARSHALLING_ERROR;
+    }
+    buf_append(page->lines, r->config.shared_settings);
+    return ZK_OK;
+}
+
 /* The available reports. The first entry that matches a request's opcode and
  * query is used. The last entry for each opcode matches every query. */
 static const struct report {
@@ -23,6 +33,7 @@ static const struct report {
     {ZK_OP_SESSIONS, "", true, ADMINISTRATORS, 4, sessions_report},
     {ZK_OP_LOAD, "fences", false, SUPERUSERS, 4, fences_report},
     {ZK_OP_LOAD, "usage ", true, ADMINISTRATORS, 8, usage_report},
+    {ZK_OP_LOAD, "settings", false, ADMINISTRATORS, 1, settings_report},
     {ZK_OP_LOAD, "", true, EVERYONE, 1, activity_report},
 };
 

@@ -141,6 +141,7 @@ void config_deinit(struct config *config)
     mem_free(config->votes);
     mem_free(config->file);
     mem_free(config->ignored);
+    mem_free(config->shared_settings);
     *config = (struct config){0};
 }
 
@@ -423,6 +424,7 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
         }
     }
     parser->name = name;
+    config_collect_shared(parser);
     override_data_dir(parser);
     check_dependent_keys(parser);
     set_derived_defaults(config);
@@ -557,6 +559,24 @@ int config_read(struct config *config, const char *file, const char *data_dir)
         log_single_field(LOG_INFO, "config_ignored", "keys", config->ignored);
     }
     buf_deinit(&bytes);
+    parser_deinit(&parser);
+    return parser.errors == 0 ? 0 : ERR_INVALID;
+}
+
+int config_read_draft(struct config *config, const char *name,
+                      struct slice text, const char *data_dir, uint64_t my_id)
+{
+    struct config_parser parser = {.config = config,
+                                   .name = name,
+                                   .report = config_print_error,
+                                   .data_dir = data_dir,
+                                   .files = true,
+                                   .my_id = my_id};
+
+    parse_config_text(&parser, text);
+    if (parser.errors == 0) {
+        check_files(&parser);
+    }
     parser_deinit(&parser);
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }

@@ -84,7 +84,8 @@ struct config {
     bool ensemble;
     /* membership version, from the dynamic file's name */
     uint64_t members_zxid;
-    char *ignored; /* the keys that were set but are ignored, or NULL */
+    char *shared_settings; /* see config_format_shared(); may be NULL */
+    char *ignored;         /* the keys that were set but are ignored, or NULL */
 };
 
 /* Sets the defaults for running corrald without a zoo.cfg. They need no setup
@@ -103,6 +104,10 @@ uint64_t config_max_znode_size(const struct config *config);
  * are logged. Returns ERR_INVALID if there were errors, or ERR_IO if the file
  * cannot be read. */
 int config_read(struct config *config, const char *file, const char *data_dir);
+/* Works like config_read() for a file that is not written yet. text is its
+ * contents, and my_id replaces the file myid. Logs no warnings. */
+int config_read_draft(struct config *config, const char *name,
+                      struct slice text, const char *data_dir, uint64_t my_id);
 /* config_parse() works like config_read(), but parses text in memory and passes
  * errors and warnings to report. Tests and the fuzzer use it. It reads neither
  * the dynamicConfigFile nor myid, so my_id is 0 in an ensemble. */

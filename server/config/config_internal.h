@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "server/config/config.h"
+#include "server/config/sharing.h"
 
 #define CONFIG_FILE_MAX ((size_t)1024 * 1024)
 #define CONFIG_ENTRIES_MAX 4096
@@ -79,6 +80,9 @@ const struct config_key *config_key_find(const char *name);
  * or NULL if there is no single convincing candidate. */
 const char *config_key_suggest(const char *name);
 const struct config_key *config_keys(size_t *count);
+/* Returns the key that the alias `name` stands for, or otherwise name. */
+const char *config_key_usual_name(const char *name);
+enum config_sharing config_row_sharing(const struct config_key *key);
 
 struct config_location {
     const char *file; /* not owned by this structure */
@@ -107,8 +111,14 @@ struct config_parser {
     struct config_location servers[CONFIG_SERVERS_MAX];
     /* the data directory from the command line, or NULL */
     const char *data_dir;
-    bool files; /* the parser may read other files */
+    bool files;     /* the parser may read other files */
+    uint64_t my_id; /* if not 0, used instead of the file myid */
 };
+
+/* A config_report_fn that prints errors and discards warnings. */
+void config_print_error(void *arg, bool error, const char *text);
+/* Sets config->shared_settings from the entries. */
+void config_collect_shared(struct config_parser *parser);
 
 /* Reports an error at the given line. Line 0 refers to the whole file. */
 void config_error(struct config_parser *parser, size_t line, const char *format,
@@ -161,9 +171,6 @@ const char *config_find_typo(const char *value);
  * or "". */
 const char *config_key_typo(const char *key);
 bool config_has_invisible_char(const char *text);
-/* Returns true if text contains a control character, which no value may
- * contain. */
-bool config_has_control_char(const char *text);
 /* Checks the paths of the directories and log files. Call this function after
  * all keys have been read. */
 void config_paths_check(struct config_parser *parser);

@@ -1,5 +1,6 @@
-/* Rewrites zoo.cfg after a membership change, as ZooKeeper's reconfig does.
- * Unlike ZooKeeper, it preserves all other lines, including comments. */
+/* Rewrites zoo.cfg for corrald --join, and after a membership change as
+ * ZooKeeper's reconfig does. Unlike ZooKeeper, it preserves all other lines,
+ * including comments. */
 #include <string.h>
 
 #include "base/array_size.h"
@@ -22,10 +23,18 @@ static bool is_conflicting_client_port(const struct config_entry *entry,
             given != port);
 }
 
-static bool is_replaced(const struct config_entry *entry,
-                        const struct server_line *own, bool all)
+typedef bool entry_filter(const struct config_entry *entry, const void *arg);
+
+struct members_edit {
+    const struct server_line *own;
+    bool all;
+};
+
+static bool is_replaced(const struct config_entry *entry, const void *arg)
 {
     static const char *const prefixes[] = {"server.", "group.", "weight."};
+    const struct members_edit *edit = arg;
+    const struct server_line *own = edit->own;
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (text_starts_with(entry->key, prefixes[i])) {
@@ -33,7 +42,7 @@ static bool is_replaced(const struct config_entry *entry,
         }
     }
     if (text_has_word("dynamicConfigFile peerType", entry->key) ||
-        (all && strcmp(entry->key, "quorumListenOnAllIPs") == 0)) {
+        (edit->all && strcmp(entry->key, "quorumListenOnAllIPs") == 0)) {
         return true;
     }
     if (own->client_host != NULL &&
@@ -47,11 +56,11 @@ static bool is_replaced(const struct config_entry *entry,
 }
 
 /* Returns true if the setting at the start of text must be removed. */
-static bool should_drop_setting(struct slice text,
-                                const struct server_line *own, bool all)
+static bool should_drop_setting(struct slice text, entry_filter *drops,
+                                const void *arg)
 {
     struct config_entry entry = config_text_first_entry(text);
-    bool replaced = is_replaced(&entry, own, all);
+    bool replaced = drops(&entry, arg);
 
     explicit_bzero(entry.value, strlen(entry.value)); /* It may be a secret. */
     mem_free(entry.key);
@@ -59,9 +68,10 @@ static bool should_drop_setting(struct slice text,
     return replaced;
 }
 
-void config_edit_members(struct slice text, const char *dynamic,
-                         const struct server_line *own, bool all,
-                         struct buf *out)
+/* Appends the text without the settings for which drops() returns true. If
+ * as_comments is true, those settings become comments instead. */
+static void copy_without(struct slice text, entry_filter *drops,
+                         const void *arg, bool as_comments, struct buf *out)
 {
     struct slice whole = text, line;
     bool continues = false, dropped = false;
@@ -70,10 +80,11 @@ void config_edit_members(struct slice text, const char *dynamic,
         bool is_comment = !continues && config_line_is_comment(line);
 
         if (!continues) {
-            dropped = !is_comment && should_drop_setting(whole, own, all);
+            dropped = !is_comment && should_drop_setting(whole, drops, arg);
         }
         continues = !is_comment && config_line_continues(line);
-        if (!dropped) {
+        if (!dropped || as_comments) {
+            buf_append_text(out, dropped ? "#" : "");
             buf_append(out, slice_make(whole.ptr, whole.len - text.len));
         }
         whole = text;
@@ -84,6 +95,25 @@ void config_edit_members(struct slice text, const char *dynamic,
     if (continues && !dropped) {
         buf_append_text(out, "\n"); /* terminate the last line's continuation */
     }
+}
+
+static bool is_listed(const struct config_entry *entry, const void *keys)
+{
+    return config_settings_get(keys, entry->key) != NULL;
+}
+
+void config_comment_out(struct slice text, const struct config_settings *keys,
+                        struct buf *out)
+{
+    copy_without(text, is_listed, keys, true, out);
+}
+
+void config_edit_members(struct slice text, const char *dynamic,
+                         const struct server_line *own, bool all,
+                         struct buf *out)
+{
+    copy_without(text, is_replaced, &(struct members_edit){own, all}, false,
+                 out);
     if (all) {
         buf_append_text(out, "quorumListenOnAllIPs=true\n");
     }

@@ -516,7 +516,9 @@ void config_identify_own_server(struct config_parser *parser)
 
     if (config->servers_count > 0) {
         config->my_id = config->ensemble ? 0 : config->servers[0].id;
-        if (parser->files) {
+        if (parser->my_id != 0) {
+            config->my_id = parser->my_id;
+        } else if (parser->files) {
             read_my_id(parser);
         }
     }

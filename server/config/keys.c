@@ -336,16 +336,21 @@ static bool matches_key_pattern(const char *family, const char *name)
     return family[stem] != 'N' || is_all_digits(name + stem);
 }
 
+const char *config_key_usual_name(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(manual_names); i++) {
+        if (strcmp(manual_names[i].manual, name) == 0) {
+            return manual_names[i].code;
+        }
+    }
+    return name;
+}
+
 const struct config_key *config_key_find(const char *name)
 {
     const struct config_key *found = NULL;
 
-    for (size_t i = 0; i < ARRAY_SIZE(manual_names); i++) {
-        if (strcmp(manual_names[i].manual, name) == 0) {
-            name = manual_names[i].code;
-            break;
-        }
-    }
+    name = config_key_usual_name(name);
     for (size_t i = 0; i < KEYS_COUNT; i++) {
         if (is_key_pattern(keys[i].name)) {
             /* If several patterns match, choose the longest. */

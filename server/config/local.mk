@@ -14,6 +14,8 @@ server_config_sources = \
 	server/config/sasl.c server/config/sasl.h \
 	server/config/secrets.c server/config/secrets.h \
 	server/config/servers.c \
+	server/config/settings.c \
+	server/config/sharing.c server/config/sharing.h \
 	server/config/typos.c \
 	server/config/text.c \
 	server/config/tls.c server/config/tls.h \

@@ -25,6 +25,14 @@ const char *config_sanitize(const char *text, char shown[CONFIG_SANITIZED_SIZE])
     return shown;
 }
 
+void config_print_error(void *arg, bool error, const char *text)
+{
+    (void)arg;
+    if (error) {
+        (void)fprintf(stderr, "corrald: %s\n", text);
+    }
+}
+
 __attribute__((format(printf, 4, 0))) static void
 report_at(struct config_parser *parser, bool error, size_t line,
           const char *format, va_list args)

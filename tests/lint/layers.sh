@@ -108,6 +108,8 @@ for part in '' /admin /clients /config /log /maintenance /migrate /peers \
     check server$part 'base io io/tls proto proto/apache replica store
 server/history server/import server/import/files http client-lib/admin server' '*'
 done
+check server/join 'base io io/tls proto store server/import server client-lib
+tools' '*'
 check tools/container 'base server tools/container' '*'
 for topic in '' /auth /compat /guard /history; do
     check client-lib$topic 'base io io/tls proto client-lib' '*'
