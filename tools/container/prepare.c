@@ -17,12 +17,12 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
-#include "proto/operator_socket.h"
 #include "server/config/config.h"
 #include "tools/container/layout.h"
 #include "tools/container/settings.h"
 #include "tools/container/volumes.h"
 
+#define SOCKET_DIR "/run/corral" /* see proto/operator_socket.h */
 #define FILE_MAX ((size_t)1024 * 1024)
 /* The ID of the user "zookeeper", which owns the official image's volumes. */
 #define USER_ID 1000
@@ -491,8 +491,8 @@ static void set_up_directory(const char *dir, const char *replaced,
  * the server uses a directory in /tmp. */
 static void set_up_socket_directory(struct user user)
 {
-    if (is_owned_by(OPERATOR_SOCKET_SYSTEM_DIR, (struct user){0, 0})) {
-        chown_recursively(OPERATOR_SOCKET_SYSTEM_DIR, user);
+    if (is_owned_by(SOCKET_DIR, (struct user){0, 0})) {
+        chown_recursively(SOCKET_DIR, user);
     }
 }
 

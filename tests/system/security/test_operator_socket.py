@@ -16,13 +16,14 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any, Callable, Dict, Iterator, List
 
 from harness import SOURCE, named_tests, zkwire
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, Member
 from harness.programs import BUILD, CORRAL
 
 INSIDE = 'OPERATOR_SOCKET_NAMESPACE'
@@ -33,7 +34,7 @@ OPERATOR_CONNS_MAX = 12
 CLI = Cli('')
 
 
-def script_fixture():
+def script_fixture() -> Iterator[None]:
     if INSIDE not in os.environ:
         for flags in ('-mn', '-mnr'):
             if subprocess.run(['unshare', flags, 'true'],
@@ -56,38 +57,38 @@ def script_fixture():
     yield
 
 
-def case_fixture():
+def case_fixture() -> Iterator[None]:
     yield
     for directory in (USER_DIR, SYSTEM_DIR):
         shutil.rmtree(directory, ignore_errors=True)
 
 
-def says(status, pattern, *words, stdin=b'', **env):
+def says(status: int, pattern: str, *words: str, stdin: bytes = b'',
+         **env: Any) -> None:
     """Runs corral, and checks its exit status and its output."""
     code, out, err = CLI.result(*words, stdin=stdin, env=env)
     text = (out + err).decode()
     assert code == status and re.search(pattern, text, re.S), \
         (words, code, text)
-    return text
 
 
-def default_server(config='', **options):
+def default_server(config: str = '', **options: Any) -> CorralServer:
     return CorralServer('clientPort=2181\n' + config, **options)
 
 
-def socket_of(server):
+def socket_of(server: CorralServer) -> Any:
     return re.findall(r'event=operator_socket path=(\S+)',
                       server.log_text())[-1]
 
 
-def connect_raw(path):
+def connect_raw(path: str) -> socket.socket:
     conn = socket.socket(socket.AF_UNIX)
     conn.settimeout(20)
     conn.connect(path)
     return conn
 
 
-def test_only_administrative_commands_use_the_socket():
+def test_only_administrative_commands_use_the_socket() -> None:
     with default_server('audit.enable=true\n') as server:
         equal(stat.S_IMODE(os.stat(DEFAULT).st_mode), 0o600)
         equal(stat.S_IMODE(os.stat(USER_DIR).st_mode), 0o700)
@@ -125,7 +126,7 @@ def test_only_administrative_commands_use_the_socket():
         equal(os.listdir(USER_DIR), [])
 
 
-def test_the_shell_keeps_its_session_and_its_role():
+def test_the_shell_keeps_its_session_and_its_role() -> None:
     with default_server():
         says(6, r'/mine.*EPHEMERALS.*ip:127.0.0.1.*here.*permission denied',
              stdin=b'create -e /mine here\nsessions\nwhoami\nget /mine\n'
@@ -136,7 +137,7 @@ def test_the_shell_keeps_its_session_and_its_role():
              stdin=b'sessions -s 127.0.0.1:2182\n')
 
 
-def test_the_role_does_not_follow_the_session_to_tcp():
+def test_the_role_does_not_follow_the_session_to_tcp() -> None:
     with default_server() as server, connect_raw(DEFAULT) as local, \
             zkwire.Conn(server.address) as conn:
         CLI('create', '/secret', '')
@@ -152,7 +153,7 @@ def test_the_role_does_not_follow_the_session_to_tcp():
             assert 'credentials' not in server.word(word)
 
 
-def test_requests_for_the_socket_fail_clearly():
+def test_requests_for_the_socket_fail_clearly() -> None:
     says(7, 'cannot find an operator socket', '--operator', 'ls', '/')
     says(7, 'no server is listening.*/tmp/none', '--socket', '/tmp/none',
          'status')
@@ -171,7 +172,7 @@ def test_requests_for_the_socket_fail_clearly():
             says(0, second.hosts, '--socket', socket_of(second), 'status')
 
 
-def test_the_socket_of_another_server_is_not_selected():
+def test_the_socket_of_another_server_is_not_selected() -> None:
     with default_server('clientPortAddress=127.0.0.2\n'), \
             default_server() as wanted:
         assert 'another process is using' in wanted.log_text()
@@ -185,7 +186,7 @@ def test_the_socket_of_another_server_is_not_selected():
         says(7, 'no server replied', 'status')
 
 
-def test_the_system_service_is_found_on_any_port():
+def test_the_system_service_is_found_on_any_port() -> None:
     os.mkdir(SYSTEM_DIR, 0o755)
     with CorralServer() as service:
         equal(socket_of(service), '%s/%d.sock' % (SYSTEM_DIR, service.port))
@@ -195,7 +196,7 @@ def test_the_system_service_is_found_on_any_port():
             says(6, 'only admin', 'sessions')
 
 
-def test_other_users_have_no_access():
+def test_other_users_have_no_access() -> None:
     if os.environ[INSIDE] != '-mn':
         raise named_tests.Skip('switching users requires root')
     os.mkdir(SYSTEM_DIR, 0o755)
@@ -211,7 +212,7 @@ def test_other_users_have_no_access():
         says(6, 'does not belong', '--operator', 'ls', '/')
 
 
-def test_an_unsafe_default_directory_is_not_used():
+def test_an_unsafe_default_directory_is_not_used() -> None:
     with tempfile.TemporaryDirectory() as elsewhere:
         os.symlink(elsewhere, USER_DIR)
         with default_server() as server:
@@ -223,8 +224,8 @@ def test_an_unsafe_default_directory_is_not_used():
         says(6, 'only admin', 'sessions')
 
 
-def test_socket_files_are_replaced_only_if_stale():
-    def fails(path, reason):
+def test_socket_files_are_replaced_only_if_stale() -> None:
+    def fails(path: str, reason: str) -> None:
         with CorralServer({'operatorSocket': path}, start=False) as server:
             equal(server.start(wait=False).wait_exit(), 1)
             assert reason in server.log_text(), server.log_text()
@@ -250,8 +251,8 @@ def test_socket_files_are_replaced_only_if_stale():
             assert os.path.exists(socket_of(stopped))
 
 
-def test_the_socket_works_at_the_connection_limit():
-    def limit_descriptors():
+def test_the_socket_works_at_the_connection_limit() -> None:
+    def limit_descriptors() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))
 
     with default_server('maxClientCnxns=0\n', preexec=limit_descriptors) \
@@ -283,7 +284,7 @@ class Machines(Ensemble):
     """Each server has a loopback address and the usual ports. Only the first
     server has the default socket, as if the test ran on its machine."""
 
-    def __init__(self, security):
+    def __init__(self, security: Callable[[Any, Member], str]) -> None:
         super().__init__(config='tickTime=200\n4lw.commands.whitelist=srvr\n',
                          network=self)
         for member in self.servers:
@@ -292,14 +293,14 @@ class Machines(Ensemble):
                 member.config += 'operatorSocket=%s/socket\n' % \
                     member.directory
 
-    def host(self, index):
+    def host(self, index: int) -> str:
         return '127.0.0.%d' % (index + 1)
 
-    def prefix(self, index):
+    def prefix(self, index: int) -> List[str]:
         return []
 
 
-def tls_dir(ensemble, member):
+def tls_dir(ensemble: Any, member: Member) -> str:
     certs = ensemble.directory + '/certs'
     if member.id == 1:
         CLI('cert', 'init', '--dir', certs)
@@ -307,7 +308,7 @@ def tls_dir(ensemble, member):
     return 'tlsDir=../certs/servers/%s\n' % member.host
 
 
-def ssl_keys(ensemble, member):
+def ssl_keys(ensemble: Any, member: Member) -> str:
     if member.id == 1:
         ensemble.authority = Authority(ensemble.directory)
     return ('secureClientPort=2281\nsecureClientPortAddress=%s\n'
@@ -318,24 +319,24 @@ def ssl_keys(ensemble, member):
                 ensemble.authority.file))
 
 
-def required_sasl(ensemble, member):
+def required_sasl(ensemble: Any, member: Member) -> str:
     return ('sessionRequireClientSASLAuth=true\nleaderServes=no\n'
             'java.security.auth.login.config=%s\n' % jaas_file())
 
 
 class TlsPortOnly(Machines):
-    def config_text(self, member):
+    def config_text(self, member: Member) -> str:
         return re.sub('(?m)^clientPort.*\n', '', super().config_text(member))
 
 
-def administer(ensemble, *how):
-    """Checks the commands that contact every server, with and without a quorum,
-    from the machine of server 1."""
-    def roles():
+def administer(ensemble: Ensemble, *how: str) -> None:
+    """Checks the commands that contact every server, with and without a
+    quorum, from the machine of server 1."""
+    def roles() -> Dict[int, Any]:
         status = json.loads(CLI.result(*how, '--json', 'status')[1])
         return {row['number']: row['role'] for row in status['servers']}
 
-    def lead(number):
+    def lead(number: int) -> None:
         CLI(*how, 'leader', 'move', str(number))
         wait_for(lambda: roles()[number] == 'leader', 'the new leader')
         CLI(*how, 'status', '--wait', '30s')
@@ -361,22 +362,22 @@ def administer(ensemble, *how):
     says(7, 'requires 2 of the 3 voters', *how, 'status')
 
 
-def test_an_ensemble_with_tls_dir():
+def test_an_ensemble_with_tls_dir() -> None:
     with Machines(tls_dir) as ensemble:
         administer(ensemble)
 
 
-def test_an_ensemble_with_only_a_secure_client_port():
+def test_an_ensemble_with_only_a_secure_client_port() -> None:
     with TlsPortOnly(ssl_keys) as ensemble:
         administer(ensemble, '--operator')
 
 
-def test_an_ensemble_with_required_sasl():
+def test_an_ensemble_with_required_sasl() -> None:
     with Machines(required_sasl) as ensemble:
         administer(ensemble)
 
 
-def test_a_server_removes_itself():
+def test_a_server_removes_itself() -> None:
     with Machines(tls_dir) as ensemble:
         for member in ensemble.servers:
             member.start()
