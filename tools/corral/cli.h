@@ -386,6 +386,9 @@ const struct cli_command *cli_command_at(const struct cli *cli, size_t index);
 const struct cli_command *cli_command_find(const struct cli *cli,
                                            char *const *words, int count,
                                            int *used);
+/* Reports an unknown command. If the first word names a group such as "queue",
+ * lists the group's commands. Otherwise suggests a similar name. */
+int cli_report_unknown_command(struct cli *cli, char *const *words, int count);
 /* Runs the command line in words, which starts with the command's name. Returns
  * the exit status. */
 int cli_run_command(struct cli *cli, char **words, int count);

@@ -1,14 +1,11 @@
-/* Looks up commands by name and runs them. */
+/* Looks up commands by name. */
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "tools/corral/names.h"
-#include "tools/corral/operator.h"
 #include "tools/corral/output.h"
-#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 
 bool cli_command_is_shown(const struct cli *cli,
@@ -137,10 +134,7 @@ static void suggest_similar_command(const struct cli *cli, const char *typed,
     }
 }
 
-/* Reports an unknown command. If the first word names a group such as "queue",
- * lists the group's commands. Otherwise suggests a similar name. */
-static int report_unknown_command(struct cli *cli, char *const *words,
-                                  int count)
+int cli_report_unknown_command(struct cli *cli, char *const *words, int count)
 {
     const struct cli_alias *alias = cli_alias_find(words[0]);
     const struct cli_command *command;
@@ -173,128 +167,4 @@ static int report_unknown_command(struct cli *cli, char *const *words,
     (void)snprintf(names, sizeof(names),
                    "unknown command (%ssee 'corral help')", suggestion);
     return cli_error_about(cli, CLI_USAGE, names, words[0]);
-}
-
-/* Removes the trailing slash that completion leaves on a path, as in "ls /a/".
- * The create command is exempt, because a sequential znode's name prefix may be
- * empty. */
-static void strip_trailing_slash(const struct cli_command *command,
-                                 struct cli_args *args)
-{
-    char *path = args->count > 0 ? args->words[0] : NULL;
-    size_t len = path == NULL ? 0 : strlen(path);
-
-    if (len > 2 && path[0] == '/' && path[len - 1] == '/' &&
-        path[len - 2] != '/' && strcmp(command->name, "create") != 0) {
-        path[len - 1] = '\0';
-    }
-}
-
-static int apply_settings(struct cli *cli, const struct cli_command *command,
-                          const struct cli_args *args)
-{
-    if ((command->flags & CLI_LOCAL) != 0) {
-        return CLI_OK;
-    }
-    if ((command->flags & CLI_OWN_SERVERS) != 0 && args->count > 0) {
-        return cli_settings_apply(cli, CLI_SETTINGS_NONE);
-    }
-    return cli_settings_apply(cli, (command->flags & CLI_PROXY) != 0
-                                       ? CLI_SETTINGS_NO_CREDENTIALS
-                                       : CLI_SETTINGS_ALL);
-}
-
-/* Runs the command, through the operator socket if that applies. */
-static int connect_and_run(struct cli *cli, const struct cli_command *command,
-                           const struct cli_args *args)
-{
-    int status = CLI_OK;
-
-    if ((command->flags & CLI_LOCAL) == 0) {
-        status = cli_operator_begin(cli, command->flags, args->wait_ms);
-    }
-    if (status == CLI_OK && ((command->flags & CLI_CLIENT) == 0 ||
-                             cli_get_client(cli, &status) != NULL)) {
-        status = command->run(cli, args);
-    }
-    if (!cli->operator_requested) {
-        cli_operator_end(cli);
-    }
-    return status;
-}
-
-static int dispatch_command(struct cli *cli, char **words, int count)
-{
-    struct cli_args args;
-    int used = 0;
-    int status;
-    const struct cli_command *command =
-        cli_command_find(cli, words, count, &used);
-
-    if (command == NULL) {
-        return report_unknown_command(cli, words, count);
-    }
-    if ((command->flags & CLI_SHELL) != 0 && !cli->shell) {
-        return cli_error(
-            cli, CLI_USAGE,
-            "%s: this command is available only in the corral shell%s",
-            command->name,
-            strcmp(command->name, "addauth") == 0
-                ? " (use --auth SCHEME:CRED instead)"
-                : "");
-    }
-    if ((command->flags & CLI_RAW_ARGS) != 0) {
-        args = (struct cli_args){.words = words + used, .count = count - used};
-        return command->run(cli, &args);
-    }
-    status = cli_args_parse(cli, command, words + used, count - used, &args);
-    if (status != CLI_OK) {
-        return status == CLI_HANDLED ? CLI_OK : status;
-    }
-    if (args.command == NULL && cli_has_opt(&args, CLI_OPTION_DELAY)) {
-        return cli_error(
-            cli, CLI_USAGE,
-            "%s: --release-delay requires a command to run (add -- COMMAND)",
-            command->name);
-    }
-    status = apply_settings(cli, command, &args);
-    if (status != CLI_OK) {
-        return status;
-    }
-    cli->json_ahead = false;
-    cli->color = cli->color && !cli->json;
-    args.dash_is_stdin = !cli->shell;
-    reason_set(""); /* Clear the error reason of an earlier command. */
-    strip_trailing_slash(command, &args);
-    cli->wants_helper = args.command != NULL;
-    cli->release_delay_ms = args.delay_ms;
-    status = connect_and_run(cli, command, &args);
-    cli->wants_helper = false;
-    (void)cli_reset_result_slot(cli); /* Free the command's last result. */
-    return status;
-}
-
-int cli_run_command(struct cli *cli, char **words, int count)
-{
-    const struct cli_alias *alias = cli_alias_find(words[0]);
-    struct cli_words ours;
-    const char *reason;
-    char **all;
-    int status;
-
-    if (alias == NULL || alias->words == NULL ||
-        cli_words_split(alias->words, &ours, &reason) != 0) {
-        return dispatch_command(cli, words, count);
-    }
-    all = MEM_ARRAY(char *, (size_t)(ours.count + count));
-    for (int i = 0; i < ours.count; i++) {
-        all[i] = ours.items[i];
-    }
-    for (int i = 1; i < count; i++) {
-        all[ours.count + i - 1] = words[i];
-    }
-    status = dispatch_command(cli, all, ours.count + count - 1);
-    mem_free(all);
-    cli_words_deinit(&ours);
-    return status;
 }

@@ -25,6 +25,7 @@ corral_SOURCES = \
 	tools/corral/commands.c \
 	tools/corral/complete.c tools/corral/complete.h \
 	tools/corral/data.c \
+	tools/corral/dispatch.c \
 	tools/corral/backup/export.c \
 	tools/corral/ensemble/fence.c tools/corral/ensemble/fence.h \
 	tools/corral/nodes/find.c \

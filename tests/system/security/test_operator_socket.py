@@ -204,8 +204,8 @@ def test_other_users_have_no_access() -> None:
     with default_server(preexec=lambda: os.umask(0)):
         for words, text in ((['--operator', 'ls', '/'], 'use sudo'),
                             (['sessions'], 'only administrators')):
-            done = subprocess.run([program] + words, user=NOBODY, env={},
-                                  cwd='/', capture_output=True, text=True)
+            done = subprocess.run([program] + words, user=NOBODY, cwd='/',
+                                  env=CLI.env, capture_output=True, text=True)
             assert done.returncode == 6 and text in done.stderr, done
         # The directory's owner is not the user of the server.
         os.chown(SYSTEM_DIR, NOBODY, NOBODY)
