@@ -78,10 +78,10 @@ class Installation:
         self.exec(ordinal, 'corral', 'sync', '/')
         return self.exec(ordinal, 'corral', 'get', path)
 
-    def servers(self, count: int = 3) -> str:
-        """Returns a connection string that lists the pods."""
+    def servers(self) -> str:
+        """Returns a connection string that lists three pods."""
         return ','.join('corral-%d.%s:2181' % (n, self.domain)
-                        for n in range(count))
+                        for n in range(3))
 
     def add_certificates(self, directory: str) -> str:
         """Creates the Secret "certificates" for the servers. Returns the
@@ -124,12 +124,11 @@ class Installation:
                      *('corral-%d' % n for n in ordinals))
 
     def voters(self, ordinal: int = 0) -> List[int]:
-        """Returns the ordinals of the voters that have published their client
-        port, according to one pod."""
+        """Returns the ordinals of the voters, according to one pod."""
         text = self.exec(ordinal, 'corral', '--timeout', '3s', 'get',
                          '/zookeeper/config')
         return sorted(int(line[len('server.'):line.index('=')]) - 1
-                      for line in text.splitlines() if ':participant;' in line)
+                      for line in text.splitlines() if ':participant' in line)
 
     def settle(self, count: int) -> None:
         """Waits until exactly this many pods exist, and all of them are up to

@@ -140,7 +140,11 @@ def test_subchart_of_0_4_0_keeps_its_names_and_data() -> None:
         write_parent(parent, CHART, 'zk', 'second')
         corral.helm('upgrade', 'corral', parent, '--wait')
         assert statefulsets(corral) == ['corral', 'corral-second']
-        assert corral.read('/old') == 'value'
+        corral.helm('upgrade', 'corral', parent, '--wait',
+                    '--set=zk.replicas=2,second.enabled=false')
+        corral.settle(2)
+        assert corral.read('/old', 1) == 'value'
+        assert corral.read('/zookeeper/config').count(corral.domain) == 2
 
 
 # ---- Stopping pods ----
@@ -193,7 +197,7 @@ def test_pods_scale_without_the_api_and_without_client_credentials() -> None:
     so only the leader's operator socket can add the new pods."""
     def wait_for_members(count: int) -> None:
         wait_for(lambda: len(corral.pods()) == count and [
-            ':participant;' in line for line in corral.exec(
+            ':participant' in line for line in corral.exec(
                 0, 'corral', 'server', 'list').splitlines()] == [True] * count,
             '%d voters' % count)
 

@@ -119,7 +119,7 @@ def clients(corral: Installation, certificates: str, classes: str,
         java = ['-cp', classes + ':' + jars, 'SteadyWriter']
         started = [
             Client(namespace, 'direct', classes,
-                   JAVA_SECURITY + java + [corral.servers(1)], []),
+                   JAVA_SECURITY + java + [corral.servers()], []),
             Client(namespace, 'proxied', classes, java + ['127.0.0.1:2181'],
                    [proxy])]
         for client in started:

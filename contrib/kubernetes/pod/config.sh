@@ -29,12 +29,8 @@ is_pod() { # ID HOST
     esac
 }
 
-peer_line() { # ORDINAL
-    echo "$(($1 + 1))=$(host "$1"):2888:3888"
-}
-
 server_line() { # ORDINAL
-    echo "$(peer_line "$1");2181"
+    echo "$(($1 + 1))=$(host "$1"):2888:3888;2181"
 }
 
 # Prints the membership lines of zoo.cfg for a pod without data. In the state
@@ -114,8 +110,6 @@ print_config() { # DIGEST MEMBERSHIP
     echo "dataDir=$data"
     echo "initLimit=10"
     echo "syncLimit=5"
-    # The server.N line lacks the client port while the pod is joining.
-    print_default clientPort 2181
     # With podManagementPolicy: OrderedReady, the pods that complete the quorum
     # are created only after this one is ready. The chart turns this off.
     print_default readyWithoutVotersMs 5000

@@ -23,36 +23,32 @@ is_ready() { # HOST
         "http://$1:8080/readyz?exclude=disk" >/dev/null
 }
 
-# Prints one word for each other voter: "stays", "down", or "waits" if its pod is
-# terminating but will wait for this one. Pods with higher ordinals stop first.
-other_voters() { # TERMINATING_PODS
+# Prints the IDs of the other voters that will keep running if this pod stops.
+# Of several terminating pods, the pod with the highest ordinal stops first.
+remaining_voters() { # POD_STATES
     members | grep -v :observer | while read -r id name _; do
-        [ "$id" != $((ordinal + 1)) ] || continue
         if ! is_pod "$id" "$name"; then
-            echo stays
-        elif ! is_ready "$name"; then
-            echo down
-        elif ! echo "$1" | grep -qx "${name%%.*}"; then
-            echo stays
-        elif [ "$id" -le "$ordinal" ]; then
-            echo waits
-        else
-            echo down
+            echo "$id"
+        elif [ "$id" -le "$ordinal" ] || { [ "$id" != $((ordinal + 1)) ] &&
+            ! echo "$1" | grep -qx "${name%%.*} terminating"; }; then
+            is_ready "$name" && echo "$id"
         fi &
     done
 }
 
 # Succeeds if the ensemble has a quorum only as long as this pod runs. Fails if
-# waiting is pointless: the ensemble never tolerates a failure, all running pods
-# are terminating, or the API rejects the request, as it does after uninstalling.
+# waiting is pointless: all ready pods are terminating, the API rejects the request
+# as it does after uninstalling, or the ensemble never tolerates a failure.
 is_needed_for_quorum() {
-    terminating=$(terminating_pods 2>/dev/null)
-    [ $? != 22 ] || return 1 # curl's status for an HTTP error
-    others=$(other_voters "$terminating")
-    voters=$(($(echo "$others" | grep -c .) + 1))
-    remaining=$(echo "$others" | grep -cv down)
-    [ "$voters" -ge 3 ] && [ $((remaining * 2)) -le "$voters" ] &&
-        echo "$others" | grep -q stays && is_active_voter
+    states=$(pod_states)
+    case $? in
+        0) echo "$states" | grep -v "^$pod " | grep -q ' ready$' || return ;;
+        22) return 1 ;; # curl's status for an HTTP error
+    esac
+    voters=$(members | grep -cv :observer)
+    [ "$voters" -ge 3 ] &&
+        [ $(($(remaining_voters "$states" | wc -l) * 2)) -le "$voters" ] &&
+        is_active_voter
 }
 
 # Runs a command that removes this server. Returns as soon as the server has been
@@ -69,12 +65,11 @@ log_from_hook() {
     log "$@" 2>>"/proc/$(cat "$data/pid")/fd/2"
 }
 
-wait_for_quorum() {
+wait_for_quorum() { # DEADLINE
     [ "$quorum_wait" -gt 0 ] && is_needed_for_quorum || return 0
     log_from_hook "$pod is waiting up to $quorum_wait s before it stops, because" \
         "the other pods would have no quorum"
-    deadline=$(($(date +%s) + quorum_wait))
-    while [ "$(date +%s)" -lt "$deadline" ]; do
+    while [ "$(date +%s)" -lt "$1" ]; do
         sleep 1
         remove_self remove_excess_members
         is_needed_for_quorum || return 0
@@ -87,12 +82,13 @@ wait_for_quorum() {
 # the remaining pods might not form a quorum of the old membership.
 leave() {
     set +e
+    deadline=$(($(date +%s) + quorum_wait))
     touch "$data/leaving" # The volume may be full.
     sleep 3               # Lets the Service stop sending new connections to this pod.
     exec </dev/null >/dev/null 2>&1 # Background commands must not prolong the hook.
     if [ -n "$configmap" ]; then
         remove_self remove_excess_members
-        wait_for_quorum
+        wait_for_quorum "$deadline"
     elif [ "$ordinal" -ge "$replicas" ]; then
         remove_self admin server remove --wait 15s $((ordinal + 1))
     fi

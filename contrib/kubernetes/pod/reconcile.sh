@@ -40,27 +40,19 @@ change_member() { # add|promote ARGUMENT...
     admin --quiet server "$action" --wait 2s "$@"
 }
 
-# Gives a voter its full name and its client port. Curator switches to the client
-# addresses in the membership, so these must lead to servers that are serving.
-publish_address() { # ORDINAL
-    getent hosts "$(host "$1")" >/dev/null &&
-        change_member add --force "$(server_line "$1")"
-}
-
-# Makes a pod a voter. Its server joins as an observer, and is promoted only after
-# it has synchronized, for which it must prove that it knows the shared secret.
+# Makes a pod a voter under its current name. A new server joins as an observer,
+# and is promoted only after it has proved the shared secret and synchronized.
 reconcile_pod() { # ORDINAL
     member=$(members | grep "^$(($1 + 1)) ")
     name=$(echo "$member" | cut -d ' ' -f 2)
     [ -z "$member" ] || is_pod $(($1 + 1)) "$name" || return 0
     case $member in
-        '') wants_to_join "$1" &&
-            change_member add --force "$(peer_line "$1")" &&
-            publish_address "$1" ;;
-        *:observer*) wants_to_join "$1" && change_member promote $(($1 + 1)) &&
-            publish_address "$1" ;;
-        *" $(host "$1") "*';'*) ;;
-        *) publish_address "$1" ;;
+        '') wants_to_join "$1" && change_member add --force "$(server_line "$1")" ;;
+        *:observer*) wants_to_join "$1" && change_member promote $(($1 + 1)) ;;
+        *" $(host "$1") "*) ;;
+        # A name that does not resolve, as with a mistyped domain, is not published.
+        *) getent hosts "$(host "$1")" >/dev/null &&
+            change_member add --force "$(server_line "$1")" ;;
     esac
 }
 

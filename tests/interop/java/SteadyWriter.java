@@ -36,6 +36,9 @@ public class SteadyWriter {
                 stat = curator.setData().forPath(args[1], new byte[100]);
             } catch (KeeperException e) {
                 System.out.println("error " + e.code());
+                if (e.code() == KeeperException.Code.NONODE) {
+                    System.exit(1); // The session has expired.
+                }
                 continue;
             }
             long now = nowMs();

@@ -39,6 +39,7 @@ spec:
     - name: tls
       secret:
         secretName: {{ toYaml .Values.tls }}
+        defaultMode: 288 # 0440
     {{- end }}
 {{- end }}
 {{- end }}

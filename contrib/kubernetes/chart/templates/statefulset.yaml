@@ -163,6 +163,7 @@ spec:
         - name: {{ $volume }}
           secret:
             secretName: {{ toYaml . }}
+            defaultMode: 288 # 0440
         {{- end }}
         {{- end }}
       {{- end }}
