@@ -126,6 +126,7 @@ void archive_start(const struct config *config)
         return;
     }
     state.on = true;
+    state.stopping = false;
     state.config = config;
     CHECK(portable_cond_init_monotonic(&state.stop) == 0);
     thread_start(&state.thread, archive_thread_main, NULL);

@@ -3,6 +3,7 @@
 #include "server/boot.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -266,7 +267,26 @@ static int log_start_failure(const char *reason)
     return ERR_INVALID;
 }
 
-static int open_store(const struct config *config, struct store **store)
+/* Quarantines the data of a replaced ensemble, unless store_open() has done so.
+ * The previous loop cannot mark the data if it started as the only voter. */
+static int quarantine_replaced_data(const struct store_options *options,
+                                    struct store **store, char *error,
+                                    size_t error_size)
+{
+    int err;
+
+    if (store_durable_state(*store)->recovering) {
+        return 0;
+    }
+    err = store_mark_corrupt(*store);
+    (void)snprintf(error, error_size, "%s", store_failure(*store));
+    store_close(*store);
+    *store = NULL;
+    return err != 0 ? err : store_open(options, store, error, error_size);
+}
+
+static int open_store(const struct config *config, bool replaced,
+                      struct store **store)
 {
     const struct store_options options = {
         .data_dir = config->data_dir,
@@ -278,7 +298,7 @@ static int open_store(const struct config *config, struct store **store)
                           ? 0
                           : (int64_t)config->archive_seconds * 1000,
         .history = config->history_bytes != 0,
-        .quarantine = has_other_voters(config),
+        .quarantine = replaced || has_other_voters(config),
         .server_id = config->ensemble ? config->my_id : 0};
     struct buf zookeeper_message = {0};
     char error[512] = "";
@@ -296,6 +316,9 @@ static int open_store(const struct config *config, struct store **store)
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
+    if (err == 0 && replaced) {
+        err = quarantine_replaced_data(&options, store, error, sizeof(error));
+    }
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
     }
@@ -372,8 +395,10 @@ int boot_open(struct config *config, struct restart_state *previous,
 
     *store = previous->store;
     *replica = NULL;
+    /* The emptied server must wait for the new ensemble, and not form one. */
+    config->bootstrap &= !previous->replaced;
     if (previous->store == NULL) {
-        err = open_store(config, store);
+        err = open_store(config, previous->replaced, store);
     }
     if (err != 0) {
         return err;

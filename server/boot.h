@@ -7,10 +7,13 @@
 
 struct config;
 
-/* The state that a server keeps in memory when it restarts as a member of its
- * own ensemble after a migration, so that it need not load the data tree again.
- * A zeroed structure means that there is no such state. */
+/* The state that one event loop passes to the next loop of the same process. A
+ * zeroed structure means that there is no such state. */
 struct restart_state {
+    /* True if a new ensemble has replaced the ensemble that wrote the data. */
+    bool replaced;
+    /* The following fields are set after a migration, so that the server need
+     * not load the data tree again. */
     struct store *store;
     struct replica *replica; /* stopped, with a complete data tree */
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];

@@ -57,17 +57,23 @@
  * timeout, another server may have become the leader. */
 #define RESUME_GRACE_MS 200
 
-bool loop_should_restart(const struct loop *loop)
+static bool has_migrated(const struct loop *loop)
 {
     return loop->joins && loop->failure == 0;
+}
+
+bool loop_should_restart(const struct loop *loop)
+{
+    return has_migrated(loop) ||
+           (loop->replaced && !shutdown_has_begun(&loop->shutdown));
 }
 
 /* Keeps the store and the replica for the next loop, so that a restart need not
  * load the data tree again. Does nothing if the tree lags behind the log. */
 static void save_restart_state(struct loop *loop)
 {
-    if (loop_should_restart(loop) &&
-        replica_is_ready_to_migrate(loop->replica)) {
+    loop->restart_state->replaced = loop->replaced;
+    if (has_migrated(loop) && replica_is_ready_to_migrate(loop->replica)) {
         loop->restart_state->store = disk_stop_keep_store(loop->disk);
         loop->restart_state->replica = loop->replica;
         memcpy(loop->restart_state->cluster_id, loop->cluster_id,
@@ -545,19 +551,22 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
                                    net_client_pulse(loop->clients, i));
     }
     run_until_stopped(loop);
-    while (loop_should_restart(loop) && replica_has_work(loop->replica)) {
+    while (has_migrated(loop) && replica_has_work(loop->replica)) {
         /* Finish the pending work, so that the restarted loop can reuse the
          * data tree. */
         run_one_wakeup(loop, false);
     }
+    if (loop->replaced) {
+        signals_handle_last(loop->base);
+    }
     watchdog_stop(loop->watchdog);
-    if (loop_should_restart(loop)) {
+    if (has_migrated(loop)) {
         write_new_cluster_id(loop);
     }
     web_stop(loop->web);
     (void)event_del(&loop->tick);
     signals_close(signals);
-    return loop->failure;
+    return loop->replaced ? 0 : loop->failure;
 }
 
 void loop_fail(struct loop *loop, int err)
@@ -641,6 +650,8 @@ void loop_describe_to_operator(const struct loop *loop, struct buf *out)
 
 void loop_stop_as_replaced(struct loop *loop)
 {
+    /* A failure stops the replica at once, without a graceful shutdown. */
+    loop->replaced |= loop->failure == 0;
     disk_mark_corrupt(loop->disk);
     loop_fail(loop, ERR_INVALID);
 }

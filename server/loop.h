@@ -29,7 +29,8 @@ void loop_destroy(struct loop *loop); /* accepts NULL */
 typedef void loop_ready_fn(void *arg, uint16_t port, const char *page);
 int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
 /* Returns true if the caller must create a new loop after loop_run(), because
- * the server has migrated from ZooKeeper and now joins its own ensemble. */
+ * the server now joins another ensemble. This happens after a migration from
+ * ZooKeeper, and when a new ensemble has replaced the server's ensemble. */
 bool loop_should_restart(const struct loop *loop);
 /* Reloads the secrets and certificates. SIGHUP calls this function. */
 void loop_reload(struct loop *loop);

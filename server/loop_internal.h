@@ -70,6 +70,8 @@ struct loop {
     /* If true, cluster_id is written to disk as the new cluster id when the
      * loop stops. */
     bool joins;
+    /* True if the loop has failed only because its ensemble was replaced. */
+    bool replaced;
     struct restart_state *restart_state;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     int failure;          /* 0, or an ERR_* value that has been logged */

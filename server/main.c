@@ -236,8 +236,8 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
     }
 }
 
-/* Runs the event loop, recreating it after a migration, and returns the exit
- * status. */
+/* Runs the event loop, recreating it whenever the server joins another
+ * ensemble, and returns the exit status. */
 static int run_server(struct service *service)
 {
     struct restart_state restart_state = {0};
@@ -245,8 +245,8 @@ static int run_server(struct service *service)
     int err = start_audit_log(&service->config);
     bool again = err == 0;
 
-    archive_start(&service->config);
     while (again) {
+        archive_start(&service->config);
         err = loop_create(&service->config, &restart_state, &loop);
         audit_write_server_event("serverStart",
                                  err == 0 ? "success" : "failure");
@@ -257,8 +257,8 @@ static int run_server(struct service *service)
             loop_destroy(loop);
             audit_write_server_event("serverStop", "invoked");
         }
+        archive_stop();
     }
-    archive_stop();
     audit_flush();
     if (err == 0) {
         log_event(LOG_INFO, "stopped", "reason=signal");

@@ -85,10 +85,12 @@ static void restore_durable_state(struct zab *zab,
                        "than the transaction log (check whether they were "
                        "restored from a backup without the matching log)";
     } else if (durable->recovering && voter && members_has_single_voter(zab) &&
-               !has_other_configured_voter(config)) {
+               !has_other_configured_voter(config) &&
+               (config->members_count == 1 || config->bootstrap)) {
         /* The membership record alone is not decisive. An interrupted
          * synchronization can end at an old record, from a time at which this
-         * server was the only voter. */
+         * server was the only voter. If there are observers, the server waits
+         * without voting, because one of them may lead a new ensemble. */
         zab->refusal = "the data is incomplete, and there is no other voter to "
                        "resynchronize from";
     }

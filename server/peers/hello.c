@@ -87,7 +87,8 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
     if (cluster_id_is_successor(hello->cluster_id, ours->cluster_id)) {
         log_event(LOG_ERROR, "replaced",
                   "by=%" PRIu64 " reason=\"this server's ensemble has been "
-                  "replaced by a new ensemble\"",
+                  "replaced by a new ensemble; quarantining the data and "
+                  "joining the new ensemble\"",
                   server_number(hello->sender));
         loop_stop_as_replaced(conn->net->loop);
         return replacement_reason(conn->accepted);

@@ -39,15 +39,20 @@ static void exit_immediately(int signal)
     _exit(EXIT_SUCCESS);
 }
 
-static void mask_nonfatal_signals(int how)
+static void mask_signals(int how, const int *numbers, size_t count)
 {
     sigset_t set;
 
     CHECK(sigemptyset(&set) == 0);
-    for (size_t i = 0; i < NONFATAL_COUNT; i++) {
-        CHECK(sigaddset(&set, nonfatal_signals[i]) == 0);
+    for (size_t i = 0; i < count; i++) {
+        CHECK(sigaddset(&set, numbers[i]) == 0);
     }
     CHECK(pthread_sigmask(how, &set, NULL) == 0);
+}
+
+static void mask_nonfatal_signals(int how)
+{
+    mask_signals(how, nonfatal_signals, NONFATAL_COUNT);
 }
 
 void signals_prepare(void)
@@ -115,11 +120,19 @@ struct signals *signals_open(struct event_base *base, struct loop *loop)
     return signals;
 }
 
+void signals_handle_last(struct event_base *base)
+{
+    mask_nonfatal_signals(SIG_BLOCK);
+    mask_signals(SIG_BLOCK, stop_signals, STOP_COUNT);
+    CHECK(event_base_loop(base, EVLOOP_ONCE | EVLOOP_NONBLOCK) >= 0);
+}
+
 void signals_close(struct signals *signals)
 {
     mask_nonfatal_signals(SIG_BLOCK);
     for (size_t i = 0; i < NONFATAL_COUNT + STOP_COUNT; i++) {
         (void)event_del(&signals->events[i]);
     }
+    mask_signals(SIG_UNBLOCK, stop_signals, STOP_COUNT);
     mem_free(signals);
 }

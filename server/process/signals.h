@@ -15,6 +15,10 @@ void signals_prepare(void);
  * docs/operate/server.md. The caller must release the result with
  * signals_close(). */
 struct signals *signals_open(struct event_base *base, struct loop *loop);
+/* Handles the signals that have arrived since the event loop last ran, and
+ * defers later stop signals until signals_close(). A process that restarts its
+ * loop would otherwise lose a request to stop. */
+void signals_handle_last(struct event_base *base);
 void signals_close(struct signals *signals);
 
 #endif
