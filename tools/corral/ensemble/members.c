@@ -197,50 +197,57 @@ static bool is_transient_error(int code)
            code == CORRAL_RECONFIG_IN_PROGRESS || code == CORRAL_SESSION_MOVED;
 }
 
-/* Sends a membership change and retries it until the result is final. Removing
- * a server that is not in the ensemble succeeds and sets change->absent.
- * Returns the exit status. */
+/* Sends a membership change once. Removing a server that is not in the ensemble
+ * succeeds and sets change->absent. Returns the exit status. If the request
+ * should be retried, returns CLI_OK and sets *why, which is otherwise NULL. */
+static int attempt_change(struct membership_change *change,
+                          enum corral_members_action action,
+                          const char *servers, const char **why)
+{
+    int status, code;
+    struct corral *client = cli_get_root_client(change->cli, &status);
+
+    *why = NULL;
+    if (client == NULL) {
+        if (change->again && action == CORRAL_MEMBERS_REMOVE) {
+            cli_notice(change->cli,
+                       "the server that corral was connected to may have been "
+                       "removed; run 'corral server list' on another server to "
+                       "check");
+        }
+        return status;
+    }
+    code = corral_change_members_wait(client, action, servers, NULL);
+    change->absent = code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
+    if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
+        *why = action == CORRAL_MEMBERS_REMOVE
+                   ? "the remaining servers would not have a quorum"
+                   : "the server has not synchronized with the leader yet (see "
+                     "'corral status')";
+    } else if (is_transient_error(code)) {
+        *why = "the leader is unreachable or busy";
+    } else if (code != CORRAL_OK && !change->absent) {
+        return report_change_error(change, action, code);
+    }
+    change->again |= *why != NULL;
+    return CLI_OK;
+}
+
+/* Like attempt_change(), but retries until the result is final. */
 static int request_change(struct membership_change *change,
                           enum corral_members_action action,
                           const char *servers, uint64_t number)
 {
-    for (bool again = false;; again = true) {
-        int status, code;
-        struct corral *client = cli_get_root_client(change->cli, &status);
+    const char *why;
+    int status;
 
-        if (client == NULL) {
-            if (again && action == CORRAL_MEMBERS_REMOVE) {
-                cli_notice(change->cli,
-                           "the server that corral was connected to may have "
-                           "been removed; run 'corral server list' on another "
-                           "server to check");
-            }
-            return status;
+    do {
+        status = attempt_change(change, action, servers, &why);
+        if (why != NULL) {
+            status = wait_before_retry(change, number, why);
         }
-        code = corral_change_members_wait(client, action, servers, NULL);
-        change->absent =
-            code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
-        change->again = change->again || again;
-        if (code == CORRAL_OK || change->absent) {
-            return CLI_OK;
-        }
-        if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
-            status = wait_before_retry(
-                change, number,
-                action == CORRAL_MEMBERS_REMOVE
-                    ? "the remaining servers would not have a quorum"
-                    : "the server has not synchronized with the leader yet "
-                      "(see 'corral status')");
-        } else if (is_transient_error(code)) {
-            status = wait_before_retry(change, number,
-                                       "the leader is unreachable or busy");
-        } else {
-            return report_change_error(change, action, code);
-        }
-        if (status != CLI_OK) {
-            return status;
-        }
-    }
+    } while (status == CLI_OK && why != NULL);
+    return status;
 }
 
 /* ---- servers ---- */
@@ -463,10 +470,68 @@ static int find_member_by_argument(struct membership_change *change,
     return status;
 }
 
-/* Implements "server promote" and "server demote". */
-static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
+/* Tries once to promote each of the servers, and removes the promoted servers
+ * from the array. Appends the reason for each remaining server to reasons. */
+static int promote_ready_servers(struct membership_change *change,
+                                 struct member *members, size_t *count,
+                                 struct buf *reasons)
 {
-    bool observer = strstr(args->name, "demote") != NULL;
+    size_t remaining = 0;
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < *count && status == CLI_OK; i++) {
+        char *line = format_server_line(change, members[i], false);
+        const char *why;
+
+        status = attempt_change(change, CORRAL_MEMBERS_ADD, line, &why);
+        mem_free(line);
+        if (why != NULL) {
+            buf_printf(reasons, "%sserver %" PRIu64 ": %s",
+                       remaining > 0 ? "; " : "", server_number(members[i].id),
+                       why);
+            members[remaining++] = members[i];
+        } else if (status == CLI_OK) {
+            print_member_change_result(change, members[i].id, "is now a voter");
+            (void)fflush(stdout);
+        }
+    }
+    *count = remaining;
+    return status;
+}
+
+/* Promotes each server as soon as it has synchronized, so that an absent server
+ * does not delay the others. The leader never promotes an absent server. */
+static int run_promote(struct cli *cli, const struct cli_args *args)
+{
+    size_t count = (size_t)args->count;
+    struct membership_change change;
+    struct member *members;
+    int status = CLI_OK;
+
+    begin_membership_change(cli, args, &change);
+    members = ARENA_NEW(change.arena, struct member, count);
+    for (size_t i = 0; i < count && status == CLI_OK; i++) {
+        const struct member *member;
+
+        status = find_member_by_argument(&change, args->words[i], &member);
+        if (status == CLI_OK) {
+            members[i] = *member;
+        }
+    }
+    while (status == CLI_OK && count > 0) {
+        struct buf reasons = {0};
+
+        status = promote_ready_servers(&change, members, &count, &reasons);
+        if (status == CLI_OK && count > 0) {
+            status = wait_before_retry(&change, NO_SERVER, buf_text(&reasons));
+        }
+        buf_deinit(&reasons);
+    }
+    return end_membership_change(&change, status);
+}
+
+static int run_demote(struct cli *cli, const struct cli_args *args)
+{
     struct membership_change change;
     const struct member *member;
     int status;
@@ -474,12 +539,10 @@ static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
     begin_membership_change(cli, args, &change);
     status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK) {
-        status = set_role(&change, member, observer);
+        status = set_role(&change, member, true);
     }
     if (status == CLI_OK) {
-        print_member_change_result(&change, member->id,
-                                   observer ? "is now an observer"
-                                            : "is now a voter");
+        print_member_change_result(&change, member->id, "is now an observer");
     }
     return end_membership_change(&change, status);
 }
@@ -677,12 +740,11 @@ const struct cli_command cli_member_commands[] = {
     {"server remove", "[--wait DURATION] ID...",
      "Remove servers from the ensemble.", wait_options, 1, -1, run_remove,
      CLI_ADMIN, .example = "server remove 4"},
-    {"server promote", "[--wait DURATION] ID",
-     "Promote an observer to a voter.", wait_options, 1, 1,
-     run_promote_or_demote, CLI_ADMIN, .example = "server promote 4"},
+    {"server promote", "[--wait DURATION] ID...",
+     "Promote observers to voters once they have synchronized.", wait_options,
+     1, -1, run_promote, CLI_ADMIN, .example = "server promote 4 5"},
     {"server demote", "[--wait DURATION] ID", "Demote a voter to an observer.",
-     wait_options, 1, 1, run_promote_or_demote, CLI_ADMIN,
-     .example = "server demote 4"},
+     wait_options, 1, 1, run_demote, CLI_ADMIN, .example = "server demote 4"},
     {"server replace", REPLACE_USAGE,
      "Replace a failed server with a new, empty one.", address_options, 1, 1,
      run_replace, CLI_ADMIN, .example = "server replace 3"},
@@ -690,12 +752,10 @@ const struct cli_command cli_member_commands[] = {
      run_add, .flags = CLI_HIDDEN | CLI_ADMIN},
     {"member remove", "[--wait DURATION] ID...", "Alias of 'server remove'.",
      wait_options, 1, -1, run_remove, .flags = CLI_HIDDEN | CLI_ADMIN},
-    {"member promote", "[--wait DURATION] ID", "Alias of 'server promote'.",
-     wait_options, 1, 1, run_promote_or_demote,
-     .flags = CLI_HIDDEN | CLI_ADMIN},
+    {"member promote", "[--wait DURATION] ID...", "Alias of 'server promote'.",
+     wait_options, 1, -1, run_promote, .flags = CLI_HIDDEN | CLI_ADMIN},
     {"member demote", "[--wait DURATION] ID", "Alias of 'server demote'.",
-     wait_options, 1, 1, run_promote_or_demote,
-     .flags = CLI_HIDDEN | CLI_ADMIN},
+     wait_options, 1, 1, run_demote, .flags = CLI_HIDDEN | CLI_ADMIN},
     {"member replace", REPLACE_USAGE, "Alias of 'server replace'.",
      address_options, 1, 1, run_replace, .flags = CLI_HIDDEN | CLI_ADMIN},
     {"leader move", "[--wait DURATION] ID",
