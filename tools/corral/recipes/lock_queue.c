@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/admin/lock_queue.h"
 #include "client-lib/recipes/claim.h"
@@ -15,7 +16,7 @@
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
-enum { DATA_SHOWN = 200 };
+enum { DATA_SHOWN = 200, HOLDER_QUERY_MS = 2000 };
 
 /* ---- Describing a client ---- */
 
@@ -231,26 +232,6 @@ static bool describe_holder(struct buf *who, const struct corral_result *line)
     return true;
 }
 
-int lock_queue_report_timeout(struct cli *cli, struct corral *client,
-                              const char *path)
-{
-    struct buf text = {0}, who = {0};
-    struct corral_result *line = NULL;
-    int status;
-
-    buf_append_text(&text, "timed out waiting for the lock");
-    if (corral_state(client) == CORRAL_STATE_CONNECTED &&
-        corral_claim_line_wait(client, path, &line) == CORRAL_OK &&
-        describe_holder(&who, line)) {
-        buf_printf(&text, ", held by %s", buf_text(&who));
-    }
-    status = cli_error_about(cli, CLI_TIMED_OUT, buf_text(&text), path);
-    corral_result_free(line);
-    buf_deinit(&text);
-    buf_deinit(&who);
-    return status;
-}
-
 /* Sends the holder's description and znode path to the main thread. If both are
  * NULL, the holder has changed and must be looked up again. */
 static void post_holder_event(struct cli *cli, const char *who,
@@ -286,6 +267,46 @@ static void on_holder_watch_set(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_NO_NODE) {
         post_holder_event(arg, NULL, NULL);
     }
+}
+
+/* Appends the lock's holder to text. Gives up after a short time, because the
+ * query follows the attempt to join the wait queue, and the server holds back
+ * that attempt after a recovery. */
+static void append_holder(struct cli *cli, struct corral *client,
+                          const char *path, struct buf *text)
+{
+    int64_t end_ms = clock_monotonic_ms() + HOLDER_QUERY_MS, left_ms;
+    bool found = false;
+
+    if (corral_state(client) != CORRAL_STATE_CONNECTED ||
+        corral_claim_line(client, path, on_lock_queue, cli) != CORRAL_OK) {
+        return;
+    }
+    while (!found && (left_ms = end_ms - clock_monotonic_ms()) > 0 &&
+           (cli_wait(cli, -1, (int)left_ms) & CLI_WAKE_SIGNAL) == 0) {
+        struct cli_event *mail;
+
+        while (!found && (mail = cli_event_pop(&cli->mailbox)) != NULL) {
+            found = mail->type == CLI_EVENT_HOLDER && mail->text != NULL;
+            if (found) {
+                buf_printf(text, ", held by %s", mail->text);
+            }
+            cli_event_free(mail);
+        }
+    }
+}
+
+int lock_queue_report_timeout(struct cli *cli, struct corral *client,
+                              const char *path)
+{
+    struct buf text = {0};
+    int status;
+
+    buf_append_text(&text, "timed out waiting for the lock");
+    append_holder(cli, client, path, &text);
+    status = cli_error_about(cli, CLI_TIMED_OUT, buf_text(&text), path);
+    buf_deinit(&text);
+    return status;
 }
 
 void holder_tracker_query_holder(struct holder_tracker *tracker)
