@@ -27,6 +27,21 @@ static inline uint32_t recovery_epoch(uint32_t epoch)
                : epoch;
 }
 
+/* Returns the ID of the placeholder session that a recovery creates at this
+ * zxid (replica/clients/lock_wait.c). No client's session has such an ID,
+ * because its low 32 bits are 0 and it is not marked as local. */
+static inline uint64_t recovery_session_id(zxid_t zxid)
+{
+    return (uint64_t)(zxid_epoch(zxid) % 0x7fffff + 1) << 32;
+}
+
+/* Returns true if the session that was created at this zxid is a placeholder.
+ * The zxid is 0 for a session that was imported from ZooKeeper. */
+static inline bool recovery_is_placeholder(uint64_t session_id, zxid_t zxid)
+{
+    return zxid != 0 && session_id == recovery_session_id(zxid);
+}
+
 /* Parses the argument of --min-zxid, which is either decimal, like a fencing
  * token, or hexadecimal with the prefix 0x. */
 bool recovery_parse_zxid(const char *text, zxid_t *zxid);

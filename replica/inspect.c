@@ -208,6 +208,21 @@ void inspect_format_servers(const struct replica *replica, uint64_t members,
     }
 }
 
+uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms)
+{
+    const struct session *session = session_find_placeholder(replica->sessions);
+    int64_t deadline_ms;
+
+    if (session == NULL || !replica->service.serving) {
+        return 0;
+    }
+    deadline_ms = session_deadline_ms(session);
+    *left_ms = deadline_ms == 0                ? session_timeout_ms(session)
+               : deadline_ms > replica->now_ms ? deadline_ms - replica->now_ms
+                                               : 0;
+    return session_id(session);
+}
+
 void inspect_not_serving_reason(const struct replica *replica,
                                 struct wait_reason *reason)
 {

@@ -144,6 +144,12 @@ struct inspect_credentials {
 enum zk_code inspect_may_administer(const struct replica *replica,
                                     const struct inspect_credentials *who);
 
+/* Returns the ID of the placeholder session that holds back locks after a
+ * recovery, or 0 if there is none. *left_ms receives the time until the session
+ * expires. Only the leader knows that time, so other servers report the whole
+ * timeout. */
+uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms);
+
 /* Reports why this server is not serving. The code is WAIT_CODE_NONE if the
  * server is serving or is about to. */
 void inspect_not_serving_reason(const struct replica *replica,

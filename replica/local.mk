@@ -38,6 +38,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/redactions.c \
 	replica/tenants/identities.c \
 	replica/clients/inbox.c \
+	replica/clients/lock_wait.c \
 	replica/clients/keeper_mode.c \
 	replica/costs.h \
 	replica/inspect.c replica/inspect.h \

@@ -279,6 +279,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     local_sessions_tick(r, input->ticks_late);
     scheduler_tick(r);
     role_tick(r);
+    lock_wait_tick(r);
     update_disk_state(r);
     space_update_limit(r);
     status_tick(r);

@@ -126,6 +126,7 @@ struct replica {
     struct conns conns;
     enum drain_phase drain;
     int64_t drain_began_ms;
+    bool lock_wait_logged; /* See lock_wait_tick(). */
     struct identities identities;
     struct fair_queue fair_queue;
     struct linear linear;

@@ -30,6 +30,7 @@ enum wait_kind {
     /* The events. */
     WAIT_SERVING, /* The server begins to serve, or has resent its requests. */
     WAIT_ROUND,   /* The leader confirms a round of linearizable reads. */
+    WAIT_LOCKS,   /* The wait after a recovery ends (clients/lock_wait.c). */
     /* A transaction is applied or a tick passes. This event is for rare
      * conditions, which the waiter checks again each time. */
     WAIT_PROGRESS,

@@ -39,6 +39,7 @@ server_libserver_a_SOURCES = \
 	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \
 	server/maintenance/new_ensemble_plan.c \
 	server/maintenance/new_ensemble_plan.h \
+	server/maintenance/other_server.c server/maintenance/other_server.h \
 	server/stored_sessions.c server/stored_sessions.h \
 	server/process/notify.c server/process/notify.h \
 	server/operator_socket.c server/operator_socket.h \

@@ -84,6 +84,9 @@ static const char usage[] =
     "      --keep-sessions      with --new-ensemble: do not close the "
     "sessions;\n"
     "                           safe only if no write was lost\n"
+    "      --no-lock-wait       with --new-ensemble: grant locks at once; "
+    "safe\n"
+    "                           only if all former lock holders have stopped\n"
     "\n"
     "Other options:\n"
     "  -h, --help               print this help and exit\n"
@@ -186,6 +189,9 @@ static int handle_option(int option, struct options *options)
         case 'K':
             options->recovery.keep_sessions = true;
             return -1;
+        case 'W':
+            options->recovery.no_lock_wait = true;
+            return -1;
         case 'Z':
             return recovery_parse_zxid(optarg, &options->recovery.min_zxid)
                        ? -1
@@ -238,6 +244,7 @@ find_recovery_option(const struct new_ensemble_options *options)
 {
     return options->assume_yes      ? "--yes"
            : options->keep_sessions ? "--keep-sessions"
+           : options->no_lock_wait  ? "--no-lock-wait"
            : options->min_zxid != 0 ? "--min-zxid"
                                     : NULL;
 }
@@ -286,6 +293,7 @@ int options_parse(int argc, char **argv, struct options *options)
         {"yes", no_argument, NULL, 'y'},
         {"min-zxid", required_argument, NULL, 'Z'},
         {"keep-sessions", no_argument, NULL, 'K'},
+        {"no-lock-wait", no_argument, NULL, 'W'},
         {"set-aside", no_argument, NULL, 'S'},
         {"check-config", required_argument, NULL, 'c'},
         {"import", required_argument, NULL, 'i'},

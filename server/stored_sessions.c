@@ -5,30 +5,61 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "proto/record.h"
+#include "proto/recovery.h"
 #include "proto/txn.h"
 
 #define READ_BYTES (1U << 20)
 #define ARENA_SIZE ((size_t)64 * 1024)
 
-static void set_session_open(struct map *sessions, uint64_t id, bool open)
-{
-    struct map_link *link = map_find_number(sessions, id);
+struct open_session {
+    struct map_link by_id;
+    int32_t timeout_ms;
+    bool is_placeholder;
+};
 
-    if (open && link == NULL) {
-        map_add_number(sessions, MEM_NEW(struct map_link), id);
-    } else if (!open && link != NULL) {
+static void add_session(struct map *sessions, uint64_t id, zxid_t zxid,
+                        int32_t timeout_ms)
+{
+    if (map_find_number(sessions, id) == NULL) {
+        struct open_session *session = MEM_NEW(struct open_session);
+
+        session->timeout_ms = timeout_ms;
+        session->is_placeholder = recovery_is_placeholder(id, zxid);
+        map_add_number(sessions, &session->by_id, id);
+    }
+}
+
+/* Accepts NULL as the link. */
+static void remove_session(struct map *sessions, struct map_link *link)
+{
+    if (link != NULL) {
         map_remove(sessions, link);
-        mem_free(link);
+        mem_free(MAP_ENTRY(link, struct open_session, by_id));
     }
 }
 
 static void clear_sessions(struct map *sessions)
 {
-    struct map_link *link;
-
-    while ((link = map_first(sessions)) != NULL) {
-        set_session_open(sessions, link->key.number, false);
+    while (map_count(sessions) > 0) {
+        remove_session(sessions, map_first(sessions));
     }
+}
+
+static struct closed_sessions summarize_sessions(const struct map *sessions)
+{
+    struct closed_sessions closed = {0};
+
+    for (struct map_link *link = map_first(sessions); link != NULL;
+         link = map_next(sessions, link)) {
+        const struct open_session *session =
+            MAP_ENTRY(link, struct open_session, by_id);
+
+        closed.count += session->is_placeholder ? 0 : 1;
+        if (session->timeout_ms > closed.timeout_ms_max) {
+            closed.timeout_ms_max = session->timeout_ms;
+        }
+    }
+    return closed;
 }
 
 static int scan_checkpoint_records(struct slice list, struct map *sessions)
@@ -42,7 +73,7 @@ static int scan_checkpoint_records(struct slice list, struct map *sessions)
             if (record_get_session(&entry, &session) != 0) {
                 return ERR_CORRUPT;
             }
-            set_session_open(sessions, session.id, true);
+            add_session(sessions, session.id, session.zxid, session.timeout_ms);
         }
     }
     return err == ERR_NOT_FOUND ? 0 : err;
@@ -62,9 +93,11 @@ static int scan_transactions(struct slice list, struct map *sessions)
             err = ERR_CORRUPT;
             break;
         }
-        if (txn.op == ZK_OP_CREATE_SESSION || txn.op == ZK_OP_CLOSE_SESSION) {
-            set_session_open(sessions, txn.session_id,
-                             txn.op == ZK_OP_CREATE_SESSION);
+        if (txn.op == ZK_OP_CREATE_SESSION) {
+            add_session(sessions, txn.session_id, zxid,
+                        txn.create_session.timeout_ms);
+        } else if (txn.op == ZK_OP_CLOSE_SESSION) {
+            remove_session(sessions, map_find_number(sessions, txn.session_id));
         } else if (txn.op == ZK_OP_RESTORE) {
             clear_sessions(sessions);
         }
@@ -137,7 +170,7 @@ static int append_close_session_txns(const struct store_runner *store,
 
 int stored_sessions_close(const struct store_runner *store,
                           const struct durable_state *durable, int64_t time_ms,
-                          zxid_t *last, size_t *count)
+                          zxid_t *last, struct closed_sessions *closed)
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
     struct map sessions;
@@ -153,8 +186,8 @@ int stored_sessions_close(const struct store_runner *store,
             (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
             &sessions);
     }
-    *count = map_count(&sessions);
-    if (err == 0 && *count > 0) {
+    *closed = summarize_sessions(&sessions);
+    if (err == 0 && map_count(&sessions) > 0) {
         err = append_close_session_txns(store, &sessions, time_ms, last);
     }
     clear_sessions(&sessions);

@@ -14,12 +14,16 @@ struct store_runner {
     void *context;
 };
 
+struct closed_sessions {
+    size_t count; /* excludes the placeholder session of an earlier recovery */
+    int32_t timeout_ms_max;
+};
+
 /* Appends a closeSession transaction to the log for every open session, so that
  * the next start also deletes their ephemeral znodes. The transactions get the
- * zxids after *last, which is updated. *count receives the number of closed
- * sessions. Returns 0 or an ERR_* value. */
+ * zxids after *last, which is updated. Returns 0 or an ERR_* value. */
 int stored_sessions_close(const struct store_runner *store,
                           const struct durable_state *durable, int64_t time_ms,
-                          zxid_t *last, size_t *count);
+                          zxid_t *last, struct closed_sessions *closed);
 
 #endif

@@ -44,6 +44,10 @@ struct session *session_add(struct session_table *table, uint64_t id,
                             int32_t timeout_ms, const uint8_t password[16],
                             zxid_t zxid);
 struct session *session_find(const struct session_table *table, uint64_t id);
+/* Returns the placeholder session of a recovery (proto/recovery.h), or NULL if
+ * there is none. */
+const struct session *
+session_find_placeholder(const struct session_table *table);
 void session_remove(struct session_table *table, struct session *session);
 /* Iterates over the sessions in the order in which they were added. Pass NULL
  * to get the first session. Returns NULL at the end. */

@@ -62,6 +62,8 @@ struct session_table {
     struct map sessions;
     struct expiry expiry;
     uint64_t digest;
+    /* The ID of the latest placeholder session, which may be closed, or 0. */
+    uint64_t placeholder_id;
     struct list dirty;
     size_t dirty_count;
     /* IDs of removed sessions that must still be deleted from the checkpoint.

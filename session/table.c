@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "proto/recovery.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
 
@@ -94,6 +95,9 @@ static struct session *insert_session(struct session_table *table,
     memcpy(session->password, record->password, sizeof(session->password));
     map_add_number(&table->sessions, &session->link, record->id);
     table->digest += hash_session(session);
+    if (recovery_is_placeholder(record->id, record->zxid)) {
+        table->placeholder_id = record->id;
+    }
     return session;
 }
 
@@ -117,6 +121,14 @@ struct session *session_find(const struct session_table *table, uint64_t id)
     struct map_link *link = map_find_number(&table->sessions, id);
 
     return link == NULL ? NULL : session_from_link(link);
+}
+
+const struct session *
+session_find_placeholder(const struct session_table *table)
+{
+    return table->placeholder_id == 0
+               ? NULL
+               : session_find(table, table->placeholder_id);
 }
 
 void session_remove(struct session_table *table, struct session *session)

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bytes.h"
+
 /* A server that lags the leader by more transactions than this is reported as
  * serving stale data. */
 #define LAG_MAX 10000
@@ -138,6 +140,35 @@ static void parse_voter_fields(struct server_state *state, const char *hlth)
         parse_number_field(hlth, "tolerated_failures\t");
 }
 
+static uint64_t parse_hex_field(const char *text, const char *key)
+{
+    const char *value = find_value(text, key);
+
+    return value == NULL ? 0 : strtoull(value, NULL, 16);
+}
+
+static void parse_recovery_fields(struct server_state *state, const char *hlth)
+{
+    const char *id = find_value(hlth, "data_cluster_id\t");
+    struct server_data *data = &state->data;
+
+    if (id != NULL &&
+        strspn(id, "0123456789abcdef") == (size_t)2 * CLUSTER_ID_SIZE) {
+        char prefix[17];
+
+        (void)snprintf(prefix, sizeof(prefix), "%.16s", id);
+        bytes_store64(data->cluster_id, strtoull(prefix, NULL, 16));
+        bytes_store64(data->cluster_id + 8, strtoull(id + 16, NULL, 16));
+        data->epoch = (uint32_t)parse_hex_field(hlth, "data_epoch\t");
+        data->zxid = parse_hex_field(hlth, "data_zxid\t");
+        data->state = DATA_COMPLETE;
+    } else if (parse_number_field(hlth, "data_complete\t") == 0) {
+        data->state = DATA_INCOMPLETE;
+    }
+    state->lock_wait_session = parse_hex_field(hlth, "lock_wait_session\t");
+    state->lock_wait_ms = parse_number_field(hlth, "lock_wait_ms\t");
+}
+
 static void parse_health_fields(struct server_state *state, const char *hlth)
 {
     int64_t free_bytes = parse_number_field(hlth, "disk_free_bytes\t");
@@ -172,6 +203,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         parse_number_field(hlth, "certificate_ended\t") == 1 ||
         state->quorum_certificate_ended == 1;
     parse_voter_fields(state, hlth);
+    parse_recovery_fields(state, hlth);
     parse_wait_reason(state, hlth);
 }
 
@@ -633,9 +665,7 @@ static void correct_data_loss_diagnosis(struct server_state *states,
     }
 }
 
-/* Returns true if the server is part of a quorum, even if that quorum is not
- * serving clients yet. */
-static bool is_in_quorum(const struct server_state *state)
+bool diagnose_is_in_quorum(const struct server_state *state)
 {
     return diagnose_serves_as_voter(state) ||
            strcmp(state->role, "observer") == 0 ||
@@ -653,7 +683,7 @@ static void correct_isolated_servers(struct server_state *states, size_t count)
     bool has_quorum = false;
 
     for (size_t i = 0; i < count; i++) {
-        has_quorum |= is_in_quorum(&states[i]);
+        has_quorum |= diagnose_is_in_quorum(&states[i]);
     }
     for (size_t i = 0; i < count && has_quorum; i++) {
         struct server_state *state = &states[i];

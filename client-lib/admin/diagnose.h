@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/cluster_id.h"
 #include "proto/wait_reason.h"
 
 #define STATE_UNKNOWN (-1)
@@ -37,6 +38,17 @@ struct server_history {
 struct server_ids {
     uint64_t items[STATE_IDS_MAX];
     size_t count;
+};
+
+/* Describes how recent a server's data is. */
+struct server_data {
+    /* Release 0.4.0 and ZooKeeper do not report their data. The data is
+     * incomplete if it is missing, quarantined or only partly synchronized. */
+    enum { DATA_UNKNOWN, DATA_INCOMPLETE, DATA_COMPLETE } state;
+    /* The following fields are valid if the data is complete. */
+    uint8_t cluster_id[CLUSTER_ID_SIZE];
+    uint32_t epoch;
+    uint64_t zxid; /* the last zxid in the transaction log */
 };
 
 struct server_state {
@@ -104,6 +116,11 @@ struct server_state {
     int64_t quorum_certificate_ended;
     /* True if quotas exist and any client is allowed to change them. */
     bool limits_open;
+    struct server_data data;
+    /* The placeholder session that holds back locks after a recovery, or 0, and
+     * the remaining time. Only the leader counts the time down. */
+    uint64_t lock_wait_session;
+    int64_t lock_wait_ms;
     struct server_history history;
     /* The following fields are set by diagnose_ensemble(). */
     /* the number of transactions by which the server lags the leader, or
@@ -130,6 +147,9 @@ const struct server_state *
 diagnose_find_leader(const struct server_state *states, size_t count);
 /* Returns true if the server reports the role of leader or follower. */
 bool diagnose_serves_as_voter(const struct server_state *state);
+/* Returns true if the server is part of a quorum, even if that quorum is not
+ * serving clients yet. */
+bool diagnose_is_in_quorum(const struct server_state *state);
 /* Returns the latency of the server's disk in milliseconds if that disk is
  * slow, and otherwise STATE_UNKNOWN. */
 int64_t diagnose_slow_disk_ms(const struct server_state *state);

@@ -39,6 +39,8 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {number} voters the number of voters, or 0 if unknown
  * @property {number} voters_up
  * @property {number | null} tolerated_failures how many voters can be stopped
+ * @property {{message: string} | null} newest_data set only if there is no quorum
+ * @property {{message: string} | null} lock_wait set while a recovery holds back locks
  * @property {Server[]} servers
  */
 
@@ -89,7 +91,8 @@ function describeProblems(servers) {
  */
 export function assessHealth(report) {
     const { servers, serves, whole, missing, voters, voters_up: up } = report;
-    const help = describeProblems(servers);
+    const help = [...describeProblems(servers), ...[report.newest_data, report.lock_wait]
+        .flatMap((note) => note?.message.split("\n") ?? [])];
     const spare = report.tolerated_failures;
     /** @type {(state: State, text: string) => Verdict} */
     const verdict = (state, text) => ({ state, text, help });

@@ -64,8 +64,8 @@ static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
 }
 
 /* Appends a frame to the connection's inbox. Also stops reading from the
- * connection, unless its frames are delayed only by fair queuing or a drain and
- * the inbox is still small. */
+ * connection, unless its frames are only throttled and the inbox is still
+ * small. */
 static void defer_frame(struct replica *r, struct conn *conn,
                         const struct client_frame *frame,
                         enum frame_outcome why)

@@ -69,9 +69,9 @@ enum frame_outcome {
     /* The handler has called conn_wait(), and the caller must keep the frame in
      * the inbox. */
     FRAME_DEFERRED,
-    /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c) or a drain
-     * (drain.h) has delayed the frame, so the server keeps reading from the
-     * connection. */
+    /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c), a drain
+     * (drain.h) or a recovery (lock_wait.c) has delayed the frame, so the
+     * server keeps reading from the connection. */
     FRAME_THROTTLED
 };
 
@@ -633,6 +633,13 @@ void local_sessions_stop_serving(struct replica *r);
 void local_sessions_tick(struct replica *r, uint32_t ticks_late);
 void local_sessions_drop_all(
     struct replica *r); /* Closes all local sessions. */
+
+/* ---- lock_wait.c */
+/* Returns true if the request must wait for WAIT_LOCKS. */
+bool lock_wait_holds_request(const struct replica *r,
+                             const struct client_request *request);
+/* Logs the start and the end of the wait, and resumes the waiting requests. */
+void lock_wait_tick(struct replica *r);
 
 /* ---- readonly.c */
 /* Called periodically while there is no leader. Enters read-only mode when it

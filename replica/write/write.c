@@ -139,6 +139,10 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
     }
+    if (lock_wait_holds_request(r, &request)) {
+        (void)conn_wait(r, conn, WAIT_LOCKS);
+        return FRAME_THROTTLED; /* The client's pings must still be read. */
+    }
     /* Apply the rate limit for changes to subtree ACLs and quotas only if the
      * client is authorized to make the change. Otherwise, any client could use
      * up the limit and delay administrators. */

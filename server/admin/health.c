@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/array_size.h"
+#include "base/bytes.h"
 #include "proto/server_id.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
@@ -294,6 +295,44 @@ static void print_voter_status(struct admin_job *job,
     }
 }
 
+/* Prints the values by which an election would rank this server's data. A
+ * server whose data is missing, incomplete or corrupt prints only
+ * data_complete.
+ */
+static void print_data_position(struct admin_job *job,
+                                const struct inspect_server *server,
+                                struct buf *out)
+{
+    uint8_t id[PEER_CLUSTER_ID_SIZE];
+    char cluster[40] = "", epoch[16] = "", zxid[24] = "";
+    bool complete = inspect_cluster_id(job->view.replica, id) &&
+                    job->view.wait_reason.code != WAIT_CODE_CORRUPT;
+
+    if (complete) {
+        (void)snprintf(cluster, sizeof(cluster), "%016" PRIx64 "%016" PRIx64,
+                       bytes_load64(id), bytes_load64(id + 8));
+        (void)snprintf(epoch, sizeof(epoch), "0x%" PRIx32, server->epoch);
+        (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server->zxid_logged);
+    }
+    print_number_field(job, out, "data_complete", complete);
+    print_optional_text(job, out, "data_cluster_id", cluster);
+    print_optional_text(job, out, "data_epoch", epoch);
+    print_optional_text(job, out, "data_zxid", zxid);
+}
+
+static void print_lock_wait(struct admin_job *job, struct buf *out)
+{
+    int64_t left_ms = 0;
+    uint64_t id = inspect_lock_wait(job->view.replica, &left_ms);
+    char session[24] = "";
+
+    if (id != 0) {
+        (void)snprintf(session, sizeof(session), "0x%" PRIx64, id);
+    }
+    print_optional_text(job, out, "lock_wait_session", session);
+    print_number_field(job, out, "lock_wait_ms", (uint64_t)left_ms);
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -329,6 +368,8 @@ bool admin_health(struct admin_job *job, struct buf *out)
                        count_absent_members(job, &server));
     print_voter_status(job, &server, out);
     print_differing_voters(job, out);
+    print_data_position(job, &server, out);
+    print_lock_wait(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
     if (config->quorum_secret_file != NULL) {

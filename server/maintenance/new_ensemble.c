@@ -4,7 +4,6 @@
 #include "server/maintenance/new_ensemble.h"
 
 #include <inttypes.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +14,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "io/blocking.h"
-#include "io/resolver.h"
+#include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
 #include "proto/server_id.h"
@@ -25,17 +23,19 @@
 #include "server/import/as_owner.h"
 #include "server/import/import.h"
 #include "server/maintenance/new_ensemble_plan.h"
+#include "server/maintenance/other_server.h"
 #include "server/maintenance/own_data.h"
 #include "store/store.h"
-
-enum { CONNECT_TIMEOUT_MS = 1000 };
 
 struct recovery_run {
     const struct config *config;
     const struct new_ensemble_options *options;
     struct store *store;
     struct new_ensemble_plan plan;
-    size_t running_count;
+    struct new_ensemble_result result;
+    /* What the queries of the other servers have found. */
+    bool may_be_serving, newer_data_exists;
+    size_t running_voters; /* only those with complete data */
 };
 
 static int report_failure(const char *why)
@@ -96,6 +96,12 @@ static int prepare_plan(struct recovery_run *recovery)
     plan->self_id = recovery->config->my_id;
     plan->ensemble = recovery->config->ensemble;
     plan->keep_sessions = recovery->options->keep_sessions;
+    plan->lock_wait_ms = recovery->options->no_lock_wait
+                             ? 0
+                             : recovery->config->session_timeout_ms_max;
+    CHECK(getrandom(plan->placeholder_password,
+                    sizeof(plan->placeholder_password),
+                    0) == sizeof(plan->placeholder_password));
     plan->min_zxid = recovery->options->min_zxid;
     if (plan->ensemble) {
         struct buf text = {0};
@@ -138,36 +144,93 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
 
 /* ---- informing the operator ---- */
 
-/* Returns true if the server's election port accepts connections. */
-static bool is_server_running(const struct server_line *line)
+/* Describes a server that is running without a quorum. */
+static void print_waiting_server(struct recovery_run *recovery,
+                                 const struct member *member,
+                                 const struct server_data *data)
 {
-    struct addrinfo *found;
-    bool does = false;
+    struct server_data ours = {.epoch = recovery->plan.durable.epoch_current,
+                               .zxid = recovery->plan.last};
 
-    if (resolve(line->host, line->election_port, -1, -1, &found) != 0) {
-        return false;
+    memcpy(ours.cluster_id, recovery->plan.durable.cluster_id,
+           sizeof(ours.cluster_id));
+    if (data->state != DATA_COMPLETE) {
+        (void)printf(": running without data");
+    } else if (!recovery_data_is_related(data, &ours)) {
+        (void)printf(": STILL RUNNING with the data of another ensemble");
+        recovery->may_be_serving = true;
+    } else {
+        bool newer = recovery_data_is_newer(data, &ours);
+
+        (void)printf(": running without a quorum, %szxid 0x%" PRIx64,
+                     newer ? "has NEWER DATA, " : "", data->zxid);
+        recovery->newer_data_exists |= newer;
+        recovery->running_voters += member->weight > 0 ? 1 : 0;
     }
-    for (struct addrinfo *at = found; at != NULL && !does; at = at->ai_next) {
-        does = blocking_probe(at->ai_addr, at->ai_addrlen,
-                              CONNECT_TIMEOUT_MS) == 0;
-    }
-    freeaddrinfo(found);
-    return does;
 }
 
 static void print_member(struct recovery_run *recovery,
                          const struct member *member)
 {
-    struct server_line line = {0};
+    struct server_line line = {.id = member->id};
     bool known = server_line_parse(member->address, &line) == NULL;
-    bool on = known && is_server_running(&line);
+    struct server_data data;
+    enum other_server_state state =
+        known ? other_server_query(recovery->config, &line, &data)
+              : OTHER_SERVER_ABSENT;
 
-    recovery->running_count += on ? 1 : 0;
-    (void)printf("    server %" PRIu64 " (%s%s%s)%s\n",
-                 server_number(member->id), known ? line.host : "",
-                 known ? ", " : "", member->weight > 0 ? "voter" : "observer",
-                 on ? ": STILL RUNNING" : "");
+    (void)printf("    server %" PRIu64 " (%s%s%s)", server_number(member->id),
+                 known ? line.host : "", known ? ", " : "",
+                 member->weight > 0 ? "voter" : "observer");
+    switch (state) {
+        case OTHER_SERVER_ABSENT:
+            (void)printf(": stopped or unreachable");
+            break;
+        case OTHER_SERVER_UNKNOWN:
+            (void)printf(": STILL RUNNING, but no answer on its client port");
+            recovery->may_be_serving = true;
+            break;
+        case OTHER_SERVER_IN_QUORUM:
+            (void)printf(": STILL RUNNING with a quorum");
+            recovery->may_be_serving = true;
+            break;
+        case OTHER_SERVER_WITHOUT_QUORUM:
+            print_waiting_server(recovery, member, &data);
+            break;
+    }
+    (void)printf("\n");
     server_line_deinit(&line);
+}
+
+static void print_other_servers(struct recovery_run *recovery)
+{
+    const struct member_list *members = &recovery->plan.members;
+    size_t voters = 0;
+
+    (void)printf("The other servers are:\n");
+    for (size_t i = 0; i < members->count; i++) {
+        voters += members->items[i].weight > 0 ? 1 : 0;
+        if (members->items[i].id != recovery->config->my_id) {
+            print_member(recovery, &members->items[i]);
+        }
+    }
+    (void)printf("They will quarantine their data and resynchronize from this "
+                 "server. Make sure\nthat no unreachable server is serving "
+                 "clients.\n\n");
+    if (2 * recovery->running_voters > voters) {
+        (void)printf("WARNING: A majority of the voters is STILL RUNNING with "
+                     "data, and will form a\nquorum as soon as those voters "
+                     "can reach each other.\n\n");
+        recovery->may_be_serving = true;
+    } else if (recovery->may_be_serving) {
+        (void)printf("WARNING: The old ensemble may still be serving clients. "
+                     "If you continue, both\nensembles can accept writes and "
+                     "grant the same locks.\n\n");
+    }
+    if (recovery->newer_data_exists) {
+        (void)printf("WARNING: If you continue, the newer data of the other "
+                     "servers will be lost.\n\n");
+    }
 }
 
 static void print_data_loss_warning(struct recovery_run *recovery)
@@ -180,14 +243,10 @@ static void print_data_loss_warning(struct recovery_run *recovery)
     (void)printf(
         ".\nAny later writes that other servers acknowledged will be lost. If "
         "another server\nstill has its data and a later zxid, run this command "
-        "on that server instead.\n\nThese servers must be stopped:\n");
-    for (size_t i = 0; i < recovery->plan.members.count; i++) {
-        if (recovery->plan.members.items[i].id != recovery->config->my_id) {
-            print_member(recovery, &recovery->plan.members.items[i]);
-        }
+        "on that server instead.\n\n");
+    if (recovery->plan.members.count > 1) {
+        print_other_servers(recovery);
     }
-    (void)printf("When one of them is started again, it will quarantine its "
-                 "data and resynchronize\nfrom a snapshot.\n\n");
 }
 
 static void print_plan(struct recovery_run *recovery)
@@ -213,67 +272,81 @@ static void print_plan(struct recovery_run *recovery)
     }
 }
 
-/* Prints heading and a promote command for each other server that was a voter,
- * or for each that was an observer. Prints nothing if there is no such server.
+/* Prints heading and one command that promotes all other servers that were
+ * voters, or all that were observers. Prints nothing if there is no such
+ * server.
  */
-static void print_promote_commands(const struct recovery_run *recovery,
-                                   bool voters, const char *heading)
+static void print_promote_command(const struct recovery_run *recovery,
+                                  bool voters, const char *heading)
 {
+    struct buf numbers = {0};
+
     for (size_t i = 0; i < recovery->plan.members.count; i++) {
         const struct member *member = &recovery->plan.members.items[i];
 
         if (member->id != recovery->config->my_id &&
             (member->weight > 0) == voters) {
-            (void)printf("%s    corral --auth-file %s/operator.auth server "
-                         "promote %" PRIu64 "\n",
-                         heading, recovery->config->data_dir,
-                         server_number(member->id));
-            heading = "";
+            buf_printf(&numbers, " %" PRIu64, server_number(member->id));
         }
     }
+    if (numbers.len > 0) {
+        (void)printf("%s    corral server promote%s\n", heading,
+                     buf_text(&numbers));
+    }
+    buf_deinit(&numbers);
 }
 
 static void print_next_steps(const struct recovery_run *recovery)
 {
     (void)printf("Done. Start corrald as usual.\n");
-    if (recovery->plan.members.count > 1) {
-        (void)printf("\nThis server is the only voter. When it is serving, "
-                     "start the other servers that\n"
-                     "are available, which join as observers. If a server "
-                     "exits because its data\n"
-                     "belongs to the old ensemble, start that server again.\n");
+    if (recovery->result.placeholder_id != 0) {
+        (void)printf(
+            "\nFor the first %" PRId64 " s, new locks and other ephemeral "
+            "znodes will wait, so that\nformer lock holders can time out. If "
+            "all of them have stopped, end the wait with:\n"
+            "    corral session end 0x%" PRIx64 "\n",
+            ((int64_t)recovery->result.lock_wait_ms + 999) / 1000,
+            recovery->result.placeholder_id);
     }
-    print_promote_commands(
+    if (recovery->plan.members.count > 1) {
+        (void)printf("\nThis server is the only voter. The other servers "
+                     "rejoin as observers when they\nare running.\n");
+    }
+    print_promote_command(
         recovery, false,
         "\nIf the observers are to replace lost voters, as in a failover to a "
-        "standby\n"
-        "region, promote each observer once it is running:\n");
-    print_promote_commands(recovery, true,
-                           "\nPromote a former voter only once it is running "
-                           "again and should vote:\n");
+        "standby\nregion, promote them:\n");
+    print_promote_command(recovery, true,
+                          "\nTo promote the former voters as they return, run "
+                          "this command on this machine:\n");
 }
 
-/* Asks the operator for confirmation. With --yes, fails instead if any other
- * server is still running. */
+/* Asks the operator for confirmation. With --yes, fails instead if another
+ * server may be serving clients or has newer data. */
 static int confirm_recovery(const struct recovery_run *recovery)
 {
     char answer[16] = "";
 
-    if (recovery->options->assume_yes) {
-        return recovery->running_count == 0
+    if (!recovery->options->assume_yes) {
+        (void)printf("Type yes to continue: ");
+        (void)fflush(stdout);
+        return fgets(answer, sizeof(answer), stdin) != NULL &&
+                       strcmp(answer, "yes\n") == 0
                    ? 0
                    : report_failure(
-                         "another server is still running; stop the servers "
-                         "marked STILL RUNNING and try again. If an unrelated "
-                         "program is listening on such a server's election "
-                         "port, omit --yes and confirm at the prompt");
+                         "not confirmed (type yes, or use --yes in a script)");
     }
-    (void)printf("Type yes to continue: ");
-    (void)fflush(stdout);
-    if (fgets(answer, sizeof(answer), stdin) == NULL ||
-        strcmp(answer, "yes\n") != 0) {
+    if (recovery->may_be_serving) {
         return report_failure(
-            "not confirmed (type yes, or use --yes in a script)");
+            "the old ensemble may still be serving clients; if it is, start "
+            "this server as usual. Otherwise, stop the servers that are STILL "
+            "RUNNING and try again, or omit --yes and confirm at the prompt");
+    }
+    if (recovery->newer_data_exists) {
+        return report_failure(
+            "another server has newer data; stop that server and run this "
+            "command there. To discard the newer data, omit --yes and confirm "
+            "at the prompt");
     }
     return 0;
 }
@@ -286,16 +359,15 @@ static void run_store_ops(void *store, const struct store_op *ops, size_t count,
     store_run(store, ops, count, results);
 }
 
-static int write_all_changes(const struct recovery_run *recovery)
+static int write_all_changes(struct recovery_run *recovery)
 {
     const struct store_runner store = {run_store_ops, recovery->store};
     uint32_t random;
-    size_t closed;
     int err;
 
     CHECK(getrandom(&random, sizeof(random), 0) == sizeof(random));
     err = new_ensemble_plan_write(&recovery->plan, &store, clock_wall_ms(),
-                                  random, &closed);
+                                  random, &recovery->result);
     if (err == 0 && !recovery->plan.writes_members) {
         err = store_clear_server_id(recovery->store);
     }
@@ -305,7 +377,8 @@ static int write_all_changes(const struct recovery_run *recovery)
         return report_failure(failure[0] != '\0' ? failure : err_text(err));
     }
     if (recovery->plan.closes_sessions) {
-        (void)printf("Sessions closed: %zu.\n", closed);
+        (void)printf("Sessions closed: %zu.\n",
+                     recovery->result.sessions_closed);
     }
     return 0;
 }

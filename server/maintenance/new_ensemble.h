@@ -14,10 +14,11 @@ struct config;
 struct new_ensemble_options {
     bool assume_yes;    /* do not ask for confirmation */
     bool keep_sessions; /* the operator knows that no write was lost */
+    bool no_lock_wait;  /* the operator knows that no lock holder is running */
     zxid_t min_zxid;    /* new zxids must be greater than this; 0: unknown */
 };
 
-/* Prints which data may be lost and which servers must be shut down, asks for
+/* Prints which data may be lost and the state of the other servers, asks for
  * confirmation, and modifies the data. Returns the exit status, and reports
  * errors on standard error. An interrupted run can safely be repeated. */
 int new_ensemble_run(const struct config *config,

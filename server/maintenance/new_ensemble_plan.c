@@ -4,7 +4,9 @@
  * learns that its ensemble has been replaced (server/peers/hello.c).
  *
  * All sessions are closed, because any session may have lost an ephemeral
- * znode, and its client would otherwise still believe that it holds a lock. */
+ * znode, and its client would otherwise still believe that it holds a lock. A
+ * placeholder session then holds back new locks until those clients have timed
+ * out (replica/clients/lock_wait.c). */
 #include "server/maintenance/new_ensemble_plan.h"
 
 #include <string.h>
@@ -136,6 +138,52 @@ static int write_cluster_id(const struct new_ensemble_plan *plan,
     return run_store_op(store, &op);
 }
 
+/* Appends the transaction to the log, after the contents of `bytes`. Frees that
+ * buffer. */
+static int append_txn(const struct store_runner *store, zxid_t zxid,
+                      struct buf *bytes, const struct txn *txn)
+{
+    struct store_op op = {.type = STORE_APPEND, .zxid = zxid};
+    int err;
+
+    txn_encode(txn, bytes);
+    op.payload = blob_copy(buf_bytes(bytes));
+    buf_deinit(bytes);
+    err = run_store_op(store, &op);
+    blob_unref(op.payload);
+    return err;
+}
+
+/* Closes all sessions, creates the placeholder session, and advances *last. */
+static int replace_sessions(const struct new_ensemble_plan *plan,
+                            const struct store_runner *store, int64_t time_ms,
+                            zxid_t *last, struct new_ensemble_result *result)
+{
+    struct txn txn = {.op = ZK_OP_CREATE_SESSION,
+                      .request_op = ZK_OP_CREATE_SESSION,
+                      .origin_id = plan->self_id,
+                      .time_ms = time_ms};
+    struct closed_sessions closed;
+    struct buf bytes = {0};
+    int err =
+        stored_sessions_close(store, &plan->durable, time_ms, last, &closed);
+
+    result->sessions_closed = closed.count;
+    if (err != 0 || plan->lock_wait_ms == 0) {
+        return err;
+    }
+    /* Another server may have granted a longer timeout than this one would. */
+    result->lock_wait_ms = closed.timeout_ms_max > plan->lock_wait_ms
+                               ? closed.timeout_ms_max
+                               : plan->lock_wait_ms;
+    result->placeholder_id = recovery_session_id(++*last);
+    txn.session_id = result->placeholder_id;
+    txn.create_session.timeout_ms = result->lock_wait_ms;
+    memcpy(txn.create_session.password, plan->placeholder_password,
+           sizeof(txn.create_session.password));
+    return append_txn(store, *last, &bytes, &txn);
+}
+
 /* Appends a membership record in which this server is the only voter. The
  * record describes a reconfiguration in progress, with identical old and new
  * members. The server completes it after becoming the leader, which publishes
@@ -149,9 +197,7 @@ static int write_members(const struct new_ensemble_plan *plan,
     struct members record = {.now = {all, plan->members.count}};
     struct txn txn = {
         .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI, .time_ms = time_ms};
-    struct store_op op = {.type = STORE_APPEND, .zxid = zxid};
     struct buf bytes = {0};
-    int err;
 
     for (size_t i = 0; i < plan->members.count; i++) {
         bool self = plan->members.items[i].id == plan->self_id;
@@ -163,27 +209,21 @@ static int write_members(const struct new_ensemble_plan *plan,
     }
     record.old = record.now;
     members_encode(&record, &bytes);
-    txn_encode(&txn, &bytes);
-    op.payload = blob_copy(buf_bytes(&bytes));
-    buf_deinit(&bytes);
-    err = run_store_op(store, &op);
-    blob_unref(op.payload);
-    return err;
+    return append_txn(store, zxid, &bytes, &txn);
 }
 
 /* The membership record is written last. The server has no quorum until then,
  * so an interrupted run cannot produce a partially recovered ensemble. */
 int new_ensemble_plan_write(const struct new_ensemble_plan *plan,
                             const struct store_runner *store, int64_t time_ms,
-                            uint32_t random, size_t *closed)
+                            uint32_t random, struct new_ensemble_result *result)
 {
     zxid_t last = plan->last;
     int err = write_cluster_id(plan, store, random, &last);
 
-    *closed = 0;
+    *result = (struct new_ensemble_result){0};
     if (err == 0 && plan->closes_sessions) {
-        err = stored_sessions_close(store, &plan->durable, time_ms, &last,
-                                    closed);
+        err = replace_sessions(plan, store, time_ms, &last, result);
     }
     return err != 0 || !plan->writes_members
                ? err

@@ -15,6 +15,11 @@ struct new_ensemble_plan {
     bool ensemble; /* true if the configuration has server.N lines */
     struct slice configured_members; /* see proto/members_text.h */
     bool keep_sessions;
+    /* The minimum time for which locks are held back if the sessions are
+     * closed, or 0 for no wait, and a random password for the placeholder
+     * session that implements the wait. */
+    int32_t lock_wait_ms;
+    uint8_t placeholder_password[16];
     zxid_t min_zxid; /* new zxids must be greater than this; 0: unknown */
     struct arena *arena;
 
@@ -27,16 +32,22 @@ struct new_ensemble_plan {
     bool closes_sessions;
 };
 
+struct new_ensemble_result {
+    size_t sessions_closed;
+    uint64_t placeholder_id; /* 0 if locks are not held back */
+    int32_t lock_wait_ms;
+};
+
 /* Completes the plan. Returns NULL, or a static message that explains why this
  * server cannot form a new ensemble. */
 const char *new_ensemble_plan_prepare(struct new_ensemble_plan *plan);
 
 /* Writes the changes. `random` must be a random number, from which the new
- * cluster ID is derived. *closed receives the number of closed sessions.
- * Returns 0 or an ERR_* value. After a failure or a crash, a new plan completes
- * the recovery. */
+ * cluster ID is derived. Returns 0 or an ERR_* value. After a failure or a
+ * crash, a new plan completes the recovery. */
 int new_ensemble_plan_write(const struct new_ensemble_plan *plan,
                             const struct store_runner *store, int64_t time_ms,
-                            uint32_t random, size_t *closed);
+                            uint32_t random,
+                            struct new_ensemble_result *result);
 
 #endif

@@ -64,7 +64,7 @@ static bool run_command(struct recovery *recovery, size_t writes_max)
                                      .ensemble = true,
                                      .arena = arena_create(4096)};
     struct buf text = {0};
-    size_t closed;
+    struct new_ensemble_result result;
     bool done;
 
     members_model_print_servers(&files, "\n", &text);
@@ -75,7 +75,7 @@ static bool run_command(struct recovery *recovery, size_t writes_max)
     done = new_ensemble_plan_prepare(&plan) == NULL &&
            new_ensemble_plan_write(
                &plan, &store, server_wall_ms(recovery->sim, survivor),
-               (uint32_t)prng_next(recovery->prng), &closed) == 0;
+               (uint32_t)prng_next(recovery->prng), &result) == 0;
     buf_deinit(&text);
     arena_destroy(plan.arena);
     return done;

@@ -74,10 +74,9 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
         one.stop()
         said = shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()
-        for member in two, three:
-            words = 'server promote %d\n' % member.id
-            assert '/operator.auth ' + words in said, said
-            one.corral(*words.split())
+        assert '    corral server promote 2 3\n' in said, said
+        assert 'locks' not in said, said
+        one.corral('server', 'promote', '2', '3')
         for member in e.servers:
             member.wait_serving()
             member.corral('sync')

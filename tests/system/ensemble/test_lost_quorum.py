@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Two of three servers are lost, and the third server starts a new ensemble.
 When the two servers return with their data, they form a quorum of the old
-ensemble but serve no clients. Instead, they exit, resynchronize from a
+ensemble but serve no clients. Instead, they resynchronize from a
 snapshot, and are promoted to voters again. The lost writes can still be
 restored from a backup and the archive.
 
@@ -14,7 +14,7 @@ from typing import List, Union
 
 from harness import named_tests
 from harness.checks import wait_for
-from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member, NamedPorts
 from harness.kazoo_client import Kazoo
 from harness.processes import capture
 from harness.programs import CORRALD
@@ -77,20 +77,24 @@ def lose(e: Ensemble) -> int:
             member.wait_serving()
     late = write(e, '/late')
     wait_archived(e, two, late)
-    two.kill()
 
-    # The command checks that the other servers are stopped, and changes
-    # nothing without confirmation.
+    # The command checks the other servers, and changes nothing without
+    # confirmation.
     said = run(one, '--yes')
-    assert 'server 2 (127.0.0.1, voter)\n' in said, said
-    assert 'server 3 (127.0.0.1, voter): STILL RUNNING\n' in said, said
+    assert 'server 2 (127.0.0.1, voter): STILL RUNNING with a' in said, said
+    assert 'may still be serving' in said and said.endswith('= 1'), said
+    two.kill()
+    three.pause()
+    said = run(one, '--yes')
+    assert 'server 2 (127.0.0.1, voter): stopped or' in said, said
+    assert 'server 3 (127.0.0.1, voter): STILL RUNNING, but' in said, said
     assert said.endswith('= 1'), said
     three.kill()
     said = run(one, answer='no\n')
     assert 'not confirmed' in said and said.endswith('= 1'), said
     said = run(one, '--yes')
     assert ' UTC.\n' in said and said.endswith('= 0'), said
-    assert 'server promote 3\n' in said, said
+    assert 'server promote 2 3\n' in said, said
     one.start()
     one.wait_serving()
     assert names(one) == ['kept', 'zookeeper']
@@ -105,11 +109,8 @@ def come_back(e: Ensemble) -> None:
     for member in (two, three):
         member.start()
     for member in (two, three):
-        assert member.wait_exit(60) != 0
-        assert 'event=replaced by=1 ' in member.log_text()
-        member.start()
-    for member in (two, three):
         wait_for(lambda: member.mode() == 'observer', 'a copy', 60)
+        assert 'event=replaced by=1 ' in member.log_text()
         assert glob.glob(os.path.join(member.data_dir, 'damaged.1', 'log.*'))
         log = member.corral('log')
         assert '/late' not in log and 'administrators' not in log, log
@@ -129,7 +130,7 @@ def restore_lost(e: Ensemble, zxid: int) -> None:
 
 
 def test_one_survivor_can_rebuild_the_ensemble_after_quorum_loss() -> None:
-    with Ensemble(servers=3, config=NO_RESTART_WAIT) as e:
+    with NamedPorts(servers=3, config=NO_RESTART_WAIT) as e:
         secret = os.path.join(e.directory, 'secret')
         with open(secret, 'w') as out:
             out.write('the secret of this ensemble\n')

@@ -21,8 +21,9 @@ TOO_OLD = 11  # the exit status of corral follow
 
 
 def recover(server: ServerProcess, *words: str, status: int = 0) -> str:
-    done = capture([CORRALD, '--new-ensemble', '--yes', *words,
-                    os.path.join(server.directory, 'zoo.cfg')], status=status)
+    done = capture([CORRALD, '--new-ensemble', '--yes', '--no-lock-wait',
+                    *words, os.path.join(server.directory, 'zoo.cfg')],
+                   status=status)
     return done.stdout + done.stderr
 
 

@@ -47,11 +47,9 @@ def last_zxid(server: Member) -> int:
 
 
 def rejoin(server: Member) -> None:
-    """Restarts a server that has detected the new ensemble and exits."""
-    equal(server.wait_exit(60), 1)
-    assert 'event=replaced ' in server.log_text()
-    server.start().wait_serving()
-    equal(server.mode(), 'observer')
+    """Waits until a running server has joined the new ensemble."""
+    server.wait_log('event=replaced ')
+    server.wait_until(lambda: server.mode() == 'observer', 'an observer', 60)
     assert 'corruption in' not in server.log_text()
     assert glob.glob(os.path.join(server.data_dir, 'damaged.1', 'log.*'))
 
@@ -66,19 +64,20 @@ def test_failover_to_the_most_recent_observer_keeps_its_writes() -> None:
         five.corral('sync')
         for voter in e.voters:
             voter.kill()
+        # The server.N lines do not say on which port to query server 5.
         assert 'STILL RUNNING' in new_ensemble(four, '--yes', status=1)
         five.stop()
 
         equal(max(standby, key=last_zxid), five)
         message = new_ensemble(five, '--yes').partition('Done.')[2]
-        observers, voters = message.split('Promote a former voter')
+        observers, voters = message.split('former voters')
         assert 'standby' in observers, message
-        equal(re.findall(r'server promote (\d)', observers), ['4', '6'])
-        equal(re.findall(r'server promote (\d)', voters), ['1', '2', '3'])
+        assert 'corral server promote 4 6\n' in observers, message
+        assert 'corral server promote 1 2 3\n' in voters, message
         five.start().wait_serving()
         for server in four, six:
             rejoin(server.start())
-            five.corral('server', 'promote', str(server.id))
+        five.corral('server', 'promote', '4', '6')
 
         # The new ensemble has the data, and tolerates the loss of a server.
         five.kill()
@@ -158,6 +157,20 @@ def test_a_primary_region_that_kept_running_loses_its_writes_on_rejoining(
             rejoin(voter)
         for server in e.servers:
             equal(names(server), ['standby'])
+
+
+def test_a_replaced_sole_voter_rejoins_although_it_may_bootstrap() -> None:
+    with Ensemble(servers=1, observers=1, config=ONE_VOTER).running() as e:
+        primary, standby = e.servers
+        stop_when_current(standby)
+        primary.stop()
+        new_ensemble(standby, '--yes')
+        standby.start().wait_serving()
+        write(standby, '/standby')
+        primary.args.append('--bootstrap')
+        rejoin(primary.start())
+        equal(names(primary), ['standby'])
+        equal(primary.log_text().count('event=replaced '), 1)
 
 
 if __name__ == '__main__':

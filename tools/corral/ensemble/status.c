@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/parse.h"
+#include "client-lib/admin/recovery.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/status.h"
 #include "tools/corral/operator.h"
@@ -342,6 +344,25 @@ static void print_slow_disks(const struct cli *cli,
     }
 }
 
+/* Names the server with the newest data if there is no quorum, and describes
+ * the wait for locks after a recovery. The lines are not wrapped, because they
+ * contain commands. */
+static void print_recovery(const struct cli *cli, const struct servers *servers)
+{
+    struct buf text = {0};
+    struct slice rest;
+
+    recovery_describe_newest_data(servers, &text);
+    recovery_describe_lock_wait(servers, &text);
+    for (rest = buf_bytes(&text); rest.len > 0;) {
+        char *line = text_copy(parse_field(&rest, '\n'));
+
+        cli_println(cli, CLI_YELLOW, line);
+        mem_free(line);
+    }
+    buf_deinit(&text);
+}
+
 static void warn_about_missing_info(const struct cli *cli,
                                     const struct servers *servers)
 {
@@ -379,6 +400,7 @@ static void print_status(struct cli *cli, const struct servers *servers)
         print_slow_disks(cli, servers);
         print_quorum_summary(cli, servers);
         print_advice(cli, servers);
+        print_recovery(cli, servers);
         if (servers->limits_open) {
             print_wrapped(
                 cli, CLI_PLAIN,

@@ -1,0 +1,152 @@
+#!/usr/bin/python3
+"""After corrald --new-ensemble, no client acquires a lock while a former
+holder that cannot reach any server may still be running."""
+
+import contextlib
+import fcntl
+import json
+import os
+import subprocess
+from typing import Any, Iterator
+
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
+from harness.processes import capture
+from harness.programs import CORRAL, CORRALD
+from harness.server_process import ServerProcess
+
+TIMED_OUT = 121  # the exit status of corral lock
+
+
+def recover(server: ServerProcess, *words: str) -> str:
+    return str(capture([CORRALD, '--new-ensemble', '--yes', *words,
+                        os.path.join(server.directory, 'zoo.cfg')],
+                       status=0).stdout)
+
+
+def lock_wait(server: ServerProcess) -> Any:
+    done = capture([CORRAL, '-s', server.hosts, '--json', 'status'])
+    return json.loads(done.stdout)['lock_wait']
+
+
+def is_in_use(resource: str) -> bool:
+    with open(resource, 'a') as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+    return False
+
+
+@contextlib.contextmanager
+def lock_holder(server: ServerProcess, timeout: str,
+                resource: str) -> Iterator[None]:
+    """Runs a command that uses the resource until corral lock ends it."""
+    with subprocess.Popen(
+            [CORRAL, '-s', server.hosts, '--timeout', timeout, 'lock',
+             '/lock', '--', 'flock', '--no-fork', resource, 'sleep', '600'],
+            stderr=subprocess.DEVNULL) as holder:
+        try:
+            wait_for(lambda: is_in_use(resource), 'the first holder')
+            yield
+        finally:
+            holder.kill()
+
+
+def holders_overlap(timeout_ms: int, *words: str) -> bool:
+    """Cuts a holder off by killing the only server that it knows, recovers
+    from another server, and acquires the lock there."""
+    with Ensemble(servers=1, observers=1, config='standaloneEnabled=false\n'
+                  'tickTime=200\nmaxSessionTimeout=%d' % timeout_ms
+                  ).running() as e:
+        primary, standby = e.servers
+        resource = os.path.join(e.directory, 'resource')
+        primary.corral('create', '/lock')
+        standby.corral('sync')
+        standby.stop()  # The recovered data lacks the holder's session.
+        with lock_holder(primary, '%dms' % timeout_ms, resource):
+            primary.kill()
+            recover(standby, *words)
+            standby.start().wait_serving()
+            # The timeout is shorter than the wait, so pings must be answered.
+            with Kazoo(standby.hosts, timeout=1.5) as zk:
+                session = zk.client_id
+                with zk.Lock('/lock'):
+                    equal(zk.client_id, session)
+                    return is_in_use(resource)
+
+
+def test_a_new_holder_waits_until_the_former_holder_has_stopped() -> None:
+    assert not holders_overlap(4000)
+
+
+def test_without_the_wait_two_clients_hold_the_lock() -> None:
+    assert holders_overlap(60000, '--no-lock-wait')
+
+
+def test_the_wait_survives_failures_until_the_operator_ends_it() -> None:
+    with Ensemble(config='maxSessionTimeout=600000\ncheckpointMs=50\n'
+                  'localSessionsEnabled=true\n'
+                  'localSessionsUpgradingEnabled=true\n').running() as e:
+        one, two, three = e.servers
+        one.corral('create', '/kept')
+        for server in e.servers:
+            server.kill()
+        recover(one)
+        one.start().wait_serving()
+        one.wait_log('event=lock_wait_started ')
+        one.corral('backup', os.path.join(e.directory, 'backup'))
+        one.stop()
+        # A second recovery replaces the checkpointed placeholder session.
+        text = recover(one)
+        assert 'Sessions closed: 0.' in text and '600 s' in text, text
+        for server in e.servers:
+            server.start()
+        one.wait_serving()
+        one.corral('server', 'promote', '2', '3')
+        one.kill()
+        leader = e.leader()
+        one.start().wait_serving()
+        session = lock_wait(leader)['session']
+        assert 'corral session end ' + session in text, text
+        assert 'corral session end ' + session in capture(
+            [CORRAL, '-s', e.hosts, 'status']).stdout
+        assert not zkwire.Conn(one.address).handshake(
+            session=int(session, 16), password=bytes(16))
+
+        with Kazoo(one.hosts) as first, Kazoo(leader.hosts) as second:
+            multi = second.transaction()
+            multi.create('/persistent')
+            multi.create('/in-multi', ephemeral=True)
+            pending = [first.create_async('/single', ephemeral=True),
+                       multi.commit_async()]
+            one.corral('lock', '--wait', '300ms', '/kept', '--', 'true',
+                       status=TIMED_OUT)
+            two.corral('create', '/new')
+            two.corral('sync')
+            equal(two.corral('ls'), 'kept\nnew\nzookeeper\n')
+            assert not any(result.ready() for result in pending)
+            three.corral('session', 'end', session)
+            equal([result.get(timeout=60) for result in pending],
+                  ['/single', ['/persistent', '/in-multi']])
+        equal(lock_wait(leader), None)
+        leader.wait_log('event=lock_wait_ended ')
+
+
+def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
+    with CorralServer('maxSessionTimeout=900000\n') as server:
+        zkwire.open_session(server.address, timeout=900000)
+        server.stop()
+        server.config = 'maxSessionTimeout=9000\n'
+        server.command()
+        assert 'locks' not in recover(server, '--keep-sessions')
+        assert 'first 900 s' in recover(server)
+        server.start()
+        assert lock_wait(server)['remaining_ms'] > 800000
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
