@@ -101,8 +101,8 @@ def address(number: int) -> str:
 def hosts_file(servers: Sequence[str], own_name: str) -> str:
     """Debian's installer maps the machine's name to a loopback address."""
     return '127.0.0.1 localhost\n' + ''.join(
-        '%s %s\n' % ('127.0.1.1' if name == own_name else address(number), name)
-        for number, name in enumerate(servers, 1))
+        '%s %s\n' % ('127.0.1.1' if name == own_name else address(i), name)
+        for i, name in enumerate(servers, 1))
 
 
 class Workstation(Machine):
@@ -113,13 +113,14 @@ class Workstation(Machine):
         os.umask(0o022)
         capture(['sh', '-ec', '''mount -t tmpfs -o mode=755 none /run
             mkdir $0; mount -t tmpfs -o mode=755 none $0
-            mkdir $0/bin $0/etc $0/tmp; mount --bind /etc $0/etc''', SHARED], 0)
+            mkdir $0/bin $0/etc $0/tmp
+            mount --bind /etc $0/etc''', SHARED], 0)
         tempfile.tempdir = os.environ['TMPDIR'] = str(SHARED / 'tmp')
         super().__init__('workstation')
         self.run(PRIVATE_ETC, str(self.home.parent), str(SHARED / 'etc'))
         Path('/etc/hosts').write_text(hosts_file(servers, self.name))
         for program in (CORRAL, CORRALD,
-                        Path(SOURCE, 'contrib', 'systemd', 'corral-ports')):
+                        SOURCE + '/contrib/systemd/corral-ports'):
             shutil.copy(program, SHARED / 'bin')
         self.run('''ip link set lo up; ip link add lan type bridge
             ip address add $0/24 dev lan; ip link set lan up''', address(100))

@@ -136,7 +136,8 @@ def test_procedure_needs_eight_commands_and_one_security_setting() -> None:
     commands.add('edit zoo.cfg')
     assert len(commands) <= 8, commands
     assert not any(re.search(r'[;|&]', command) for command in commands)
-    equal([line for line in added_settings() if not line.startswith('server.')],
+    equal([line for line in added_settings()
+           if not line.startswith('server.')],
           ['tlsDir=/etc/corral/tls'])
 
 
@@ -147,7 +148,8 @@ def browser() -> Iterator[Browser]:
     workstation.run('''mkdir -p .pki/nssdb
         certutil -d sql:.pki/nssdb -N --empty-password
         certutil -d sql:.pki/nssdb -A -n corral -t C,, -i $0
-        pk12util -d sql:.pki/nssdb -i $1 -w $1.password''', authority, personal)
+        pk12util -d sql:.pki/nssdb -i $1 -w $1.password''',
+                    authority, personal)
     # The policy answers the dialog in which a user selects the certificate.
     policy = Path('/etc/chromium/policies/managed/corral.json')
     policy.parent.mkdir(parents=True, exist_ok=True)

@@ -14,10 +14,10 @@ corral_SOURCES = \
 	tools/corral/backup/backup_file.c tools/corral/backup/backup_file.h \
 	tools/corral/recipes/barriers.c \
 	tools/corral/cert/cert.c \
+	tools/corral/cert/certificate.c tools/corral/cert/certificate.h \
 	tools/corral/cert/directory.c tools/corral/cert/directory.h \
 	tools/corral/cert/staging.c tools/corral/cert/staging.h \
 	tools/corral/cert/subject.c tools/corral/cert/subject.h \
-	tools/corral/cert/x509.c tools/corral/cert/x509.h \
 	tools/corral/history/changes.c tools/corral/history/changes.h \
 	tools/corral/recipes/locks.c \
 	tools/corral/cli.h \

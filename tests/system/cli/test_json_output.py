@@ -40,6 +40,11 @@ def silent(arguments: str, status: int = 0) -> Row:
 ROWS = {
     'help': Row(),
     'version': Row(),
+    'cert init': Row('--dir {files}/certs'),
+    'cert server': Row('--dir {files}/certs alpha'),
+    'cert client': Row('--dir {files}/certs app'),
+    'cert renew': Row('--dir {files}/certs'),
+    'cert list': Row('--dir {files}/certs'),
     'create': Row('-p /a/b one'),
     'set': Row('-s /a/b two'),
     'get': Row('-s --hex /a/b'),

@@ -72,7 +72,8 @@ def test_certificates_pass_strict_verification_for_their_purposes() -> None:
     for directory, purpose, status in (
             (ALPHA, 'sslserver', 0), (ALPHA, 'sslclient', 0),
             (APP, 'sslclient', 0), (APP, 'sslserver', 2)):
-        openssl(verify + '-purpose %s %stls.crt' % (purpose, directory), status)
+        openssl(verify + '-purpose %s %stls.crt' % (purpose, directory),
+                status)
     expires_on_day(CA + 'ca.crt', 3650)
     expires_on_day(ALPHA + 'tls.crt', 730)
 
@@ -222,14 +223,15 @@ def test_tls_dir_follows_the_precedence_of_settings() -> None:
         Path('config').write_text('servers = %s\ntls-dir = %s\n' %
                                   (server.hosts, ADMIN))
         file = {'CORRAL_CONFIG': 'config'}
-        for name, options, env in (
-                ('admin', [], file),
-                ('app', [], dict(file, CORRAL_TLS_DIR=APP)),
-                ('app', ['--tls-cert', combined], file),
-                ('app', ['--tls-dir', APP], {'CORRAL_TLS_DIR': ADMIN}),
-                ('admin', ['--tls-dir', ADMIN], {'CORRAL_TLS_CERT': combined}),
-                ('app', ['--tls-dir', ADMIN, '--tls-cert', combined], {}),
-                ('app', ['--tls-cert', combined, '--tls-dir', ADMIN], {})):
+        cases: list[tuple[str, list[str], Dict[str, str]]] = [
+            ('admin', [], file),
+            ('app', [], dict(file, CORRAL_TLS_DIR=APP)),
+            ('app', ['--tls-cert', combined], file),
+            ('app', ['--tls-dir', APP], {'CORRAL_TLS_DIR': ADMIN}),
+            ('admin', ['--tls-dir', ADMIN], {'CORRAL_TLS_CERT': combined}),
+            ('app', ['--tls-dir', ADMIN, '--tls-cert', combined], {}),
+            ('app', ['--tls-cert', combined, '--tls-dir', ADMIN], {})]
+        for name, options, env in cases:
             assert 'CN=' + name in client(*options, 'whoami', env=env), options
         assert 'none/' in error('--tls-dir', 'none', 'whoami', status=2,
                                 client=client)
@@ -254,7 +256,8 @@ def test_guard_lock_and_bench_accept_tls_dir() -> None:
 
 def test_tls_mismatch_names_the_option() -> None:
     with tls_server() as secure, CorralServer() as plain:
-        for server, options in (secure, []), (plain, ['--tls-dir', ADMIN]):
+        for server in secure, plain:
+            options = ['--tls-dir', ADMIN] if server is plain else []
             for words in ['ls', '/'], ['status'], ['word', 'ruok']:
                 done = capture([CORRAL, '-s', server.hosts, '-t', '500ms',
                                 *options, *words], merge=True, env=cli.env)

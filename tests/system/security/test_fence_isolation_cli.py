@@ -185,7 +185,9 @@ COMMANDS = {
                      'server add', 'server remove', 'server promote',
                      'server demote', 'server replace',
                      'leader move', 'upgrade finish'), MEMBERS),
-    **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe'),
+    **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe',
+                     'cert init', 'cert server', 'cert client', 'cert renew',
+                     'cert list'),
                     not_asked('asks no server')),
     # This row is last, because a restore closes all sessions.
     'restore': Row(restore, SUPER),

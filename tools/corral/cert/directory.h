@@ -9,8 +9,8 @@
 #ifndef CORRAL_TOOLS_CORRAL_CERT_DIRECTORY_H
 #define CORRAL_TOOLS_CORRAL_CERT_DIRECTORY_H
 
+#include "tools/corral/cert/certificate.h"
 #include "tools/corral/cert/staging.h"
-#include "tools/corral/cert/x509.h"
 
 /* The subdirectory of one certificate. */
 struct cert_entry {

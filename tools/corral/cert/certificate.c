@@ -1,5 +1,5 @@
 /* Builds X.509 certificates that strict verifiers, such as browsers, accept. */
-#include "tools/corral/cert/x509.h"
+#include "tools/corral/cert/certificate.h"
 
 #include <arpa/inet.h>
 #include <openssl/err.h>

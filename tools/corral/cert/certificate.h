@@ -1,7 +1,7 @@
 /* Creates, renews and encodes certificates and their keys with OpenSSL. After a
  * function has returned false, cert_openssl_error() describes the cause. */
-#ifndef CORRAL_TOOLS_CORRAL_CERT_X509_H
-#define CORRAL_TOOLS_CORRAL_CERT_X509_H
+#ifndef CORRAL_TOOLS_CORRAL_CERT_CERTIFICATE_H
+#define CORRAL_TOOLS_CORRAL_CERT_CERTIFICATE_H
 
 #include <openssl/types.h>
 #include <time.h>
