@@ -180,9 +180,11 @@ void config_path_check(struct config_parser *parser, const char *key,
 void config_tls_dir_apply(struct config_parser *parser);
 void config_tls_dir_deinit(struct config *config);
 /* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then
- * loads the files that they name, if TLS is enabled. */
+ * loads the files that they name, if TLS is enabled. own is this server's
+ * server.N line, or NULL. */
 void config_tls_validate(struct config_parser *parser);
-void config_tls_check_files(struct config_parser *parser);
+void config_tls_check_files(struct config_parser *parser,
+                            const struct server_line *own);
 
 /* Validates the entry's value and stores it. Returns false after reporting an
  * error. */

@@ -483,13 +483,11 @@ static void warn_about_readable_key(struct config_parser *parser,
 }
 
 /* Checks that the other servers will accept the certificate in tlsDir. */
-static void check_peer_certificate(const struct config *config,
+static void check_peer_certificate(const struct config_tls *tls,
+                                   const struct server_line *line,
                                    const struct tls_context *context,
                                    struct buf *why)
 {
-    const struct config_tls *tls = &config->peer_tls;
-    const struct server_line *line = config_own_server_line(config);
-
     if (line != NULL && tls->check_server_name &&
         !config_is_wildcard_address(line->host) &&
         !tls_context_matches(context, line->host)) {
@@ -541,6 +539,7 @@ static bool dir_is_readable(const struct config_tls *tls, bool accepts,
 /* Creates and discards a TLS context to check the configured files. Returns
  * false after reporting an error. */
 static bool check_tls_files(struct config_parser *parser,
+                            const struct server_line *own,
                             const struct config_tls *tls, bool accepts)
 {
     struct tls_context *context = NULL;
@@ -549,7 +548,7 @@ static bool check_tls_files(struct config_parser *parser,
     if (dir_is_readable(tls, accepts, &why) &&
         config_tls_create_context(tls, accepts, &context, &why) == 0 &&
         tls->between_servers && select_key_store(tls, accepts) == DIR_KEYS) {
-        check_peer_certificate(parser->config, context, &why);
+        check_peer_certificate(tls, own, context, &why);
     }
     tls_context_destroy(context);
     if (why.len > 0) {
@@ -559,7 +558,8 @@ static bool check_tls_files(struct config_parser *parser,
     return true;
 }
 
-void config_tls_check_files(struct config_parser *parser)
+void config_tls_check_files(struct config_parser *parser,
+                            const struct server_line *own)
 {
     const struct config *config = parser->config;
     const struct config_tls *clients = &config->client_tls;
@@ -567,7 +567,7 @@ void config_tls_check_files(struct config_parser *parser)
     enum store_kind peer_keys = select_key_store(peers, true);
 
     if (config_clients_may_use_tls(config)) {
-        if (check_tls_files(parser, clients, true)) {
+        if (check_tls_files(parser, own, clients, true)) {
             warn_about_readable_key(parser, clients,
                                     select_key_store(clients, true));
         } else if (config->tls_dir != NULL) {
@@ -578,12 +578,12 @@ void config_tls_check_files(struct config_parser *parser)
         !(config->peers_use_tls || config->peer_port_unified)) {
         return;
     }
-    if (check_tls_files(parser, peers, true) &&
+    if (check_tls_files(parser, own, peers, true) &&
         (peer_keys != DIR_KEYS || clients->key_store.file != NULL)) {
         warn_about_readable_key(parser, peers, peer_keys);
     }
     if (peers->client_key_store.file != NULL &&
-        check_tls_files(parser, peers, false)) {
+        check_tls_files(parser, own, peers, false)) {
         warn_about_readable_key(parser, peers, CLIENT_KEYS);
     }
 }
