@@ -52,6 +52,7 @@ static void sweep_stale_sockets(const char *dir_path)
     if (dir == NULL) {
         return;
     }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is not shared */
     while ((entry = readdir(dir)) != NULL) {
         char *path = text_printf("%s/%s", dir_path, entry->d_name);
         const char *suffix = strrchr(entry->d_name, '.');

@@ -101,6 +101,13 @@ def extra_config(lines: str) -> Iterator[None]:
         run('cp /run/zoo.cfg /etc/corral/zoo.cfg; systemctl restart corral')
 
 
+def test_root_administers_the_service_through_its_socket() -> None:
+    assert run('stat -c "%U %a" /run/corral/2181.sock') == 'corral 600\n'
+    run('corral backup /run/corral.backup')
+    denied = try_run('setpriv --reuid nobody corral --operator ls /')
+    assert denied.returncode == 6 and 'use sudo' in denied.stderr, denied
+
+
 def test_service_restarts_and_keeps_its_data() -> None:
     assert show('corral', 'StatusText') == 'standalone'
     run('corral create /a value; systemctl reload corral')
