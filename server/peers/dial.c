@@ -197,6 +197,20 @@ void peer_dial_mark_succeeded(struct peer_dial *dial)
 
 /* ---- Lookup and connect results ---- */
 
+/* Returns true if the attempt is still connecting to an address that the
+ * member's name no longer has. */
+static bool is_connecting_to_old_address(const struct peer_dial *dial)
+{
+    const struct peer_name *name = &dial->net->members[dial->member].name;
+
+    for (size_t i = 0; i < name->count; i++) {
+        if (memcmp(&name->at[i], &dial->address, sizeof(dial->address)) == 0) {
+            return false;
+        }
+    }
+    return dial->conn != NULL && dial->conn->stage == PEER_CONNECTING;
+}
+
 void peer_dial_on_resolved(struct peer_dial *dial, bool changed)
 {
     if (!dial->active) {
@@ -204,6 +218,12 @@ void peer_dial_on_resolved(struct peer_dial *dial, bool changed)
     }
     if (changed) {
         dial->next = 0;
+    }
+    /* The old address of a replaced pod is silent, so waiting for the timeout
+     * would make the election fail. */
+    if (changed && is_connecting_to_old_address(dial)) {
+        peer_link_free(dial->conn);
+        dial->conn = NULL;
     }
     if (dial->conn == NULL) {
         try_next_address(dial, NULL);

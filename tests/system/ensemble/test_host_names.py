@@ -14,6 +14,8 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
+from pathlib import Path
 from typing import Any, Dict, Iterator, List
 
 from harness import SOURCE, named_tests
@@ -95,6 +97,37 @@ def test_a_quorum_forms_despite_an_unresolvable_peer() -> None:
             member.wait_serving(DEADLINE_S)
         there[1].wait_log('event=peer_unreachable link=election id=2 ',
                           DEADLINE_S)
+
+
+def test_a_follower_does_not_wait_for_the_old_address_of_a_leader() -> None:
+    """Server 2 opens the election link, so server 1 learns that the name of
+    server 2 has a new address only when server 2 becomes the leader."""
+    def hosts(own: int) -> Dict[str, str]:
+        return {silent if (own, n) == (1, 2) else address(n): NAME % n
+                for n in (1, 2, 3)}
+
+    silent = '10.98.0.2'
+    subprocess.run('ip link add silent type veth peer name end && '
+                   'ip address add 10.98.0.1/24 dev silent && '
+                   'ip link set silent up && ip link set end up',
+                   shell=True, check=True)
+    with Machines(hosts) as e:
+        for member in e.servers:
+            member.host = address(member.id)
+        one, two, three = e.servers
+        e.start()
+        e.wait_serving(DEADLINE_S)
+        three.corral('leader', 'move', '--wait', '20s', '3')
+        one.wait_log('event=following leader=3', DEADLINE_S)
+        path = Path(one.directory, 'hosts')
+        path.write_text(path.read_text().replace(silent, address(2)))
+        time.sleep(1)  # A server looks up a name at most once per second.
+        before = len(one.log_text())
+        three.corral('leader', 'move', '--wait', '20s', '2')
+        wait_for(lambda: 'event=following leader=2' in one.log_text()[before:],
+                 'server 1 to follow server 2', DEADLINE_S)
+        log = one.log_text()[before:]
+        assert log.count('role=looking') == 1, log
 
 
 def test_a_single_host_ensemble_listens_only_on_loopback() -> None:
