@@ -87,7 +87,7 @@ class Installation:
         """Creates the Secret "certificates" for the servers. Returns the
         certificate directory of the client "app"."""
         for words in (['init'], ['client', 'app'],
-                      ['server', 'corral', '*.' + self.domain]):
+                      ['server', 'corral', '*.' + self.domain, self.service]):
             run(os.path.join(BUILD, 'corral'), 'cert', *words,
                 '--dir', directory)
         self.kubectl('create', 'secret', 'generic', 'certificates',

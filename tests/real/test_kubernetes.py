@@ -153,6 +153,8 @@ def test_no_new_ensemble_is_created_if_a_pod_has_data() -> None:
         assert_unavailable(corral)
         corral.exec(2, 'corral-pod', 'new-ensemble')
         corral.settle(3)
+        assert 'needs no recovery' in refused(
+            lambda: corral.exec(2, 'corral-pod', 'new-ensemble'))
         assert corral.read('/kept') == 'value'
 
 

@@ -18,7 +18,7 @@ from typing import Any, Dict, Iterator, List
 import kubernetes_cluster as cluster
 from kubernetes_cluster import refused, run, wait_for
 from kubernetes_installation import (
-    CHART, SERVER_PODS, Installation, Session, installation, is_ready)
+    CHART, SERVER_PODS, Installation, Session, connect, installation, is_ready)
 from harness import named_tests
 
 EVERY_VALUE = {
@@ -120,8 +120,8 @@ def test_subcharts_are_named_after_their_aliases() -> None:
             'get', 'all,serviceaccounts,roles,pdb', '-o', 'name')
         # The znode would exist if both Services led to the same pod.
         for name in statefulsets(corral):
-            corral.kubectl('exec', name + '-0', '--', 'corral', '-s', name,
-                           'create', '/once')
+            with connect('%s.%s' % (name, corral.namespace)) as client:
+                client.create('/once')
             selector = corral.get('service', name)['spec']['selector']
             assert selector['app.kubernetes.io/instance'] == name
 
@@ -229,7 +229,7 @@ def test_tls_can_be_required_on_a_running_installation() -> None:
                 session.check(corral, config)
             assert session.longest_pause_s < 5
         with contextlib.closing(Session(
-                corral.servers().replace(':2181', ':2281'), use_ssl=True,
+                corral.service + ':2281', use_ssl=True,
                 ca=client + '/ca.crt', certfile=client + '/tls.crt',
                 keyfile=client + '/tls.key')) as session:
             upgrade('')

@@ -263,7 +263,11 @@ class Campaign:
 
     def create_new_ensemble(self) -> None:
         """Only the writes that the chosen pod lacks may be lost."""
-        ordinal = self.random.choice(sorted(set(self.running()) - self.lost))
+        status = cluster.refused(
+            lambda: self.corral.exec(0, 'corral', 'status'))
+        newest = re.search(r'Server (\d+) \S+ has the newest data', status)
+        assert newest, status
+        ordinal = int(newest[1]) - 1
         self.report('new-ensemble', ordinal)
         earlier = set(self.writer.acknowledged)
         self.corral.exec(ordinal, 'corral-pod', 'new-ensemble')
