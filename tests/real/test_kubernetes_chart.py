@@ -198,14 +198,14 @@ def test_pods_scale_without_the_api_and_without_client_credentials() -> None:
     def wait_for_members(count: int) -> None:
         wait_for(lambda: len(corral.pods()) == count and [
             ':participant' in line for line in corral.exec(
-                0, 'corral', 'server', 'list').splitlines()] == [True] * count,
-            '%d voters' % count)
+                0, 'env', 'CORRAL_AUTH=', 'corral', 'server', 'list'
+            ).splitlines()] == [True] * count, '%d voters' % count)
 
     with installation() as corral:
         corral.kubectl('apply', '-f', '-', stdin=render(
             '{replicas: 1, config: DigestAuthenticationProvider.enabled=false}'
         ).replace('name: BOOTSTRAP_CONFIGMAP', 'name: UNUSED'))
-        wait_for(lambda: corral.exec(0, 'corral', 'status'), 'the first pod')
+        corral.wait_for_log(0, 'event=serving')
         for count in 3, 2, 1:
             corral.scale(count)
             wait_for_members(count)

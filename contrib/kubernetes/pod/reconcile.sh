@@ -3,8 +3,9 @@
 # changes through its operator socket, and therefore needs no credentials.
 # shellcheck disable=SC2154 # corral-pod sets the variables.
 
+# Runs a command as the operator. The server could reject the pod's password.
 admin() {
-    corral --socket "$socket" --timeout 3s "$@"
+    env -u CORRAL_AUTH -u CORRAL_SERVERS corral --socket "$socket" --timeout 3s "$@"
 }
 
 # Prints the local server's role, or nothing if it does not serve clients. This

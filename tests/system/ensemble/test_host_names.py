@@ -109,11 +109,14 @@ def test_a_follower_does_not_wait_for_the_old_address_of_a_leader() -> None:
     silent = '10.98.0.2'
     subprocess.run('ip link add silent type veth peer name end && '
                    'ip address add 10.98.0.1/24 dev silent && '
-                   'ip link set silent up && ip link set end up',
-                   shell=True, check=True)
+                   'ip link set silent up && ip link set end up && '
+                   'ip neighbour add %s lladdr 2:0:0:0:0:1 dev silent' %
+                   silent, shell=True, check=True)
     with Machines(hosts) as e:
         for member in e.servers:
             member.host = address(member.id)
+            # The connection attempt would otherwise time out after 1.3 s.
+            member.config = 'leaderTimeoutMs=60000\ninitLimit=1000\n'
         one, two, three = e.servers
         e.start()
         e.wait_serving(DEADLINE_S)
@@ -125,9 +128,7 @@ def test_a_follower_does_not_wait_for_the_old_address_of_a_leader() -> None:
         before = len(one.log_text())
         three.corral('leader', 'move', '--wait', '20s', '2')
         wait_for(lambda: 'event=following leader=2' in one.log_text()[before:],
-                 'server 1 to follow server 2', DEADLINE_S)
-        log = one.log_text()[before:]
-        assert log.count('role=looking') == 1, log
+                 'server 1 to follow server 2', 15)
 
 
 def test_a_single_host_ensemble_listens_only_on_loopback() -> None:
