@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/text_file.h"
 #include "client-lib/guard/helper.h"
 #include "tools/corral/names.h"
@@ -47,11 +46,13 @@ static const struct cli_command *const tables[] = {
     NULL,
 };
 
-static void init_cli(struct cli *cli)
+static int init_cli(struct cli *cli)
 {
+    char *auths = text_copy_env("CORRAL_AUTH");
     const char *no_color = getenv("NO_COLOR");
     const char *socket_path = getenv("CORRAL_SOCKET");
     const char *term = getenv("TERM");
+    int status = CLI_OK;
 
     mailbox_init(&cli->mailbox);
     (void)pthread_mutex_init(&cli->log_mutex, NULL);
@@ -66,13 +67,6 @@ static void init_cli(struct cli *cli)
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->color = cli->terminal && (no_color == NULL || no_color[0] == '\0') &&
                  term != NULL && strcmp(term, "dumb") != 0;
-}
-
-static int read_security_environment(struct cli *cli)
-{
-    char *auths = text_copy_env("CORRAL_AUTH");
-    int status = CLI_OK;
-
     if (!security_read_environment(&cli->access)) {
         status = cli_error(cli, CLI_USAGE, "%s", cli->access.why);
     }
@@ -151,22 +145,6 @@ static bool has_json_option(char *const *words)
     return false;
 }
 
-/* Looks ahead for a cert command, which never connects and therefore must not
- * fail because of the connection settings in the environment. */
-static bool is_cert_command(const struct cli *cli, char *const *words,
-                            int count)
-{
-    const struct cli_command *command;
-    int at = 0, used;
-
-    while (at < count && words[at][0] == '-') {
-        at++;
-    }
-    command = at < count ? cli_command_find(cli, words + at, count - at, &used)
-                         : NULL;
-    return command != NULL && text_starts_with(command->name, "cert ");
-}
-
 /* Under systemd, terminates this process by re-raising SIGTERM, SIGHUP or
  * SIGPIPE. systemd treats death from these signals as a clean stop, but treats
  * an exit status of 128 plus the signal's number as a failure. */
@@ -191,16 +169,13 @@ static int run_cli(int argc, char **argv)
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};
-    bool may_connect = !is_cert_command(&cli, argv + 1, argc - 1);
     int used = 0;
-    int status;
+    int status = init_cli(&cli);
 
-    init_cli(&cli);
-    status = may_connect ? read_security_environment(&cli) : CLI_OK;
     if (status == CLI_OK) {
         status = cli_globals_parse(&cli, argv + 1, argc - 1, &used);
     }
-    if (status == CLI_OK && may_connect) {
+    if (status == CLI_OK) {
         status = check_misspelled_hosts_env(&cli);
     }
     if (status == CLI_OK) {

@@ -350,6 +350,8 @@ static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
             status = apply_key(cli, (enum key)key);
         }
     }
+    /* Let --tls-dir on a later line of the shell override the file. */
+    memset(cli->access.is_explicit, 0, sizeof(cli->access.is_explicit));
     return status;
 }
 

@@ -209,11 +209,44 @@ def test_next_step_is_a_valid_command() -> None:
     assert os.path.exists("it's here/servers/HOST/tls.crt")
 
 
-def test_connection_settings_are_ignored() -> None:
+def test_no_server_or_configuration_file_is_needed() -> None:
     Path('config').write_text('nonsense')
-    cli.json('cert', 'list', env={
-        'CORRAL_CONFIG': 'config', 'CORRAL_TLS': 'maybe', 'CORRAL_AUTH': 'x',
-        'CORRAL_SERVERS': '', 'CORRAL_SERVER': 'x', 'CORRAL_TLS_DIR': 'none'})
+    cli.json('cert', 'list', env={'CORRAL_CONFIG': 'config',
+                                  'CORRAL_TLS_DIR': 'none'})
+
+
+def test_renewing_everything_skips_temporary_clients() -> None:
+    cli('cert', 'client', 'expired', '--valid-for', '1s')
+    cli('cert', 'client', 'guest', '--valid-for', '7d')
+    wait_for(lambda: cli('cert', 'list').count(' expired ') == 2, 'the expiry')
+    before = expiry_dates()
+    for options in [], ['--ca']:
+        notices = error('cert', 'renew', *options, status=0)
+        for name in 'expired', 'guest':
+            assert 'clients/' + name in notices
+            equal(expiry_dates()[name], before[name])
+    cli('cert', 'renew', '--valid-for', '30d')
+    expires_on_day('corral-certs/clients/guest/tls.crt', 30)
+    equal(expiry_dates()['expired'], before['expired'])
+    cli('cert', 'renew', 'expired')
+    expires_on_day('corral-certs/clients/expired/tls.crt', 730)
+
+
+def test_renewal_needs_no_server_key_and_keeps_added_cas() -> None:
+    cli('cert', 'init', '--dir', 'next')
+    both = Path(CA, 'ca.crt').read_text() + Path('next/ca/ca.crt').read_text()
+    Path(ALPHA, 'ca.crt').write_text(both)
+    os.remove(ALPHA + 'tls.key')
+    before = files()
+    cli('cert', 'renew', 'alpha')
+    equal(changed_since(before), {ALPHA + 'tls.crt'})
+
+
+def test_web_warns_before_lending_a_certificate_to_the_network() -> None:
+    # No machine has this address, so the command opens no port.
+    assert 'act with' in error('--tls-dir', ADMIN, 'web', '--listen',
+                               '192.0.2.1:8080')
+    assert 'act with' not in error('web', '--listen', '192.0.2.1:8080')
 
 
 def test_tls_dir_follows_the_precedence_of_settings() -> None:

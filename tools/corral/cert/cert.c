@@ -161,7 +161,8 @@ static int issue(struct cert_directory *directory, enum cert_kind kind,
         return cli_error(directory->cli, CLI_FAILED,
                          "cannot create %.512s: it already exists (use 'corral "
                          "cert renew' to extend the certificate, or remove the "
-                         "directory to replace its key or names)",
+                         "directory to replace its key or names; the old "
+                         "certificate stays valid until it expires)",
                          entry->path);
     }
     return sign_entry(directory, entry, names, count, validity_ms);
@@ -277,16 +278,12 @@ static int issue_client(struct cert_directory *directory,
     return status;
 }
 
+/* Renews an entry whose certificate has been loaded. */
 static int renew_entry(struct cert_directory *directory,
                        struct cert_entry *entry, int64_t validity_ms)
 {
     const struct cert_entry *ca = directory->entries[0];
-    int status =
-        entry == ca ? CLI_OK : cert_entry_load(directory->cli, entry, true);
 
-    if (status != CLI_OK) {
-        return status;
-    }
     /* Renewal copies the contents, so the CA must have approved them before. */
     if (!cert_is_signed_by(&entry->pair, &ca->pair)) {
         return cli_error(directory->cli, CLI_FAILED,
@@ -298,22 +295,66 @@ static int renew_entry(struct cert_directory *directory,
     return sign_entry(directory, entry, NULL, 0, validity_ms);
 }
 
+/* What "cert renew" applies to the servers and clients. */
+struct renewal {
+    int64_t validity_ms;
+    bool validity_given;
+    time_t ca_expiry; /* The expiry of the CA before any renewal. */
+};
+
+/* Returns why a client is renewed only on request, or NULL. Expiry is the only
+ * way to end a client's access, so a routine renewal must not restore it. */
+static const char *reason_to_skip(const struct cert_directory *directory,
+                                  const struct cert_entry *entry,
+                                  const struct renewal *renewal)
+{
+    time_t expiry = cert_expiry(&entry->pair);
+
+    if (entry->kind != CERT_CLIENT || expiry == renewal->ca_expiry) {
+        return NULL;
+    }
+    if (expiry <= directory->now) {
+        return "it has expired";
+    }
+    return !renewal->validity_given &&
+                   expiry - cert_start(&entry->pair) < LEAF_VALIDITY_MS / 1000
+               ? "it was issued for a shorter period than the default"
+               : NULL;
+}
+
 /* Renews the server and the client with this name, or all of them if name is
  * NULL. */
 static int renew_named(struct cert_directory *directory, const char *name,
-                       int64_t validity_ms)
+                       const struct renewal *renewal)
 {
     bool found = name == NULL;
     int status = CLI_OK;
 
     for (size_t i = 1; i < directory->count && status == CLI_OK; i++) {
         struct cert_entry *entry = directory->entries[i];
+        const char *skip;
 
-        if (name == NULL || strcmp(entry->name, name) == 0) {
-            found = true;
-            if (!entry->is_changed) {
-                status = renew_entry(directory, entry, validity_ms);
-            }
+        if (name != NULL && strcmp(entry->name, name) != 0) {
+            continue;
+        }
+        found = true;
+        if (entry->is_changed) {
+            continue;
+        }
+        /* Only a client has files that combine the certificate and the key. */
+        status =
+            cert_entry_load(directory->cli, entry, entry->kind == CERT_CLIENT);
+        if (status != CLI_OK) {
+            break;
+        }
+        skip = name == NULL ? reason_to_skip(directory, entry, renewal) : NULL;
+        if (skip != NULL) {
+            cli_notice(directory->cli,
+                       "skipping %.512s because %s (name the client to renew "
+                       "it)",
+                       entry->path, skip);
+        } else {
+            status = renew_entry(directory, entry, renewal->validity_ms);
         }
     }
     return found ? status
@@ -326,8 +367,11 @@ static int renew_named(struct cert_directory *directory, const char *name,
 static int renew(struct cert_directory *directory, const struct cli_args *args)
 {
     bool renews_ca = cli_has_opt(args, OPTION_CA);
-    int64_t validity_ms = cli_opt_number(
-        args, OPTION_VALID_FOR, renews_ca ? CA_VALIDITY_MS : LEAF_VALIDITY_MS);
+    struct renewal renewal = {
+        .validity_ms = renews_ca ? LEAF_VALIDITY_MS
+                                 : cli_opt_number(args, OPTION_VALID_FOR,
+                                                  LEAF_VALIDITY_MS),
+        .validity_given = !renews_ca && cli_has_opt(args, OPTION_VALID_FOR)};
     int status;
 
     if (renews_ca && args->count > 0) {
@@ -337,17 +381,19 @@ static int renew(struct cert_directory *directory, const struct cli_args *args)
     }
     status = load_ca(directory, true);
     if (status == CLI_OK) {
+        renewal.ca_expiry = cert_expiry(&directory->entries[0]->pair);
         status = cert_directory_scan(directory);
     }
     if (status == CLI_OK && renews_ca) {
-        status = renew_entry(directory, directory->entries[0], validity_ms);
-        validity_ms = LEAF_VALIDITY_MS;
+        status =
+            renew_entry(directory, directory->entries[0],
+                        cli_opt_number(args, OPTION_VALID_FOR, CA_VALIDITY_MS));
     }
     if (status == CLI_OK && args->count == 0) {
-        status = renew_named(directory, NULL, validity_ms);
+        status = renew_named(directory, NULL, &renewal);
     }
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
-        status = renew_named(directory, args->words[i], validity_ms);
+        status = renew_named(directory, args->words[i], &renewal);
     }
     if (status == CLI_OK) {
         status = save(directory);
@@ -517,7 +563,9 @@ const struct cli_command cli_cert_commands[] = {
      "Extend the validity of certificates", renew_options, 0, -1, run_renew,
      CLI_LOCAL, "cert renew alpha.example admin",
      "Renews the certificates of the named servers and clients, or all of them "
-     "by default. Keys and names stay the same, so old and renewed "
+     "by default. A client is renewed only by name if its certificate has "
+     "expired, or if it was issued for less than 730 days and --valid-for is "
+     "not specified. Keys and names stay the same, so old and renewed "
      "certificates work together, even after --ca.\n"},
     {"cert list", "[--dir DIR]", "List the certificates and their expiry dates",
      list_options, 0, 0, run_list, CLI_LOCAL, "cert list", NULL},

@@ -242,13 +242,21 @@ bool cert_is_signed_by(const struct cert_pair *pair, const struct cert_pair *ca)
     return X509_verify(pair->cert, X509_get0_pubkey(ca->cert)) == 1;
 }
 
-time_t cert_expiry(const struct cert_pair *pair)
+static time_t to_time(const ASN1_TIME *when)
 {
     struct tm utc;
 
-    return ASN1_TIME_to_tm(X509_get0_notAfter(pair->cert), &utc) == 1
-               ? timegm(&utc)
-               : 0;
+    return ASN1_TIME_to_tm(when, &utc) == 1 ? timegm(&utc) : 0;
+}
+
+time_t cert_start(const struct cert_pair *pair)
+{
+    return to_time(X509_get0_notBefore(pair->cert));
+}
+
+time_t cert_expiry(const struct cert_pair *pair)
+{
+    return to_time(X509_get0_notAfter(pair->cert));
 }
 
 void cert_append_hosts(const struct cert_pair *pair, struct buf *out)

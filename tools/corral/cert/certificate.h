@@ -39,7 +39,9 @@ bool cert_matches_key(const struct cert_pair *pair);
 bool cert_is_signed_by(const struct cert_pair *pair,
                        const struct cert_pair *ca);
 
-/* Returns the end of the validity period, or 0 if that time is malformed. */
+/* These functions return the start and the end of the validity period, or 0 if
+ * that time is malformed. */
+time_t cert_start(const struct cert_pair *pair);
 time_t cert_expiry(const struct cert_pair *pair);
 /* Appends the subject in the format of RFC 2253, which x509 ACLs use. */
 void cert_append_subject(const struct cert_pair *pair, struct buf *out);

@@ -244,7 +244,10 @@ static int stage_entry(const struct cert_directory *directory,
         status = staging_begin(cli, &entry->staging, entry->path, entry->is_new,
                                entry->kind == CERT_CA ? 0700 : 0755);
     }
-    if (status == CLI_OK && entry->kind != CERT_CA) {
+    /* An existing ca.crt may list a second CA while the CA is being replaced.
+     */
+    if (status == CLI_OK && entry->kind != CERT_CA &&
+        (entry->is_new || directory->entries[0]->is_changed)) {
         status = stage_file(
             cli, entry, layouts[CERT_CA].certificate, PUBLIC_MODE,
             cert_encode_certificate(&directory->entries[0]->pair, &out), &out);

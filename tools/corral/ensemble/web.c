@@ -7,6 +7,7 @@
 #include "client-lib/hosts.h"
 #include "http/console.h"
 #include "http/gateway/gateway.h"
+#include "proto/address.h"
 #include "tools/corral/ensemble/web.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -148,6 +149,22 @@ static int serve_http(struct cli *cli, const struct http_settings *settings,
     return CLI_OK;
 }
 
+/* Warns if other machines can use the certificate or the SASL identity with
+ * which this command connects to the servers. */
+static void warn_if_lending_identity(const struct cli *cli, const char *address)
+{
+    struct corral_options options = security_client_options(&cli->access);
+    bool is_wildcard = address == NULL || strcmp(address, "0.0.0.0") == 0 ||
+                       strcmp(address, "::") == 0;
+
+    if ((options.tls_cert != NULL || options.sasl != NULL) &&
+        (is_wildcard || !address_host_is_local(address))) {
+        cli_notice(cli, "warning: every client that can reach the --listen "
+                        "address will act with your certificate or SASL "
+                        "identity");
+    }
+}
+
 int cli_serve_web(struct cli *cli, const char *listen, const char *names,
                   char *const *words, int given)
 {
@@ -172,6 +189,7 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
             listen);
     }
     if (status == CLI_OK) {
+        warn_if_lending_identity(cli, settings.address);
         status = serve_http(cli, &settings, &ensembles);
     }
     ensembles_deinit(&ensembles);
