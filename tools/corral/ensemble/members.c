@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/servers.h"
 #include "client-lib/auth/secure.h"
+#include "client-lib/report.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "tools/corral/ensemble/address_check.h"
@@ -34,6 +35,10 @@ struct membership_change {
     struct arena *arena;
     /* Current servers according to /zookeeper/config. */
     struct member_list list;
+    /* The version of that list. If conditional is true, a change is retried
+     * instead of applied when the membership has another version. */
+    int64_t version;
+    bool conditional;
     /* True if dynamic membership changes are enabled or have been made. */
     bool records;
     bool absent; /* True if the server to be removed is not in the ensemble. */
@@ -93,6 +98,8 @@ static int read_members(struct membership_change *change)
     /* ZooKeeper and Corral set the version to -1 once the membership is
      * dynamic. */
     change->records = answer->stat != NULL && answer->stat->version == -1;
+    change->version = (int64_t)members_text_version(
+        slice_make(answer->data, answer->data_len));
     wrong = members_text_parse(slice_make(answer->data, answer->data_len),
                                change->arena, &change->list);
     return wrong == NULL ? CLI_OK
@@ -217,14 +224,17 @@ static int attempt_change(struct membership_change *change,
         }
         return status;
     }
-    code = corral_change_members_wait(client, action, servers, NULL);
+    code = change->conditional
+               ? client_change_members_if_wait(client, action, servers,
+                                               change->version)
+               : corral_change_members_wait(client, action, servers, NULL);
     change->absent = code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
     if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
         *why = action == CORRAL_MEMBERS_REMOVE
                    ? "the remaining servers would not have a quorum"
                    : "the server has not synchronized with the leader yet (see "
                      "'corral status')";
-    } else if (is_transient_error(code)) {
+    } else if (is_transient_error(code) || code == CORRAL_BAD_VERSION) {
         *why = "the leader is unreachable or busy";
     } else if (code != CORRAL_OK && !change->absent) {
         return report_change_error(change, action, code);
@@ -471,32 +481,43 @@ static int find_member_by_argument(struct membership_change *change,
 }
 
 /* Tries once to promote each of the servers, and removes the promoted servers
- * from the array. Appends the reason for each remaining server to reasons. */
+ * from the array. Appends the reason for each remaining server to reasons.
+ * Reads each address again, because the server may have been replaced. */
 static int promote_ready_servers(struct membership_change *change,
-                                 struct member *members, size_t *count,
+                                 const char **words, size_t *count,
                                  struct buf *reasons)
 {
     size_t remaining = 0;
-    int status = CLI_OK;
 
-    for (size_t i = 0; i < *count && status == CLI_OK; i++) {
-        char *line = format_server_line(change, members[i], false);
+    for (size_t i = 0; i < *count; i++) {
+        const struct member *member;
         const char *why;
+        char *line;
+        int status;
 
+        arena_reset(change->arena);
+        status = find_member_by_argument(change, words[i], &member);
+        if (status != CLI_OK) {
+            return status;
+        }
+        line = format_server_line(change, *member, false);
         status = attempt_change(change, CORRAL_MEMBERS_ADD, line, &why);
         mem_free(line);
+        if (status != CLI_OK) {
+            return status;
+        }
         if (why != NULL) {
             buf_printf(reasons, "%sserver %" PRIu64 ": %s",
-                       remaining > 0 ? "; " : "", server_number(members[i].id),
+                       remaining > 0 ? "; " : "", server_number(member->id),
                        why);
-            members[remaining++] = members[i];
-        } else if (status == CLI_OK) {
-            print_member_change_result(change, members[i].id, "is now a voter");
+            words[remaining++] = words[i];
+        } else {
+            print_member_change_result(change, member->id, "is now a voter");
             (void)fflush(stdout);
         }
     }
     *count = remaining;
-    return status;
+    return CLI_OK;
 }
 
 /* Promotes each server as soon as it has synchronized, so that an absent server
@@ -504,29 +525,27 @@ static int promote_ready_servers(struct membership_change *change,
 static int run_promote(struct cli *cli, const struct cli_args *args)
 {
     size_t count = (size_t)args->count;
+    const char **words = MEM_ARRAY(const char *, count);
     struct membership_change change;
-    struct member *members;
+    const struct member *member;
     int status = CLI_OK;
 
     begin_membership_change(cli, args, &change);
-    members = ARENA_NEW(change.arena, struct member, count);
+    change.conditional = true;
     for (size_t i = 0; i < count && status == CLI_OK; i++) {
-        const struct member *member;
-
-        status = find_member_by_argument(&change, args->words[i], &member);
-        if (status == CLI_OK) {
-            members[i] = *member;
-        }
+        words[i] = args->words[i];
+        status = find_member_by_argument(&change, words[i], &member);
     }
     while (status == CLI_OK && count > 0) {
         struct buf reasons = {0};
 
-        status = promote_ready_servers(&change, members, &count, &reasons);
+        status = promote_ready_servers(&change, words, &count, &reasons);
         if (status == CLI_OK && count > 0) {
             status = wait_before_retry(&change, NO_SERVER, buf_text(&reasons));
         }
         buf_deinit(&reasons);
     }
+    mem_free((void *)words);
     return end_membership_change(&change, status);
 }
 
