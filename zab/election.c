@@ -45,7 +45,8 @@ static bool is_first_election(const struct zab *zab)
     if (members_has_single_voter(zab) && founders) {
         /* An accepted epoch without a current epoch means that this server was
          * synchronizing from another leader, so the ensemble is not new. */
-        return zab->epochs.accepted == 0 || zab->config.bootstrap;
+        return (zab->epochs.accepted == 0 && !zab->data_lost) ||
+               zab->config.bootstrap;
     }
     if (zab->logged != 0) {
         return false;

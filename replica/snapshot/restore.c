@@ -445,6 +445,11 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
          * this server may have lost leadership. */
         return conn_wait(r, conn, WAIT_CAPACITY);
     }
+    if (session_find_placeholder(r->sessions) != NULL) {
+        /* A restore closes all sessions, and would end the wait for locks. */
+        (void)conn_wait(r, conn, WAIT_LOCKS);
+        return FRAME_THROTTLED;
+    }
     if (request.restore.step == ZK_RESTORE_BEGIN) {
         code = begin_restore(r, conn);
     } else if (ours && request.restore.step == ZK_RESTORE_RECORDS) {

@@ -295,10 +295,8 @@ static void print_voter_status(struct admin_job *job,
     }
 }
 
-/* Prints the values by which an election would rank this server's data. A
- * server whose data is missing, incomplete or corrupt prints only
- * data_complete.
- */
+/* Prints the values by which an election would rank this server's data, unless
+ * the data is missing, incomplete or corrupt. */
 static void print_data_position(struct admin_job *job,
                                 const struct inspect_server *server,
                                 struct buf *out)

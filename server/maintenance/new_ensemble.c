@@ -34,7 +34,7 @@ struct recovery_run {
     struct new_ensemble_plan plan;
     struct new_ensemble_result result;
     /* What the queries of the other servers have found. */
-    bool may_be_serving, newer_data_exists;
+    bool may_be_serving, newer_data_exists, is_unnecessary;
     size_t running_voters; /* only those with complete data */
 };
 
@@ -205,6 +205,7 @@ static void print_member(struct recovery_run *recovery,
 static void print_other_servers(struct recovery_run *recovery)
 {
     const struct member_list *members = &recovery->plan.members;
+    const struct member *self = members_find(members, recovery->config->my_id);
     size_t voters = 0;
 
     (void)printf("The other servers are:\n");
@@ -214,9 +215,10 @@ static void print_other_servers(struct recovery_run *recovery)
             print_member(recovery, &members->items[i]);
         }
     }
-    (void)printf("They will quarantine their data and resynchronize from this "
-                 "server. Make sure\nthat no unreachable server is serving "
-                 "clients.\n\n");
+    (void)printf(
+        "They will quarantine their data and resynchronize from this "
+        "server. Make sure\nthat the unreachable servers stay stopped until "
+        "this server is running.\n\n");
     if (2 * recovery->running_voters > voters) {
         (void)printf("WARNING: A majority of the voters is STILL RUNNING with "
                      "data, and will form a\nquorum as soon as those voters "
@@ -226,6 +228,13 @@ static void print_other_servers(struct recovery_run *recovery)
         (void)printf("WARNING: The old ensemble may still be serving clients. "
                      "If you continue, both\nensembles can accept writes and "
                      "grant the same locks.\n\n");
+    }
+    recovery->is_unnecessary = recovery->running_voters > 0 && self != NULL &&
+                               self->weight > 0 &&
+                               2 * (recovery->running_voters + 1) > voters;
+    if (recovery->is_unnecessary) {
+        (void)printf("WARNING: Starting this server as usual would restore the "
+                     "quorum without losing\nany writes.\n\n");
     }
     if (recovery->newer_data_exists) {
         (void)printf("WARNING: If you continue, the newer data of the other "
@@ -272,10 +281,8 @@ static void print_plan(struct recovery_run *recovery)
     }
 }
 
-/* Prints heading and one command that promotes all other servers that were
- * voters, or all that were observers. Prints nothing if there is no such
- * server.
- */
+/* Prints heading and a command that promotes the other former voters, or the
+ * other former observers. Prints nothing if there is no such server. */
 static void print_promote_command(const struct recovery_run *recovery,
                                   bool voters, const char *heading)
 {
@@ -341,6 +348,12 @@ static int confirm_recovery(const struct recovery_run *recovery)
             "the old ensemble may still be serving clients; if it is, start "
             "this server as usual. Otherwise, stop the servers that are STILL "
             "RUNNING and try again, or omit --yes and confirm at the prompt");
+    }
+    if (recovery->is_unnecessary) {
+        return report_failure(
+            "this server and the running voters can form a quorum; start this "
+            "server as usual. To recover anyway, stop those voters, or omit "
+            "--yes and confirm at the prompt");
     }
     if (recovery->newer_data_exists) {
         return report_failure(

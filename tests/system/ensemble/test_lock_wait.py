@@ -148,5 +148,16 @@ def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
         assert lock_wait(server)['remaining_ms'] > 800000
 
 
+def test_a_restore_does_not_shorten_the_wait() -> None:
+    with CorralServer('tickTime=100\nmaxSessionTimeout=1500\n') as server:
+        backup = os.path.join(server.directory, 'backup')
+        server.corral('backup', backup)
+        server.stop()
+        session = recover(server).split()[-1]
+        server.start()
+        server.corral('restore', '--yes', backup)
+        server.wait_log('event=session_expired session=' + session)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

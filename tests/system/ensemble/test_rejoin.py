@@ -6,6 +6,7 @@ them."""
 import json
 import os
 import signal
+import subprocess
 from typing import Any
 
 from harness import named_tests, zkwire
@@ -119,6 +120,20 @@ def test_status_recommends_a_recovery_if_a_majority_has_lost_its_data(
         e.leader().corral('exists', '/kept')
 
 
+def test_a_waiting_promotion_notices_that_its_server_was_removed() -> None:
+    with NamedPorts(servers=3, observers=1).running() as e:
+        leader = e.leader()
+        e.observers[0].kill()
+        leader.wait_log('event=peer_down link=learner id=4')
+        with subprocess.Popen(
+                [CORRAL, '-s', leader.hosts, '--auth-file',
+                 leader.operator_file, 'server', 'promote', '--wait', '60s',
+                 '4'], stderr=subprocess.PIPE, text=True) as promote:
+            assert promote.stderr and 'retrying' in promote.stderr.readline()
+            leader.corral('server', 'remove', '4')
+            assert 'no server with this ID' in promote.stderr.read()
+
+
 def test_running_servers_are_queried_and_rejoin_over_tls() -> None:
     with NamedPorts() as e:
         one, two, three = e.servers
@@ -140,7 +155,11 @@ def test_running_servers_are_queried_and_rejoin_over_tls() -> None:
         assert 'STILL RUNNING with a quorum' in recover(three, status=1)
         one.stop()
         two.wait_log('no quorum')
-        assert 'running without a quorum' in recover(one)
+        assert 'can form a quorum' in recover(one, status=1)
+        two.stop()
+        two.wipe()
+        two.start().wait_log('this server has no data')
+        assert 'running without data' in recover(one)
         one.start().wait_log('event=lock_wait_started ')
         corral(one, 'server', 'promote', '2')
         corral(two, 'exists', '/kept')

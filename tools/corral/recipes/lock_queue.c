@@ -269,6 +269,13 @@ static void on_holder_watch_set(void *arg, const struct corral_result *result)
     }
 }
 
+/* Like on_lock_queue(), but also posts an event if no holder is known. */
+static void on_final_lock_queue(void *arg, const struct corral_result *line)
+{
+    on_lock_queue(arg, line);
+    post_holder_event(arg, NULL, NULL);
+}
+
 /* Appends the lock's holder to text. Gives up after a short time, because the
  * query follows the attempt to join the wait queue, and the server holds back
  * that attempt after a recovery. */
@@ -279,7 +286,8 @@ static void append_holder(struct cli *cli, struct corral *client,
     bool found = false;
 
     if (corral_state(client) != CORRAL_STATE_CONNECTED ||
-        corral_claim_line(client, path, on_lock_queue, cli) != CORRAL_OK) {
+        corral_claim_line(client, path, on_final_lock_queue, cli) !=
+            CORRAL_OK) {
         return;
     }
     while (!found && (left_ms = end_ms - clock_monotonic_ms()) > 0 &&
@@ -287,8 +295,8 @@ static void append_holder(struct cli *cli, struct corral *client,
         struct cli_event *mail;
 
         while (!found && (mail = cli_event_pop(&cli->mailbox)) != NULL) {
-            found = mail->type == CLI_EVENT_HOLDER && mail->text != NULL;
-            if (found) {
+            found = mail->type == CLI_EVENT_HOLDER;
+            if (found && mail->text != NULL) {
                 buf_printf(text, ", held by %s", mail->text);
             }
             cli_event_free(mail);
