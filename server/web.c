@@ -177,7 +177,12 @@ static void finish_certificate_load(struct web *web)
 
     if (certificates_finish_load(web->certificate_load, &made, &none, &why) !=
         0) {
-        log_listener_error(LOG_WARN, "admin.portUnification", &why);
+        if (web->main == NULL) {
+            log_listener_error(LOG_WARN, "admin.portUnification", &why);
+        } else {
+            log_single_field(LOG_ERROR, "certificates_failed", "reason",
+                             buf_text(&why));
+        }
     } else {
         if (web->main != NULL) {
             http_set_tls(web->main, made);

@@ -127,10 +127,15 @@ static void authorize_request(struct admin_job *job)
         .address = slice_from_text(request->address),
         .migrates = (job->command->flags & ADMIN_MIGRATES) != 0 &&
                     job->view.config->sources_count > 0};
-    const char *header =
-        request->authorization == NULL && request->certificate != NULL
-            ? "x509"
-            : request->authorization;
+    const struct config *config = job->view.config;
+    /* The HTTP port cannot enforce ssl.clientHostnameVerification. */
+    const char *certificate =
+        config->admin.uses_client_tls && config->client_tls.check_client_name
+            ? NULL
+            : request->certificate;
+    const char *header = request->authorization == NULL && certificate != NULL
+                             ? "x509"
+                             : request->authorization;
     struct buf basic = {0};
     const char *space;
     int code;
@@ -145,8 +150,8 @@ static void authorize_request(struct admin_job *job)
     space = strchrnul(header, ' ');
     credentials.scheme = slice_make(header, (size_t)(space - header));
     credentials.auth = slice_from_text(*space == ' ' ? space + 1 : space);
-    if (request->certificate != NULL) {
-        credentials.certificate = slice_from_text(request->certificate);
+    if (certificate != NULL) {
+        credentials.certificate = slice_from_text(certificate);
     }
     if (credentials.scheme.len == 5 &&
         strncasecmp(space - 5, "Basic", 5) == 0 &&

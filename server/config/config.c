@@ -342,11 +342,15 @@ static void check_admin_settings(struct config_parser *parser)
         admin->unified = true;
         admin->uses_client_tls = true;
     }
-    if (admin->needs_certificate && !admin->unified && !admin->https_only) {
-        config_error(parser,
-                     config_key_line_number(parser, "admin.requireCertificate"),
-                     "admin.requireCertificate requires HTTPS: set "
-                     "admin.portUnification=true");
+    if (admin->needs_certificate &&
+        (!(admin->unified || admin->https_only) ||
+         (config_tls_key_store(&parser->config->client_tls, true)->file ==
+              NULL &&
+          parser->config->peer_tls.key_store.file == NULL))) {
+        config_error(
+            parser, config_key_line_number(parser, "admin.requireCertificate"),
+            "admin.requireCertificate requires HTTPS: set tlsDir or the ssl.* "
+            "keys, and do not disable admin.portUnification");
     }
     if (admin->metrics_class != NULL &&
         strcmp(admin->metrics_class, prometheus) == 0 &&

@@ -49,6 +49,8 @@ static const struct rule {
     {"sessionPasswords", "random", NULL},
     {"admin.unrestrictedApi", OFF, NULL},
     {"admin.requireCertificate", ON, NULL},
+    {"client.portUnification", OFF, "tlsDir"},
+    {"admin.portUnification", ON, "tlsDir"},
     {"clientPort", "0", "secureClientPort"},
     TLS("clientAuth", "need"),
     TLS("hostnameVerification", ON),

@@ -315,7 +315,7 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
         .server = accepts,
         .own_key = key_store_at(tls, own_kind)->key_file,
         .own_is_server = own_kind == DIR_KEYS,
-        .peer_is_server = tls->between_servers && trust_kind == DIR_TRUST,
+        .peer_is_server = tls->between_servers && tls->trusts_dir,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
         .revoked = {.file = tls->revoked_file, .name = revoked},
         .ciphers = tls->ciphers,
@@ -357,9 +357,8 @@ static uint64_t hash_file_metadata(uint64_t stamp, const char *file)
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_sec);
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_nsec);
         /* Retry after a chmod or chown has made the file readable. */
-        stamp = hash_number(stamp, status.st_mode);
-        stamp = hash_number(stamp, status.st_uid);
-        stamp = hash_number(stamp, status.st_gid);
+        stamp = hash_number(stamp, (uint64_t)status.st_ctim.tv_sec);
+        stamp = hash_number(stamp, (uint64_t)status.st_ctim.tv_nsec);
     }
     return stamp;
 }

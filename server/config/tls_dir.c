@@ -1,6 +1,9 @@
 /* Implements the tlsDir key, which changes the defaults of other keys so that
  * all ports require TLS and a certificate. */
+#include <sys/stat.h>
+
 #include "base/mem.h"
+#include "io/tls/tls.h"
 #include "server/config/config_internal.h"
 
 #define ADMINISTRATOR "x509:CN=admin\n"
@@ -10,13 +13,79 @@ static bool is_set(const struct config_parser *parser, const char *key)
     return config_key_line_number(parser, key) != 0;
 }
 
-static void set_default_stores(struct config_tls *tls, const char *dir)
+static bool is_same_file(const struct config_parser *parser, const char *a,
+                         const char *b)
 {
+    struct stat x, y;
+
+    return strcmp(a, b) == 0 ||
+           (parser->files && stat(a, &x) == 0 && stat(b, &y) == 0 &&
+            x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+}
+
+static void set_default_stores(const struct config_parser *parser,
+                               struct config_tls *tls)
+{
+    const char *dir = parser->config->tls_dir;
     const char *slash = dir[strlen(dir) - 1] == '/' ? "" : "/";
 
     tls->dir_keys.file = text_printf("%s%stls.crt", dir, slash);
     tls->dir_keys.key_file = text_printf("%s%stls.key", dir, slash);
     tls->dir_trust.file = text_printf("%s%sca.crt", dir, slash);
+    tls->trusts_dir = is_same_file(parser, tls->dir_trust.file,
+                                   config_tls_trust_store(tls, true)->file);
+}
+
+static void warn_if(struct config_parser *parser, bool overrides,
+                    const char *key, const char *effect)
+{
+    if (overrides) {
+        config_warning(parser, config_key_line_number(parser, key),
+                       "%s overrides tlsDir: %s", key, effect);
+    }
+}
+
+/* Warns about the settings that admit connections which tlsDir would reject,
+ * because they are easily left behind after a transition. */
+static void warn_about_overrides(struct config_parser *parser)
+{
+    const struct config *config = parser->config;
+    const struct config_tls *peers = &config->peer_tls;
+
+    warn_if(parser, config->client_port_unified, "client.portUnification",
+            "clientPort accepts plaintext connections without a certificate");
+    warn_if(parser, config->client_tls.client_auth != TLS_PEER_MUST,
+            "ssl.clientAuth",
+            "the client ports accept connections without a certificate");
+    warn_if(
+        parser, !config->peers_use_tls || config->peer_port_unified,
+        config->peers_use_tls ? "portUnification" : "sslQuorum",
+        "the peer ports accept plaintext connections without a certificate");
+    warn_if(parser, peers->client_auth != TLS_PEER_MUST,
+            "ssl.quorum.clientAuth",
+            "the peer ports accept connections without a certificate");
+    warn_if(parser, !peers->trusts_dir,
+            peers->server_trust_store.file != NULL
+                ? "ssl.quorum.server.trustStore.location"
+                : "ssl.quorum.trustStore.location",
+            "the peer ports accept every certificate that this store trusts, "
+            "including client certificates");
+}
+
+/* Makes CN=admin the administrator, unless another CA could issue that name. */
+static void set_default_administrator(struct config_parser *parser)
+{
+    if (is_set(parser, "administrators")) {
+        return;
+    }
+    if (parser->config->client_tls.trusts_dir) {
+        parser->config->administrators = mem_copy_text(ADMINISTRATOR);
+    } else {
+        config_warning(parser, config_key_line_number(parser, "tlsDir"),
+                       "tlsDir: CN=admin is not an administrator, because "
+                       "clients are verified with another trust store than "
+                       "ca.crt; set administrators explicitly");
+    }
 }
 
 static void set_http_defaults(struct config_parser *parser)
@@ -43,12 +112,18 @@ void config_tls_dir_apply(struct config_parser *parser)
         return;
     }
     config_path_check(parser, "tlsDir", config->tls_dir);
-    set_default_stores(&config->client_tls, config->tls_dir);
-    set_default_stores(&config->peer_tls, config->tls_dir);
+    set_default_stores(parser, &config->client_tls);
+    set_default_stores(parser, &config->peer_tls);
     config->peers_use_tls |= !is_set(parser, "sslQuorum");
-    if (!is_set(parser, "administrators")) {
-        config->administrators = mem_copy_text(ADMINISTRATOR);
+    /* A certificate that is revoked for clients is also revoked for peers. */
+    if (config->client_tls.trusts_dir && config->peer_tls.trusts_dir &&
+        config->client_tls.revoked_file != NULL &&
+        !is_set(parser, "ssl.quorum.crlFile")) {
+        config->peer_tls.revoked_file =
+            mem_copy_text(config->client_tls.revoked_file);
     }
+    set_default_administrator(parser);
+    warn_about_overrides(parser);
     set_http_defaults(parser);
     if (config->sources_count > 0 && !is_set(parser, "sslQuorum")) {
         config_warning(

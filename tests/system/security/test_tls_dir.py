@@ -98,6 +98,57 @@ def test_without_administrators_nobody_can_set_quotas() -> None:
         refused(server, 'alice', 'create', '/zookeeper/quota/a')
 
 
+def test_another_ca_cannot_issue_the_administrator() -> None:
+    certs = certificates()
+    with tempfile.TemporaryDirectory() as place:
+        other = Authority(place)
+        with CorralServer(certs.config + 'ssl.trustStore.location=' +
+                          other.file) as server:
+            server.wait_log('CN=admin is not an administrator')
+            assert 'administrator' in capture(
+                [CORRAL, '-s', server.hosts, '--tls-ca',
+                 certs.server + '/ca.crt', '--tls-cert', other.issue('admin'),
+                 'sessions'], 6).stderr
+
+
+def test_the_administrator_can_be_replaced() -> None:
+    with CorralServer(certificates().config) as server:
+        for path in ('/zookeeper', '/'):
+            corral(server, 'admin', 'setacl', path,
+                   'world:anyone:r,x509:CN=alice:cdrwa')
+        server.config += 'administrators=x509:CN=alice\n'
+        server.restart()
+        refused(server, 'admin', 'sessions')
+        corral(server, 'alice', 'sessions')
+
+
+def test_settings_that_defeat_tls_dir_are_reported() -> None:
+    certs = certificates()
+    with tls_ensemble() as e:
+        def check(line: str) -> Any:
+            member = e.servers[0]
+            member.config = certs.config + line
+            member.write_files()
+            return capture([CORRALD, '--check-config', member.config_path])
+
+        for line in ('sslQuorum=false', *TRANSITION.split(),
+                     'ssl.clientAuth=want', 'ssl.quorum.clientAuth=none',
+                     'ssl.quorum.trustStore.location=' +
+                     Authority(e.directory).file):
+            assert line.split('=')[0] + ' overrides tlsDir' in \
+                check(line).stderr, line
+        assert 'client.portUnification=false' in \
+            check('zookeeper.client.portUnification=true').stdout
+        ca, crl = certs.directory + '/ca/ca', e.directory + '/crl'
+        Path(crl + '.index').touch()
+        Path(crl + '.cnf').write_text('[c]\ndatabase=%s.index\n' % crl)
+        openssl('ca', '-gencrl', '-config', crl + '.cnf', '-name', 'c', '-md',
+                'sha256', '-crldays', '1', '-cert', ca + '.crt', '-keyfile',
+                ca + '.key', '-out', crl)
+        assert 'ssl.quorum.crlFile=' + crl in \
+            check('ssl.crlFile=' + crl).stdout
+
+
 def test_a_root_that_was_used_keeps_its_acl() -> None:
     with CorralServer() as server:
         server.corral('create', '/a')
@@ -138,6 +189,9 @@ def test_peer_ports_accept_only_server_certificates() -> None:
     with tls_ensemble() as e:
         member, master_port = e.servers[0], e.ports.take()
         member.config += 'observerMasterPort=%d\n' % master_port
+        # Naming the same file explicitly must not disable the rule.
+        member.config += 'ssl.quorum.trustStore.location=%s/./ca.crt\n' % \
+            certs.server
         e.start().wait_serving()
         unrestricted = issue(os.path.join(e.directory, 'unrestricted'))
         for directory in (certs.client('admin'), unrestricted, certs.server):

@@ -4,6 +4,7 @@ required authentication that admits every client."""
 
 import json
 import re
+import ssl
 import tempfile
 from typing import Any
 
@@ -126,11 +127,22 @@ def test_the_printed_console_works_with_the_ssl_keys() -> None:
 
 def test_https_needs_no_trust_store_if_clients_are_not_verified() -> None:
     with tempfile.TemporaryDirectory() as place:
+        ca = Authority(place)
         with CorralServer(
                 ADMIN + 'client.portUnification=true\nssl.clientAuth=none\n'
-                'ssl.keyStore.location=%s\n' %
-                Authority(place).issue('server')) as server:
-            equal(request(server.http_port(), '/readyz'), (200, 'ok'))
+                'ssl.keyStore.location=%s\n' % ca.issue('server')) as server:
+            for context in (None, ssl.create_default_context(cafile=ca.file)):
+                equal(request(server.http_port(), '/readyz', context),
+                      (200, 'ok'))
+
+
+def test_commands_do_not_bypass_the_verification_of_client_hosts() -> None:
+    certs = certificates()
+    with CorralServer(certs.config + ADMIN +
+                      'ssl.clientHostnameVerification=true\n') as server:
+        equal(request(server.http_port(), '/commands/connections',
+                      certs.context(certs.client('admin')),
+                      headers={'Authorization': 'x509'})[0], 401)
 
 
 def test_a_required_scheme_that_admits_everyone_causes_a_warning() -> None:
