@@ -377,17 +377,6 @@ void config_ensemble_validate(struct config_parser *parser)
     }
 }
 
-const struct server_line *config_server_find(const struct config *config,
-                                             uint64_t id)
-{
-    for (size_t i = 0; i < config->servers_count; i++) {
-        if (config->servers[i].id == id) {
-            return &config->servers[i];
-        }
-    }
-    return NULL;
-}
-
 const struct server_line *config_own_server_line(const struct config *config)
 {
     return config_server_find(config, config->my_id);

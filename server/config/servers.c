@@ -7,6 +7,17 @@
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
+const struct server_line *config_server_find(const struct config *config,
+                                             uint64_t id)
+{
+    for (size_t i = 0; i < config->servers_count; i++) {
+        if (config->servers[i].id == id) {
+            return &config->servers[i];
+        }
+    }
+    return NULL;
+}
+
 /* Returns false if text looks like an IP address but is not a valid one. */
 static bool is_valid_address_or_name(const char *text)
 {
