@@ -66,6 +66,12 @@ void inspect_differing_voters(const struct replica *replica, struct buf *out)
     (void)replica;
     (void)out;
 }
+uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms)
+{
+    (void)replica;
+    *left_ms = 0;
+    return 0;
+}
 struct zab_voter_status inspect_voter_status(const struct replica *replica)
 {
     (void)replica;
