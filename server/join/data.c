@@ -108,9 +108,9 @@ bool join_data_check(const struct join *join)
 static void delete_other_files(const char *dir, bool history)
 {
     /* The lock is last, because it marks the other files as Corral's. */
-    static const char *const names[] = {CHAPTERS_DIR,   OPERATOR_FILE,
-                                        "crash.record", "log.next",
-                                        "reserve",      "lock"};
+    static const char *const names[] = {
+        CHAPTERS_DIR,      OPERATOR_FILE, "crash.record", "log.next",
+        "checkpoint.copy", "reserve",     "lock"};
 
     for (size_t i = history ? 0 : 1; i < ARRAY_SIZE(names); i++) {
         char *path = text_printf("%s/%s", dir, names[i]);

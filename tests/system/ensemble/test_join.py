@@ -10,16 +10,20 @@ import re
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 from typing import Dict, Iterator, List, Optional, Sequence
 
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
-from harness.ensemble import Ensemble, Member, NamedPorts
+from harness.ensemble import Ensemble, NamedPorts
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
+
+sys.path.insert(0, os.path.join(SOURCE, 'tests', 'chaos'))
+import netns  # noqa: E402
 
 SMALL = 'preAllocSize=64\ndiskReserve=1M\n'
 # Makes a join without progress fail after 2 s.
@@ -42,6 +46,7 @@ class Joiner:
         self.file = self.home / 'zoo.cfg'
         self.ports = [e.ports.take() for _ in range(3)]
         self.options = ['--advertise', '%s:%d:%d;%d' % (host, *self.ports)]
+        self.prefix: List[str] = []
         self.env: Dict[str, str] = {}
         self.place = ['-d', str(self.data)]
         if config is not None:
@@ -51,9 +56,9 @@ class Joiner:
     def start(self) -> 'Joiner':
         with self.log.open('w') as log:
             self.process = subprocess.Popen(
-                [CORRALD, '--join', self.member, *self.login, *self.options,
-                 *self.place], stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, env={**os.environ, **self.env},
+                [*self.prefix, CORRALD, '--join', self.member, *self.login,
+                 *self.options, *self.place], stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, env={**os.environ, **self.env},
                 start_new_session=True)
         RUNNING.append(self.process)
         return self
@@ -103,6 +108,13 @@ class Joiner:
 
 
 RUNNING: List['subprocess.Popen[bytes]'] = []
+
+
+def script_fixture() -> Iterator[None]:
+    # If this succeeds, it restarts the script in a network namespace.
+    if netns.enter() is None:
+        capture(['ip', 'link', 'set', 'lo', 'up'], 0)
+    yield
 
 
 def case_fixture() -> Iterator[str]:
@@ -344,25 +356,54 @@ def test_killed_join_is_completed(directory: str) -> None:
         equal(new.voters(), 3)
 
 
-def redirect_localhost(member: Member, hosts: str) -> None:
-    member.prefix = ['unshare', '-rm', 'sh', '-c',
-                     'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+@contextlib.contextmanager
+def separate_machines(config: str) -> Iterator[Joiner]:
+    """Yields a new machine with the packaged zoo.cfg. That machine and the two
+    members each have a network namespace and use the default ports."""
+    why_not = netns.enter()
+    if why_not:
+        raise named_tests.Skip(why_not)
+    packaged = Path(SOURCE, 'contrib/systemd/zoo.cfg.in').read_text()
+    with netns.Network(3) as network, Ensemble(
+            servers=2, config=SMALL + config, network=network).running() as e:
+        new = Joiner(e, packaged.replace('dataDir=', '#'))
+        new.prefix = network.prefix(2)
+        new.options = ['--advertise', network.host(2)]
+        yield new
 
 
-def test_unreachable_new_server_is_rolled_back(directory: str) -> None:
-    """The members resolve the advertised name to another address."""
+def test_packaged_file_on_another_machine(_: str) -> None:
+    with separate_machines('clientPortAddress=0.0.0.0\n') as new:
+        host = new.options[1]
+        new.options[1] = 'localhost'
+        new.fails('resolves only to a loopback address')
+        new.options[1] = host
+        equal(new.start().wait_voter(), 3)
+        new.wait_output('commenting out clientPortAddress=127.0.0.1')
+        new.member = host
+        equal(new.servers()[2],
+              '3=%s:2888:3888:participant;0.0.0.0:2181' % host)
+
+
+def test_unreachable_new_server_is_rolled_back(_: str) -> None:
+    """The new server can reach the members, but they cannot reach it."""
     named_tests.require_long()
-    hosts = Path(directory, 'hosts')
-    hosts.write_text('127.0.0.2 localhost\n::ffff:127.0.0.2 localhost\n')
-    with ensemble(IMPATIENT) as e:
-        for member in e.servers:
-            redirect_localhost(member, str(hosts))
-        if subprocess.call([*e.servers[0].prefix, 'true']) != 0:
-            raise named_tests.Skip('cannot create a mount namespace')
-        e.start().wait_serving()
-        new = Joiner(e, host='localhost')
-        new.fails('no other server connected to port')
+    with separate_machines(IMPATIENT) as new:
+        new.options[1] = '10.88.0.1'
+        capture([*new.prefix, 'ip', 'address', 'add', '10.88.0.1/32', 'dev',
+                 'lo'], 0)
+        new.fails('no other server connected to port 3888')
         equal(new.voters(), 2)
+
+
+def test_older_release_is_refused(_: str) -> None:
+    released = os.environ.get('CORRALD_RELEASED')
+    if released is None:
+        raise named_tests.Skip('CORRALD_RELEASED names no older corrald')
+    with ensemble(servers=1) as e:
+        setattr(e.servers[0], 'binary', released)
+        e.start().wait_serving()
+        Joiner(e).fails('does not support --join')
 
 
 if __name__ == '__main__':
