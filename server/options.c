@@ -18,7 +18,7 @@ enum { EXIT_USAGE = 2 };
 
 /* Converts the name of an option's value, or NULL for a flag, for getopt. */
 #define HAS_ARGUMENT(value) \
-    _Generic((value), char *: required_argument, const char *: required_argument, default: no_argument)
+    _Generic((value), void * : no_argument, default : required_argument)
 
 static const char usage[] =
     "usage: corrald [options] [zoo.cfg]\n"

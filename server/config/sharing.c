@@ -160,7 +160,9 @@ void config_format_shared(const struct config *config, struct buf *out)
         buf_printf(out, "clientPortAddress=%s\n", config->client_address);
     }
     if (!config->ensemble && config->servers_count > 0) {
-        config_server_print(&config->servers[0], "", out);
+        buf_printf(out, "server.%" PRIu64 "=",
+                   server_number(config->servers[0].id));
+        server_line_print(&config->servers[0], "", out);
         buf_append_text(out, "\n");
     }
     buf_printf(

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -163,6 +162,19 @@ bool join_files_open(struct join *join)
            lock_data_dir(join) && read_previous(join);
 }
 
+static void cut_last_component(char *path)
+{
+    size_t len = strlen(path);
+
+    while (len > 0 && path[len - 1] == '/') {
+        len--;
+    }
+    while (len > 0 && path[len - 1] != '/') {
+        len--;
+    }
+    path[len] = '\0';
+}
+
 void join_files_close(struct join *join)
 {
     struct join_files *files = &join->files;
@@ -170,7 +182,7 @@ void join_files_close(struct join *join)
 
     while (files->created != NULL && rmdir(dir) == 0 &&
            strlen(dir) > strlen(files->created) + 1) {
-        dir = dirname(dir);
+        cut_last_component(dir);
     }
     if (files->lock_fd >= 0) {
         (void)close(files->lock_fd);
@@ -286,8 +298,9 @@ static void delete_dynamic_files(const struct join_files *files)
 {
     const char *slash = strrchr(files->config, '/');
     const char *name = slash != NULL ? slash + 1 : files->config;
-    char *path = mem_copy_text(files->config);
-    DIR *dir = opendir(dirname(path));
+    char *path =
+        text_printf("%.*s.", (int)(name - files->config), files->config);
+    DIR *dir = opendir(path);
     struct stat began, status;
     const struct dirent *entry;
 

@@ -124,9 +124,10 @@ bool join_service_detect(struct join *join)
 {
     const struct join_options *options = join->options;
     struct join_service *service = &join->service;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is only one thread yet */
+    bool is_service = getenv("NOTIFY_SOCKET") != NULL;
 
-    /* NOTIFY_SOCKET means that this process is itself the service. */
-    if (options->data_dir != NULL || getenv("NOTIFY_SOCKET") != NULL ||
+    if (options->data_dir != NULL || is_service ||
         (options->file != NULL && geteuid() != 0) ||
         access("/run/systemd/system", F_OK) != 0) {
         return true;

@@ -221,9 +221,9 @@ def test_ssl_keys_and_passwords(directory: str) -> None:
 
 
 def test_required_sasl(_: str) -> None:
-    with ensemble(
-            'java.security.auth.login.config=%s\nadministrators=sasl:bob\n'
-            'sessionRequireClientSASLAuth=true\n' % jaas_file()).running() as e:
+    config = 'java.security.auth.login.config=%s\nadministrators=sasl:bob\n' \
+        'sessionRequireClientSASLAuth=true\n' % jaas_file()
+    with ensemble(config).running() as e:
         new = Joiner(e, login=['--sasl', 'DIGEST-MD5:bob'])
         new.env['CORRAL_SASL_PASSWORD'] = 'wrong'
         new.fails('cannot authenticate')
@@ -283,8 +283,9 @@ def test_only_an_unused_data_directory_is_accepted(_: str) -> None:
 def test_mistakes_are_refused_early(directory: str) -> None:
     with ensemble(secret_file(directory, 's')).running() as e:
         config = e.servers[0].corral('config')
-        for login in [], ['--auth', 'digest:operator:wrong']:
-            Joiner(e, None, login=login).fails('as an administrator')
+        Joiner(e, None, login=[]).fails('as an administrator')
+        Joiner(e, login=['--auth', 'digest:operator:wrong']).fails(
+            'as an administrator')
         Joiner(e, login=['--auth-file', '/nonexistent']).fails('cannot read')
         Joiner(e, 'tickTme=1\n').fails('unknown key tickTme')
         Joiner(e, host='0.0.0.0').fails('wildcard')
