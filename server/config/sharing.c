@@ -56,7 +56,8 @@ static const char *const classes[] = {
     "security.auth_to_local kerberos.removeHostFromPrincipal "
     "kerberos.removeRealmFromPrincipal quorumSecretRequired "
     "admin.unrestrictedApi admin.commandsRequireAuth "
-    "admin.requireCertificate "
+    "admin.requireCertificate quorumSecretAutoRequire "
+    "enforce.auth.exemptSuperDigest "
     /* TLS. */
     "sslQuorum portUnification client.portUnification "
     "admin.portUnification admin.forceHttps admin.needClientAuth "

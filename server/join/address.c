@@ -29,7 +29,9 @@ void join_address_choose_id(struct join *join)
     const struct member_list *members = &join->ensemble.members;
     uint64_t id = 1;
 
-    /* Prefer a new ID to a gap, because a removed server may still run. */
+    /* Prefer the ID after the highest one to a gap, because a removed server
+     * may still run. If that ID belonged to such a server, the members stay
+     * connected to it, and join_address_await_peer() fails. */
     for (size_t i = 0; i < members->count; i++) {
         if (members->items[i].id <= ID_MAX) {
             id = members->items[i].id % ID_MAX + 1;
@@ -320,11 +322,13 @@ bool join_address_await_peer(struct join *join)
         }
         if (clock_monotonic_ms() >= deadline_ms) {
             return join_fail(
-                "no other server connected to port %u of %s; check that they "
-                "can resolve that name and that no firewall blocks ports %u "
-                "and %u, or specify another address with --advertise",
+                "no other server connected to port %u of %s. Check that they "
+                "can resolve that name (or use --advertise), that no firewall "
+                "blocks ports %u and %u, and that no removed server %" PRIu64
+                " is still running",
                 join->line.election_port, join->line.host,
-                join->line.quorum_port, join->line.election_port);
+                join->line.quorum_port, join->line.election_port,
+                server_number(join->line.id));
         }
     }
     (void)close(join->election_fd);

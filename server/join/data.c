@@ -1,5 +1,7 @@
 /* Checks, measures and deletes the data of the joining server. */
+#include <errno.h>
 #include <ftw.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/array_size.h"
@@ -63,10 +65,26 @@ static struct store_options make_store_options(const struct join *join)
                                   .sync = true};
 }
 
-static bool store_exists(const struct join *join)
+bool join_data_exists(const struct join *join)
 {
     return store_exists_in_dir(join->files.data_dir) ||
            store_exists_in_dir(join->files.log_dir);
+}
+
+bool join_data_check_stopped(struct join *join)
+{
+    /* A running store locks the directory. A killed server needs a moment to
+     * exit. */
+    for (int i = 0; i < QUERY_MS / JOIN_POLL_MS; i++) {
+        if (flock(join->files.lock_fd, LOCK_SH | LOCK_NB) == 0 ||
+            errno != EWOULDBLOCK) {
+            (void)flock(join->files.lock_fd, LOCK_UN);
+            return true;
+        }
+        (void)join_sleep(join, JOIN_POLL_MS);
+    }
+    return join_fail("a server is still running in %s; stop that server first",
+                     join->files.data_dir);
 }
 
 /* Accepts only the store of a standalone server without znodes, which a package
@@ -97,7 +115,7 @@ bool join_data_check(const struct join *join)
         join_files_have_members_file(join)) {
         usable = refuse_data(join);
     } else {
-        usable = !store_exists(join) || check_store(join);
+        usable = !join_data_exists(join) || check_store(join);
     }
     join_service_user_end(join);
     buf_deinit(&what);
@@ -138,7 +156,7 @@ bool join_data_delete(const struct join *join)
     int err = 0;
 
     join_service_user_begin(join);
-    if (store_exists(join)) {
+    if (join_data_exists(join)) {
         err = store_move_data_aside(&options, NULL, error, sizeof(error));
         if (err == 0) {
             delete_other_files(options.data_dir, !join->had_history);

@@ -262,6 +262,8 @@ int join_ensemble_read(struct join *join)
                                &result);
     }
     if (code == CORRAL_OK) {
+        ensemble->is_dynamic =
+            result->stat != NULL && result->stat->version == -1;
         code =
             parse_members(ensemble, slice_make(result->data, result->data_len));
     }

@@ -80,7 +80,7 @@ static bool find_directories(struct join *join)
 
 /* Creates the data directory and its missing parents. Returns 0 or an errno
  * value. */
-static int create_data_dir(struct join *join)
+static int create_directories(struct join *join)
 {
     struct join_files *files = &join->files;
     const char *dir = files->data_dir;
@@ -93,10 +93,6 @@ static int create_data_dir(struct join *join)
 
         if ((dir[i] == '/' || i == len) && access(path, F_OK) != 0) {
             err = mkdir(path, last ? 0750 : 0755) == 0 ? 0 : errno;
-            if (err == 0 && last && join->service.used &&
-                lchown(path, join->service.uid, join->service.gid) != 0) {
-                err = errno;
-            }
             if (err == 0 && files->created == NULL) {
                 files->created = mem_copy_text(path);
             }
@@ -104,6 +100,27 @@ static int create_data_dir(struct join *join)
         mem_free(path);
     }
     return err == EEXIST ? 0 : err;
+}
+
+/* Creates the data directory of a service as its user, because that user may
+ * be able to edit dataDir. Only the unit's StateDirectory is created as root.
+ */
+static int create_data_dir(struct join *join)
+{
+    static const char state_dir[] = "/var/lib/corral";
+    int err;
+
+    if (join->service.used && strcmp(join->files.data_dir, state_dir) == 0 &&
+        mkdir(state_dir, 0750) == 0) {
+        join->files.created = mem_copy_text(state_dir);
+        return lchown(state_dir, join->service.uid, join->service.gid) == 0
+                   ? 0
+                   : errno;
+    }
+    join_service_user_begin(join);
+    err = create_directories(join);
+    join_service_user_end(join);
+    return err;
 }
 
 /* Returns false if another join has locked the directory. The store uses
@@ -219,6 +236,14 @@ bool join_files_list_members(const struct join *join)
            config_settings_get(settings, "dynamicConfigFile") != NULL;
 }
 
+bool join_files_are_from_join(const struct join *join)
+{
+    const struct buf *text = &join->files.previous;
+
+    return text->len > 0 && memmem(text->data, text->len, JOIN_HEADER,
+                                   strlen(JOIN_HEADER)) != NULL;
+}
+
 bool join_files_show_sync(const struct join *join)
 {
     struct buf text = {0};
@@ -263,7 +288,7 @@ bool join_files_install(struct join *join)
         like.st_mode &= ~(mode_t)S_IRWXO;
         if (join->service.used) {
             like.st_gid = join->service.gid;
-            like.st_mode |= S_IRGRP;
+            like.st_mode = (like.st_mode & ~(mode_t)S_IRWXG) | S_IRGRP;
         }
     }
     if (!write_file(join->files.config, &join->text, &like)) {
@@ -340,10 +365,12 @@ bool join_files_restore(struct join *join)
 {
     struct join_files *files = &join->files;
 
+    join_service_user_begin(join);
     if (join->started) {
         (void)unlinkat(files->lock_fd, CONFIG_MEMBERS_FILE, 0);
     }
     (void)unlink(files->my_id);
+    join_service_user_end(join);
     if (config_is_unchanged(files)) {
         (void)unlink(files->backup);
         return true;

@@ -12,10 +12,12 @@
 #include "base/portable.h"
 #include "base/text.h"
 #include "server/join/join_internal.h"
+#include "server/log/log_writer.h"
 
 /* The state of the parent. */
 static int child_fd = -1;
 static char *config_file;
+static volatile sig_atomic_t runs_server;
 
 /* Returns the data directory if the command line determines it, or NULL. The
  * caller must free the result. */
@@ -89,13 +91,18 @@ static void erase_credentials(const struct join_options *options)
 }
 
 /* Handles a stop signal while the event loop is not running. The parent must
- * not exit yet, because the child may have to roll back. */
+ * not exit while the child may have to roll back. Once the child has exited, a
+ * starting server exits immediately, as it does without --join. */
 static void forward_signal(int signal)
 {
     int saved = errno;
 
     (void)signal;
-    (void)send(child_fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (send(child_fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 &&
+        errno == EPIPE && runs_server) {
+        log_writer_flush(NULL, 0);
+        _exit(EXIT_SUCCESS);
+    }
     errno = saved;
 }
 
@@ -138,6 +145,7 @@ int join_start(const struct join_options *options, const char **file)
     CHECK(sigaction(SIGINT, &forward, NULL) == 0);
     CHECK(sigaction(SIGTERM, &forward, NULL) == 0);
     status = read_from_child();
+    runs_server = status == JOIN_RUN_SERVER;
     *file = config_file;
     return status == JOIN_RUN_SERVER ? -1 : status;
 }
@@ -147,6 +155,7 @@ int join_finish(int status)
     if (child_fd < 0) {
         return status;
     }
+    runs_server = false;
     (void)shutdown(child_fd, SHUT_WR);
     return read_from_child() != EXIT_SUCCESS ? EXIT_FAILURE : status;
 }

@@ -55,6 +55,7 @@ struct join_ensemble {
     struct arena *arena; /* holds members */
     struct member_list members;
     int64_t version;
+    bool is_dynamic; /* the membership has been changed by command */
 };
 
 struct join {
@@ -65,6 +66,7 @@ struct join {
     bool started;        /* the server has been told to start */
     bool resumed;        /* an earlier command has written the files */
     bool had_history;    /* a history existed before this command */
+    bool was_static;     /* zoo.cfg defined the members before this join */
     struct join_service service;
     struct join_files files;
     struct join_ensemble ensemble;
@@ -95,6 +97,8 @@ bool join_service_detect(struct join *join);
 /* Runs "systemctl VERB corral.service" without waiting for a start to finish.
  * Returns true if systemctl succeeds, and prints nothing itself. */
 bool join_service_run(const char *verb);
+/* Also returns true while the service is starting. */
+bool join_service_is_running(void);
 /* Accesses files as the user of the service, if a service is used, until
  * join_service_user_end(). */
 void join_service_user_begin(const struct join *join);
@@ -111,6 +115,8 @@ bool join_files_have_id(const struct join *join);
 bool join_files_have_members_file(const struct join *join);
 /* Returns true if the files configure a member of an ensemble. */
 bool join_files_list_members(const struct join *join);
+/* Returns true if an earlier join has written zoo.cfg. */
+bool join_files_are_from_join(const struct join *join);
 /* Returns true if the server has stored a membership from the leader. */
 bool join_files_show_sync(const struct join *join);
 /* Writes the backup, which marks the join as unfinished. */
@@ -127,6 +133,9 @@ bool join_files_restore(struct join *join);
 bool join_data_check_running(const struct join *join);
 /* Refuses to continue if the directories contain data that must be kept. */
 bool join_data_check(const struct join *join);
+bool join_data_exists(const struct join *join);
+/* Refuses to continue if a server is using the data directory. */
+bool join_data_check_stopped(struct join *join);
 bool join_data_has_history(const struct join *join);
 /* Deletes the data of the stopped server, except for an earlier history. */
 bool join_data_delete(const struct join *join);

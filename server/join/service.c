@@ -65,9 +65,22 @@ bool join_service_run(const char *verb)
     return succeeded;
 }
 
+bool join_service_is_running(void)
+{
+    struct buf out = {0};
+    bool running;
+
+    (void)run_systemctl("show", "--property=ActiveState", &out);
+    running = strstr(buf_text(&out), "=inactive") == NULL &&
+              strstr(buf_text(&out), "=failed") == NULL;
+    buf_deinit(&out);
+    return running;
+}
+
 /* Returns the last word of the unit's command line, or NULL if the unit is not
- * installed. The caller must free the result. */
-static char *find_unit_config(void)
+ * installed. The caller must free the result. Sets *overrides if the command
+ * line overrides the data directory or the port. */
+static char *find_unit_config(bool *overrides)
 {
     struct buf out = {0};
     char *file = NULL, *start, *end;
@@ -77,6 +90,9 @@ static char *find_unit_config(void)
     end = start != NULL ? strstr(start, " ; ") : NULL;
     if (end != NULL) {
         *end = '\0';
+        *overrides =
+            strstr(start, " -d") != NULL || strstr(start, " --d") != NULL ||
+            strstr(start, " -p") != NULL || strstr(start, " --p") != NULL;
         start = strrchr(start, ' ');
         file =
             start != NULL && start[1] == '/' ? mem_copy_text(start + 1) : NULL;
@@ -126,13 +142,14 @@ bool join_service_detect(struct join *join)
     struct join_service *service = &join->service;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is only one thread yet */
     bool is_service = getenv("NOTIFY_SOCKET") != NULL;
+    bool overrides = false;
 
     if (options->data_dir != NULL || is_service ||
         (options->file != NULL && geteuid() != 0) ||
         access("/run/systemd/system", F_OK) != 0) {
         return true;
     }
-    service->file = find_unit_config();
+    service->file = find_unit_config(&overrides);
     service->used =
         service->file != NULL &&
         (options->file == NULL || is_same_file(options->file, service->file));
@@ -140,6 +157,11 @@ bool join_service_detect(struct join *join)
         return join_fail("only root can configure " UNIT "; use sudo, or "
                          "specify a zoo.cfg or --data-dir to run a server in "
                          "the foreground");
+    }
+    if (service->used && overrides) {
+        return join_fail("the command line of " UNIT
+                         " sets the data directory or the port; move those "
+                         "settings to zoo.cfg");
     }
     return !service->used || find_unit_user(service);
 }

@@ -166,10 +166,9 @@ static void merge_local_keys(struct merge *merge)
             text_starts_with(key, "migrateFrom.") ||
             text_has_word("dynamicConfigFile peerType", key)) {
             remove_local(merge, key, "because the ensemble's members apply");
-        } else if (merge->verbose && config_key_sharing(key) == CONFIG_SHARED &&
+        } else if (config_key_sharing(key) == CONFIG_SHARED &&
                    config_settings_get(merge->remote, key) == NULL) {
-            join_say("keeping %s=%s, which the ensemble does not set", key,
-                     shown_value(key, merge->local->items[i].value));
+            remove_local(merge, key, "because the ensemble uses the default");
         }
     }
 }

@@ -51,7 +51,7 @@ static bool stop_unused_service(struct join *join)
     if (!join->service.used) {
         return true;
     }
-    if (join_service_run("is-active")) {
+    if (join_service_is_running()) {
         if (!join_data_check_running(join)) {
             return false;
         }
@@ -113,6 +113,7 @@ static bool reserve_id(struct join *join)
 {
     int64_t deadline_ms = clock_monotonic_ms() + JOIN_REQUEST_MS;
 
+    join->was_static = !join->ensemble.is_dynamic;
     for (;;) {
         int code = join_ensemble_read(join);
         const struct member *self = find_added_member(join);
@@ -147,40 +148,79 @@ static bool begin(struct join *join)
            start_server(join);
 }
 
-/* Continues an interrupted join that has written its files. The server starts
- * first, because it may be a voter without which there is no quorum. */
-static bool resume(struct join *join)
+/* Reads this server's ID and address from the existing files. */
+static bool read_own_line(struct join *join)
 {
-    if (config_read(&join->config, join->files.config,
-                    join->options->data_dir) != 0) {
+    int err;
+
+    join_service_user_begin(join);
+    err =
+        config_read(&join->config, join->files.config, join->options->data_dir);
+    join_service_user_end(join);
+    if (err != 0) {
         return false;
     }
     if (config_own_server_line(&join->config) == NULL) {
         return join_fail("%s has no server.N line for the ID in %s",
                          join->files.config, join->files.my_id);
     }
-    join->resumed = true;
     join->line = server_line_copy(config_own_server_line(&join->config));
+    return true;
+}
+
+static bool report_not_a_member(const struct join *join)
+{
+    return join_fail("server %" PRIu64
+                     " is not in the ensemble at %s. Check that address. If "
+                     "the server was removed, stop it, empty %s, and try again",
+                     server_number(join->line.id), join->options->host,
+                     join->files.data_dir);
+}
+
+/* Starts a server that has joined before. A server in the foreground does not
+ * contact the member, and logs it if it has been removed. For a service, the
+ * exit status must confirm the membership. */
+static bool start_member(struct join *join)
+{
+    join_say("ignoring --join, because %s already configures a member of an "
+             "ensemble",
+             join->files.config);
+    if (!join->service.used) {
+        return start_server(join);
+    }
+    return read_own_line(join) && start_server(join) &&
+           join_ensemble_connect(join) &&
+           (find_added_member(join) != NULL || report_not_a_member(join));
+}
+
+/* Continues an interrupted join that has written its files. The server starts
+ * first, because it may be a voter without which there is no quorum. */
+static bool resume(struct join *join)
+{
+    if (!read_own_line(join)) {
+        return false;
+    }
+    join->resumed = true;
     join_say("resuming the join of server %" PRIu64,
              server_number(join->line.id));
-    join->service.stopped = join->service.used && join_service_run("is-active");
+    join->service.stopped = join->service.used && join_service_is_running();
     return start_server(join) && join_ensemble_connect(join);
 }
 
 /* Waits until this server, and not another one with the same ID, has received
- * the membership. Gives up if the data stops growing for initLimit. */
+ * the membership. Gives up if the data stops changing for initLimit. */
 static bool await_sync(struct join *join)
 {
     int64_t limit_ms = config_init_limit_ms(&join->config);
     int64_t progress_ms = clock_monotonic_ms(), notice_ms = progress_ms;
-    uint64_t largest = 0;
+    uint64_t previous = 0;
 
     while (!join_files_show_sync(join)) {
         uint64_t size = join_data_size(join);
         int64_t now_ms = clock_monotonic_ms();
 
-        if (size > largest) {
-            largest = size;
+        if (size != previous) {
+            previous = size;
             progress_ms = now_ms;
         }
         if (now_ms - progress_ms > limit_ms) {
@@ -214,10 +254,7 @@ static bool promote(struct join *join)
         const struct member *self = find_added_member(join);
 
         if (code == CORRAL_OK && self == NULL) {
-            return join_fail("server %" PRIu64 " is not in the ensemble at %s; "
-                             "check that address, or, if the server was "
-                             "removed, try again with an empty data directory",
-                             server_number(join->line.id), join->options->host);
+            return report_not_a_member(join);
         }
         if (code == CORRAL_OK && self->weight == 0) {
             code = join_ensemble_change(join, CORRAL_MEMBERS_ADD, false);
@@ -234,10 +271,31 @@ static bool promote(struct join *join)
     return false;
 }
 
+static size_t count_other_voters(const struct join *join)
+{
+    const struct member_list *members = &join->ensemble.members;
+    size_t voters = 0;
+
+    for (size_t i = 0; i < members->count; i++) {
+        voters += members->items[i].weight > 0 &&
+                  members->items[i].id != join->line.id;
+    }
+    return voters;
+}
+
 static void commit(struct join *join)
 {
     join_files_commit(join);
     join_say("server %" PRIu64 " is now a voter", server_number(join->line.id));
+    if (count_other_voters(join) == 1) {
+        join_say("an ensemble of two voters stops if either one stops; add a "
+                 "third server");
+    }
+    if (!join->service.used && join->options->file == NULL) {
+        join_say("to start this server later, repeat the command, or run "
+                 "'corrald %s'",
+                 join->files.config);
+    }
     if (join->service.used && !join_service_run("is-enabled")) {
         join_say("to start the server at boot, run 'systemctl enable corral'");
     }
@@ -245,7 +303,7 @@ static void commit(struct join *join)
 
 /* ---- rolling back ---- */
 
-enum outcome { NOT_A_MEMBER, VOTER, UNKNOWN };
+enum outcome { NOT_A_MEMBER, VOTER, FOREIGN, UNKNOWN };
 
 /* Removes this server unless it has become a voter. The change is conditional,
  * so it cannot overtake a promotion whose reply was lost. */
@@ -264,7 +322,7 @@ static enum outcome withdraw(struct join *join)
             join->line.id = self->id;
         } else if (code == CORRAL_OK && join->resumed &&
                    join_files_show_sync(join)) {
-            return UNKNOWN; /* The server may be a voter of another ensemble. */
+            return FOREIGN; /* The server may be a voter of another ensemble. */
         } else if (code == CORRAL_OK && members_find(&join->ensemble.members,
                                                      join->line.id) != NULL) {
             return NOT_A_MEMBER; /* The ID belongs to another server. */
@@ -301,9 +359,16 @@ static int roll_back(struct join *join)
             }
             return EXIT_SUCCESS;
         }
-        if (outcome == UNKNOWN) {
+        if (outcome == FOREIGN) {
+            join_say(
+                "the data was kept, because it may belong to another ensemble");
+            restored = false;
+        } else if (outcome == UNKNOWN) {
             join_say("the join is unfinished and was not undone, because this "
-                     "server may be a member; run the command again");
+                     "server may be a member; run the command again%s",
+                     join->started && !join->service.used
+                         ? " after stopping this server"
+                         : "");
             restored = false;
         } else {
             restored = (!join->started ||
@@ -312,6 +377,11 @@ static int roll_back(struct join *join)
         }
         if (restored) {
             join_say("the join was undone");
+        }
+        if (restored && join->was_static && join->ensemble.is_dynamic) {
+            join_say("this was the ensemble's first membership change, so its "
+                     "members can now be changed only with 'corral server', "
+                     "and not by editing zoo.cfg");
         }
     }
     if (join->service.stopped && (restored || !join->started)) {
@@ -332,11 +402,12 @@ int join_run(struct join *join)
     }
     has_id = join_files_have_id(join);
     join->had_history = join_data_has_history(join);
-    if (has_id && !join->files.unfinished && join_files_list_members(join)) {
-        join_say("ignoring --join, because this server is already a member of "
-                 "an ensemble according to %s",
-                 join->files.my_id);
-        return start_server(join) ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (has_id && !join->files.unfinished && join_files_list_members(join) &&
+        (join_data_exists(join) || join_files_are_from_join(join))) {
+        return start_member(join) ? EXIT_SUCCESS : EXIT_FAILURE;
+    }
+    if (!join->service.used && !join_data_check_stopped(join)) {
+        return EXIT_FAILURE;
     }
     if ((has_id && join->files.unfinished ? resume(join) : begin(join)) &&
         await_sync(join) && promote(join)) {

@@ -64,6 +64,10 @@ def test_join_reconfigures_the_packaged_service() -> None:
     assert show('corral', 'MainPID') == server
     run('systemctl restart corral; '
         'corral --timeout 30s -s 127.0.0.1:2181 %s create /joined' % ADMIN)
+    run('corral -s 127.0.0.1:3181 %s server remove 2' % ADMIN)
+    result = try_run(JOIN)
+    assert result.returncode == 1, result
+    assert 'is not in the ensemble' in result.stderr, result
 
 
 if __name__ == '__main__':

@@ -153,7 +153,7 @@ def test_join_merges_settings_and_is_ignored_later(directory: str) -> None:
         equal(new.start().wait_voter(), 4)
         output = new.log.read_text()
         assert 'changing tickTime from 2000 to 2500' in output, output
-        assert 'keeping maxCnxns=500' in output, output
+        assert 'commenting out maxCnxns=500' in output, output
         equal(output.count('event=starting'), 1)
         equal(new.voters(), 4)
         equal(capture([CORRAL, '-s', '127.0.0.1:%d' % new.ports[2], 'get',
@@ -299,6 +299,7 @@ def test_mistakes_are_refused_early(directory: str) -> None:
         new.fails('server 1 already has the address')
         new.data.mkdir()
         (new.data / 'myid').write_text('7\n')
+        new.file.write_text(new.file.read_text() + e.server_lines())
         new.fails('--join chooses the ID')
         os.rename(directory + '/s', directory + '/moved')
         Joiner(e).fails('/s, which does not exist on this machine; copy')
@@ -321,7 +322,8 @@ def test_unreachable_member(_: str) -> None:
 def test_wrong_secret_is_rolled_back(directory: str) -> None:
     with ensemble(IMPATIENT + secret_file(directory, 's')).running() as e:
         new = Joiner(e, secret_file(directory, 'mine', SECRET.upper()))
-        assert 'was undone' in new.fails('received no data from the leader')
+        output = new.fails('received no data from the leader')
+        assert "the ensemble's first membership change" in output, output
         equal(new.voters(), 2)
 
 
@@ -395,6 +397,28 @@ def test_unreachable_new_server_is_rolled_back(_: str) -> None:
                  'lo'], 0)
         new.fails('no other server connected to port 3888')
         equal(new.voters(), 2)
+
+
+def test_resumed_join_is_rolled_back(directory: str) -> None:
+    named_tests.require_long()
+    with stalled_join(directory) as new:
+        new.signal(signal.SIGKILL)
+        new.start().wait_output('event=peer_')
+        equal(new.signal(signal.SIGINT), 1)
+        equal(new.voters(), 2)
+        assert 'joinEnsemble' not in new.file.read_text()
+        assert not (new.data / 'myid').exists()
+
+
+def test_removed_server_with_the_same_id_is_named(_: str) -> None:
+    named_tests.require_long()
+    with ensemble(IMPATIENT, 3).running() as e:
+        e.servers[0].corral('server', 'remove', '3')
+        new = Joiner(e)
+        new.fails('no removed server 3 is still running')
+        equal(new.voters(), 2)
+        e.servers[2].stop()
+        equal(new.start().wait_voter(), 3)
 
 
 def test_older_release_is_refused(_: str) -> None:

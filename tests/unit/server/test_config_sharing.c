@@ -22,7 +22,7 @@ Test(server_config_sharing, passwords_and_machine_keys_are_not_sent)
     struct buf text = {0};
 
     config_rig_accept(&config, "dataDir=/d\nclientPort=2181\nlogFile=/log\n"
-                               "snapCount=5\nmaxCnxns=1\nmaxCnxns=2\n"
+                               "snapCount=5\nmaxCnxns=2\n"
                                "ssl.keyStore.password=hunter2\n"
                                "ssl.keyStore.location=/a\\\\b\n");
     config_format_shared(&config, &text);
