@@ -135,6 +135,6 @@ bool four_letter_was_cut_off(const char *why)
     return strstr(why, FOUR_LETTER_CLOSED) != NULL ||
            strstr(why, errno_text(ECONNRESET)) != NULL ||
            strstr(why, errno_text(EPIPE)) != NULL ||
-           strstr(why, "the other end broke off") != NULL ||
-           strstr(why, "the other end closed") != NULL;
+           strstr(why, TLS_PEER_BROKE_OFF) != NULL ||
+           strstr(why, TLS_PEER_CLOSED) != NULL;
 }

@@ -13,6 +13,7 @@
     X(tls_cert)         \
     X(tls_key)          \
     X(tls_password)     \
+    X(prefers_tls)      \
     X(tls_any_name)
 
 static void encode_field(const char *name, const char *value, struct buf *out)

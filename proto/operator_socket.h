@@ -16,6 +16,11 @@
  * "ip" ACL entry matches this text. */
 #define OPERATOR_SOCKET_ADDRESS "operator-socket"
 
+/* Tells a user how to become the operator. */
+#define OPERATOR_ADVICE                                                   \
+    "run 'corral --operator' as the server's user (or with sudo for the " \
+    "system service), or use --auth-file DATADIR/operator.auth"
+
 /* Requests a struct operator_info. On a client port, this is an ordinary
  * four-letter command, and the text after the command is ignored. */
 #define OPERATOR_SOCKET_QUERY "conf operator\n"
@@ -24,7 +29,7 @@
  * the other servers of the ensemble. Each field can be NULL. */
 struct operator_info {
     /* The server's "host:port" for plaintext clients and for TLS clients. At
-     * least one address is set. A client should prefer the first. */
+     * least one address is set. */
     const char *address, *tls_address;
     /* The address of a client port on 127.0.0.1, and the decimal ID of the
      * network namespace in which that address is valid. */
@@ -32,6 +37,8 @@ struct operator_info {
     const char *credentials; /* the operator's "super:PASSWORD" */
     /* The absolute paths of the server's TLS files, and their password. */
     const char *tls_ca, *tls_cert, *tls_key, *tls_password;
+    /* Set if clients should send secrets only to the TLS address. */
+    const char *prefers_tls;
     const char *tls_any_name; /* set if server names are not verified */
 };
 

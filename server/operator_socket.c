@@ -25,6 +25,9 @@
 /* A newer socket is never swept, because its server may still be binding it. */
 #define SWEEP_AGE_S 10
 
+static const char unsafe_dir[] = "the directory is a symbolic link, belongs to "
+                                 "another user, or is writable by other users";
+
 /* Summarizes the listeners of one client port. */
 struct client_port {
     uint16_t number; /* 0 if there is no such port */
@@ -81,8 +84,7 @@ static char *prepare_default_path(uint16_t port, const char **why)
     if (access(dir, F_OK) != 0 && mkdir(dir, 0700) != 0 && errno != EEXIST) {
         *why = errno_text(errno);
     } else if (!unix_socket_dir_is_private(dir)) {
-        *why = "the directory is a symbolic link, belongs to another user, or "
-               "is writable by other users";
+        *why = unsafe_dir;
     } else {
         sweep_stale_sockets(dir);
     }
@@ -97,7 +99,8 @@ static void log_failure(bool configured, const char *path, const char *why)
     if (configured) {
         log_begin(&line, LOG_ERROR, "operator_socket_failed");
     } else {
-        log_begin(&line, LOG_INFO, "operator_socket_skipped");
+        log_begin(&line, why == unsafe_dir ? LOG_WARN : LOG_INFO,
+                  "operator_socket_skipped");
     }
     log_text(&line, "path", path);
     log_text(&line, "reason", why);
@@ -244,6 +247,8 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
         .tls_cert = cert,
         .tls_key = key,
         .tls_password = operator_socket->tls_password,
+        /* Only a certificate in tlsDir is known to work for clients. */
+        .prefers_tls = config->tls_dir != NULL ? "true" : NULL,
         .tls_any_name = tls->check_server_name ? NULL : "true",
     };
 

@@ -57,8 +57,9 @@ const char *fence_list_explain_error(int code)
     switch (code) {
         case CORRAL_NO_AUTH:
             return "only a superuser can list or change subtree ACLs "
-                   "(use 'sudo corral --operator' on a server's machine, or "
-                   "the credentials in operator.auth in its dataDir)";
+                   "(authenticate with the credentials in operator.auth in a "
+                   "server's dataDir, or run 'corral --operator' as the "
+                   "server's user)";
         case CORRAL_UNIMPLEMENTED:
             return "subtree ACLs exist, but this server does not enforce them "
                    "because it runs ZooKeeper, or Corral 0.2.0 or older (see "

@@ -457,9 +457,10 @@ static bool build_summary(const struct merge *merge, struct buf *out)
     }
     buf_append_text(out, "No unusual load detected.");
     if (!merge->has_clients) {
-        buf_append_text(out,
-                        " Only administrators can see per-client statistics: "
-                        "run 'sudo corral top' on a server's machine.");
+        buf_append_text(
+            out,
+            " Only administrators can see per-client statistics: "
+            "on a server's machine, run 'corral top' as the server's user.");
     }
     return false;
 }

@@ -53,9 +53,10 @@ static const char advice_for_stopped_server[] =
     "end of its log; if the host is permanently lost, use 'corral server "
     "replace'";
 
-#define ADVICE_FOR_CUT_OFF                                                     \
-    "look for the reason in the server's log, or run 'sudo corral status' on " \
-    "the server's machine"
+#define ADVICE_FOR_CUT_OFF                                                    \
+    "look for the reason in the server's log, or run 'corral status' on the " \
+    "server's machine as the server's user (or with sudo for the system "     \
+    "service)"
 
 /* Returns the recommended action for a server that did not reply. why is the
  * connection error, and tls is true if the query used TLS. */

@@ -309,7 +309,7 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
         return -1;
     }
     if (ERR_peek_error() == 0) {
-        set_error_message(stream, "the other end broke off the connection");
+        set_error_message(stream, TLS_PEER_BROKE_OFF);
     } else if (ERR_GET_REASON(ERR_peek_last_error()) ==
                SSL_R_CERTIFICATE_VERIFY_FAILED) {
         set_verification_error(stream);
@@ -333,11 +333,10 @@ static int continue_handshake(struct tls_stream *stream)
     if (done != 1) {
         result = translate_ssl_error(stream, done);
         if (result == 0) {
-            set_error_message(stream,
-                              SSL_is_server(stream->ssl)
-                                  ? "the other end closed the connection"
-                                  : "the other end closed the connection "
-                                    "(check that the port uses TLS)");
+            set_error_message(stream, SSL_is_server(stream->ssl)
+                                          ? TLS_PEER_CLOSED
+                                          : TLS_PEER_CLOSED
+                                          " (check that the port uses TLS)");
         }
         result = result < 0 && errno == EAGAIN ? ERR_BUSY : ERR_CLOSED;
     }

@@ -18,6 +18,11 @@
 
 #include "base/buf.h"
 
+/* The beginnings of the error messages for a connection that the peer closed.
+ */
+#define TLS_PEER_BROKE_OFF "the other end broke off the connection"
+#define TLS_PEER_CLOSED "the other end closed the connection"
+
 struct tls_context;
 struct tls_stream;
 

@@ -59,6 +59,7 @@ void operator_create_password(const char *data_dir, struct buf *out)
     if (err == 0) {
         buf_append(out, slice_make(line.data + from, line.len - from - 1));
     } else {
+        (void)unlink(path); /* The previous password is no longer valid. */
         log_event(LOG_WARN, "operator_file_not_written", "reason=\"%s\"",
                   errno_text(err));
     }

@@ -84,6 +84,7 @@ struct cli {
     /* True if an option, and not the environment or the configuration file,
      * specifies servers, or credentials or TLS settings. */
     bool servers_option_given, credential_option_given;
+    bool tls_option_given;
     bool operator_requested; /* True after --operator or --socket. */
     char *socket_path; /* Owned value of --socket or CORRAL_SOCKET, or NULL. */
     /* The next two fields are NULL unless the operator socket is in use. See
@@ -113,6 +114,11 @@ struct cli {
     struct security_options access; /* TLS and SASL settings. */
     struct cli_auth *auths;
     size_t auths_count, auths_capacity;
+    size_t
+        environment_auths_count; /* CORRAL_AUTH supplies the first entries. */
+    /* The entries before this index are meant for other servers than those of
+     * the operator socket, and are not sent. */
+    size_t auths_first;
     struct corral *client; /* Main client; see cli_get_client(). */
     struct corral *
         root_client; /* Client without the chroot; see cli_get_root_client(). */
@@ -328,6 +334,10 @@ enum cli_flags {
        write application data on behalf of a user, because ACLs would not apply.
      */
     CLI_ADMIN = 512,
+    /* Changes nothing, so the command may select the system service even if
+       that server is not at the default address. */
+    CLI_INSPECTS = 1024,
+    CLI_WORDS_ONLY = 2048, /* Sends no credentials to other servers. */
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =

@@ -15,6 +15,7 @@
 #include "client-lib/client.h"
 #include "client-lib/report.h"
 #include "client-lib/result.h"
+#include "proto/operator_socket.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/guard/reaper.h"
@@ -137,7 +138,7 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
         (void)cli_fail(cli, code, "cannot open a client", NULL);
         return NULL;
     }
-    for (size_t i = 0; i < cli->auths_count; i++) {
+    for (size_t i = cli->auths_first; i < cli->auths_count; i++) {
         const struct cli_auth *auth = &cli->auths[i];
 
         /* Ignore the result, because an authentication failure is detected
@@ -463,8 +464,8 @@ int cli_fail_needs_admin_with(struct cli *cli, const char *what,
             return cli_error(
                 cli, CLI_NO_AUTH,
                 "%s: not authorized: you are an administrator, but "
-                "this also requires %s. To act as the superuser, use "
-                "'sudo corral --operator' on a server's machine",
+                "this also requires %s. To act as the superuser, go to a "
+                "server's machine and " OPERATOR_ADVICE,
                 what, requirement);
         default:
             return cli_error(cli, CLI_NO_AUTH,

@@ -248,6 +248,7 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     cli->credential_option_given |=
         id >= CLI_OPTION_ACCESS || id == GLOBAL_AUTH || id == GLOBAL_AUTH_FILE;
     if (id >= CLI_OPTION_ACCESS) {
+        cli->tls_option_given |= id < CLI_OPTION_ACCESS + ACCESS_SASL;
         return security_set_option(
                    &cli->access, (enum security_option)(id - CLI_OPTION_ACCESS),
                    value)

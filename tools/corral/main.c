@@ -75,6 +75,7 @@ static int init_cli(struct cli *cli)
         explicit_bzero(auths, strlen(auths));
         mem_free(auths);
     }
+    cli->environment_auths_count = cli->auths_count;
     return status;
 }
 

@@ -157,25 +157,52 @@ static int open_default_socket(const struct socket_list *list, int timeout_ms,
     return result;
 }
 
+/* Opens the socket of a system service that is not at the default address, but
+ * only for a command that changes nothing. The user may have meant a server
+ * that has just exited. */
+static bool open_system_socket(const struct cli *cli, int flags,
+                               const struct socket_list *list, int timeout_ms,
+                               struct operator_link *link)
+{
+    if (list->system_count != 1 || !is_default_address_unused() ||
+        open_listed_socket(list, 0, timeout_ms, link) != 0) {
+        return false;
+    }
+    if ((flags & CLI_INSPECTS) != 0) {
+        cli_notice(cli,
+                   "no server is listening at " CLI_DEFAULT_HOSTS
+                   "; using this machine's server at %.300s",
+                   link->address);
+        return true;
+    }
+    cli_notice(cli,
+               "to run this command on this machine's server at %.300s, add "
+               "--operator",
+               link->address);
+    operator_link_deinit(link);
+    return false;
+}
+
 /* Opens the socket for an administrative command that would otherwise connect
- * to the default address. Returns false if the command must use TCP. */
-static bool open_automatic_socket(const struct cli *cli,
+ * to the default address. waits is true if the user expects a server to start
+ * there. Returns false if the command must use TCP. */
+static bool open_automatic_socket(const struct cli *cli, int flags, bool waits,
                                   struct operator_link *link)
 {
     int timeout_ms =
         cli->timeout_ms < REPLY_TIMEOUT_MS ? cli->timeout_ms : REPLY_TIMEOUT_MS;
     struct socket_list list;
     const char *path;
+    bool opened;
     int err;
 
     socket_list_init(&list);
     err = open_default_socket(&list, timeout_ms, link, &path);
-    if (err == -ENOENT && list.system_count == 1 &&
-        is_default_address_unused()) {
-        err = open_listed_socket(&list, 0, timeout_ms, link);
-    }
+    opened =
+        err == 0 || (err == -ENOENT && !waits &&
+                     open_system_socket(cli, flags, &list, timeout_ms, link));
     socket_list_deinit(&list);
-    return err == 0;
+    return opened;
 }
 
 /* ---- requested sockets ---- */
@@ -358,29 +385,38 @@ static struct corral_options borrow_server_tls(const struct cli *cli,
     return (struct corral_options){.tls = CORRAL_TLS_ON};
 }
 
-/* Chooses between the plaintext and the TLS ports of the other servers. The
- * user's TLS settings take precedence over the server's files. SASL is never
- * needed, because the operator credentials are always accepted. */
-static struct corral_options choose_transport(const struct cli *cli,
+/* Chooses between the plaintext and the TLS ports of the other servers. TLS
+ * options take precedence over the server's files. SASL is never needed,
+ * because the operator credentials are always accepted. */
+static struct corral_options choose_transport(const struct cli *cli, int flags,
                                               struct operator_link *link)
 {
     struct corral_options given = security_client_options(&cli->access);
+    const struct operator_info *info = &link->info;
+    /* Four-letter commands contain no secrets, and must also reach servers that
+     * have not been switched to TLS yet. */
+    bool protects = info->prefers_tls != NULL && (flags & CLI_WORDS_ONLY) == 0;
 
-    if (given.tls != CORRAL_TLS_OFF && link->info.tls_address != NULL) {
-        link->address = link->info.tls_address;
-        return (struct corral_options){.tls = given.tls,
-                                       .tls_ca = given.tls_ca,
-                                       .tls_cert = given.tls_cert,
-                                       .tls_key = given.tls_key,
-                                       .tls_password = given.tls_password};
+    if (!cli->tls_option_given && !protects && info->address != NULL) {
+        return (struct corral_options){0};
     }
-    return link->info.address != NULL ? (struct corral_options){0}
-                                      : borrow_server_tls(cli, &link->info);
+    if (info->tls_address != NULL) {
+        link->address = info->tls_address;
+    }
+    if (!cli->tls_option_given) {
+        return borrow_server_tls(cli, info);
+    }
+    return (struct corral_options){.tls = given.tls,
+                                   .tls_ca = given.tls_ca,
+                                   .tls_cert = given.tls_cert,
+                                   .tls_key = given.tls_key,
+                                   .tls_password = given.tls_password};
 }
 
 /* Takes ownership of the link. Sets the shell's session aside, so that the
  * session survives and never has the operator's role. */
-static void switch_to_socket(struct cli *cli, const struct operator_link *link)
+static void switch_to_socket(struct cli *cli, int flags,
+                             const struct operator_link *link)
 {
     struct cli_operator *operator_state = MEM_NEW(struct cli_operator);
 
@@ -389,12 +425,14 @@ static void switch_to_socket(struct cli *cli, const struct operator_link *link)
                                             .client = cli->client,
                                             .root_client = cli->root_client,
                                             .barriers = cli->barriers};
-    cli->operator_options = choose_transport(cli, &operator_state->link);
+    cli->operator_options = choose_transport(cli, flags, &operator_state->link);
     cli->operator_state = operator_state;
     cli->operator_link = &operator_state->link;
     cli->hosts = operator_state->link.address;
     cli->client = cli->root_client = NULL;
     cli->barriers = NULL;
+    cli->auths_first = cli->operator_requested ? cli->environment_auths_count
+                                               : cli->auths_count;
 }
 
 static bool has_credentials(const struct cli *cli)
@@ -407,9 +445,9 @@ static bool has_credentials(const struct cli *cli)
 
 int cli_operator_begin(struct cli *cli, int flags, int wait_ms)
 {
-    bool automatic = (flags & CLI_ADMIN) != 0 &&
-                     cli->hosts == cli_default_hosts &&
-                     !cli->credential_option_given;
+    bool automatic =
+        (flags & CLI_ADMIN) != 0 && cli->hosts == cli_default_hosts &&
+        !cli->servers_option_given && !cli->credential_option_given;
     struct operator_link link;
     int status = cli->operator_requested ? check_request(cli, flags) : CLI_OK;
 
@@ -422,11 +460,12 @@ int cli_operator_begin(struct cli *cli, int flags, int wait_ms)
         }
         status = wait_for_socket(cli, wait_ms, &link);
         if (status == CLI_OK) {
-            switch_to_socket(cli, &link);
+            switch_to_socket(cli, flags, &link);
         }
     } else if (automatic && !has_credentials(cli) &&
-               open_automatic_socket(cli, &link)) {
-        switch_to_socket(cli, &link);
+               open_automatic_socket(
+                   cli, flags, wait_ms > 0 || cli->timeout_given, &link)) {
+        switch_to_socket(cli, flags, &link);
     }
     return status;
 }
@@ -443,6 +482,7 @@ void cli_operator_end(struct cli *cli)
     cli->client = operator_state->client;
     cli->root_client = operator_state->root_client;
     cli->barriers = operator_state->barriers;
+    cli->auths_first = 0;
     cli->operator_state = NULL;
     cli->operator_link = NULL;
     operator_link_deinit(&operator_state->link);

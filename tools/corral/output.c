@@ -17,6 +17,7 @@
 #include "base/utf8.h"
 #include "client-lib/admin/servers.h"
 #include "client-lib/four_letter.h"
+#include "proto/operator_socket.h"
 #include "proto/path.h"
 #include "tools/corral/text.h"
 
@@ -375,13 +376,12 @@ static int report_missing_privilege(const struct cli *cli, const char *what,
                        (int)user.len, (const char *)user.ptr);
         }
     }
-    status = cli_error(
-        cli, CLI_NO_AUTH,
-        "%s: not authorized: only %s can do this. On a server's machine, use "
-        "'sudo corral --operator' without --servers. On other machines, "
-        "authenticate as "
-        "%s%s",
-        what, whom, others, buf_text(&hints));
+    status = cli_error(cli, CLI_NO_AUTH,
+                       "%s: not authorized: only %s can do this. On a server's "
+                       "machine, " OPERATOR_ADVICE ". On other machines, "
+                       "authenticate as "
+                       "%s%s",
+                       what, whom, others, buf_text(&hints));
     buf_deinit(&hints);
     return status;
 }

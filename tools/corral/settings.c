@@ -388,7 +388,10 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
         if (!cli->timeout_given && settings->timeout_ms > 0) {
             cli->timeout_ms = settings->timeout_ms;
         }
-        status = apply_security_settings(cli, use);
+        /* The operator socket may belong to other servers than the file's. */
+        if (!cli->operator_requested) {
+            status = apply_security_settings(cli, use);
+        }
     }
     set_error_location(cli, 0);
     return status;

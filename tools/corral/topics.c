@@ -59,9 +59,10 @@ static const char operator_text[] =
     "    server  leader  reconfig  upgrade  backup  restore\n"
     "\n"
     "They use the socket of the server at " CLI_DEFAULT_HOSTS
-    ". If nothing listens at that address, they use the only socket in "
-    "/run/corral. If they cannot open such a socket, they connect over TCP "
-    "like other commands.\n"
+    ". If nothing listens at that address, a command that changes nothing uses "
+    "the only socket in /run/corral and prints a notice, unless you specify "
+    "--timeout or --wait. Without such a socket, they connect over TCP like "
+    "other commands.\n"
     "\n"
     "If CORRAL_SOCKET is set, administrative commands use that socket or fail. "
     "They do so even if the environment or the configuration file contains "
@@ -75,11 +76,14 @@ static const char operator_text[] =
     "proxy, web and migrate. With --timeout or --wait, corral waits for the "
     "socket to appear.\n"
     "\n"
-    "A command that contacts every server authenticates to the other servers "
-    "with the local server's operator credentials. If the servers require TLS, "
-    "corral presents the local server's certificate. If that certificate is "
-    "not suitable for clients, add --operator and specify another certificate "
-    "(see 'corral help tls').\n";
+    "Through the socket, corral ignores the credentials and TLS settings in "
+    "the environment and the configuration file. A command that contacts every "
+    "server authenticates to the other servers with the local server's "
+    "operator credentials. If the server has tlsDir or no plaintext port, "
+    "corral uses TLS with the local server's certificate. Otherwise, corral "
+    "sends the credentials unencrypted. To use another certificate or to "
+    "require TLS, specify --operator and TLS options (see 'corral help "
+    "tls').\n";
 
 static const char configuration_text[] =
     "To avoid repeating connection options, put them in the file "

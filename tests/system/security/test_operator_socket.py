@@ -115,7 +115,7 @@ def test_only_administrative_commands_use_the_socket() -> None:
         watcher.end()
 
         # Servers or credentials keep the behavior of earlier releases.
-        says(6, 'sudo corral --operator', '-s', server.hosts, 'sessions')
+        says(6, 'corral --operator', '-s', server.hosts, 'sessions')
         says(6, 'only admin', 'sessions', CORRAL_SERVERS=server.hosts)
         says(6, 'only admin', '--auth', 'digest:bob:x', 'sessions')
         says(6, 'only admin', 'sessions', CORRAL_AUTH='digest:bob:x')
@@ -131,10 +131,25 @@ def test_the_shell_keeps_its_session_and_its_role() -> None:
         says(6, r'/mine.*EPHEMERALS.*ip:127.0.0.1.*here.*permission denied',
              stdin=b'create -e /mine here\nsessions\nwhoami\nget /mine\n'
              b'setacl /mine digest:bob:secret:cdrwa\nget /mine\n')
+        says(6, 'only admin', stdin=b'whoami -s 127.0.0.1\nsessions\n')
+        says(6, 'only admin', stdin=b'addauth digest bob:x\nsessions\n',
+             CORRAL_SOCKET=DEFAULT)
         says(2, 'single line', stdin=b'whoami --operator\n')
         says(0, 'super:', '--operator', stdin=b'sessions\nwhoami\n')
         says(2, 'cannot switch', '--operator',
              stdin=b'sessions -s 127.0.0.1:2182\n')
+
+
+def test_credentials_for_other_servers_are_not_sent() -> None:
+    with default_server() as server:
+        config = Path(server.directory, 'config')
+        config.write_text('servers = 127.0.0.9\nauth-file = auth\n'
+                          'tls-dir = missing\n')
+        Path(server.directory, 'auth').write_text('digest:file:secret\n')
+        for env in ({}, {'CORRAL_AUTH': 'digest:variable:secret'}):
+            ids = CLI('--operator', '--auth', 'digest:option:secret', 'whoami',
+                      env=dict(env, CORRAL_CONFIG=str(config)))
+            equal(re.findall('digest:(.*)', ids), ['super', 'option'])
 
 
 def test_the_role_does_not_follow_the_session_to_tcp() -> None:
@@ -190,7 +205,11 @@ def test_the_system_service_is_found_on_any_port() -> None:
     os.mkdir(SYSTEM_DIR, 0o755)
     with CorralServer() as service:
         equal(socket_of(service), '%s/%d.sock' % (SYSTEM_DIR, service.port))
-        says(0, service.hosts, 'status')
+        says(0, "using this machine's server at " + service.hosts, 'status')
+        says(121, '127.0.0.1:2181', 'status', '--wait', '200ms')
+        change = Follower(CLI, 'quota', 'set', '/', '-n', '5')
+        assert b'add --operator' in change.process.stderr.readline()
+        assert change.end()[0] != 0
         with default_server('operatorSocket=none\n'):
             says(0, '127.0.0.1:2181', 'status')
             says(6, 'only admin', 'sessions')
@@ -375,6 +394,19 @@ def test_an_ensemble_with_only_a_secure_client_port() -> None:
 def test_an_ensemble_with_required_sasl() -> None:
     with Machines(required_sasl) as ensemble:
         administer(ensemble)
+
+
+def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
+    def switching(ensemble: Any, member: Member) -> str:
+        return '' if member.id == 3 else tls_dir(ensemble, member) + \
+            'client.portUnification=true\nsslQuorum=false\n' \
+            'portUnification=true\n'
+
+    with Machines(switching) as ensemble:
+        for member in ensemble.servers:
+            member.start()
+        says(0, '3 of 3 voters', 'status', '--wait', '30s')
+        says(1, '127.0.0.3:2181: no answer: TLS', 'sessions')
 
 
 def test_a_server_removes_itself() -> None:

@@ -508,7 +508,7 @@ const struct cli_command cli_copy_commands[] = {
          "backup export corral.backup /app | corral import --skip-existing"},
     {"backup", "[--rate MB] FILE",
      "Save a consistent snapshot of all znodes to a file.", cli_backup_options,
-     1, 1, cli_backup, CLI_CLIENT | CLI_ADMIN,
+     1, 1, cli_backup, CLI_CLIENT | CLI_ADMIN | CLI_INSPECTS,
      .example = "backup corral.backup"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
      "Replace all znodes with the contents of a backup.", cli_restore_options,

@@ -334,7 +334,7 @@ const struct cli_command cli_fence_commands[] = {
      .example = "fence try /shop ip:10.0.1.0/24:cdrwa", .notes = ACL_NOTES},
     {"fence list", "[PATH]",
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
-     CLI_ADMIN, .example = "fence list",
+     CLI_ADMIN | CLI_INSPECTS, .example = "fence list",
      .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
               "listed.\n"},
     {"fence remove", "[--trial] PATH",

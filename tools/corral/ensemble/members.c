@@ -752,7 +752,8 @@ static const struct cli_option address_options[] = {
 
 const struct cli_command cli_member_commands[] = {
     {"server list", "", "List the servers of the ensemble and their addresses.",
-     NULL, 0, 0, cli_members_list, CLI_ADMIN, .example = "server list"},
+     NULL, 0, 0, cli_members_list, CLI_ADMIN | CLI_INSPECTS,
+     .example = "server list"},
     {"server add", ADD_USAGE, "Add servers to a running ensemble.",
      address_options, 1, -1, run_add, CLI_ADMIN,
      .example = "server add '4=delta:2888:3888;2181'"},
@@ -782,7 +783,7 @@ const struct cli_command cli_member_commands[] = {
      run_leader_move, CLI_ADMIN, .example = "leader move 2"},
     {"upgrade status", "",
      "Show whether a rollback to release 0.1.0 is possible.", NULL, 0, 0,
-     run_upgrade_status, CLI_ADMIN, .example = "upgrade status"},
+     run_upgrade_status, CLI_ADMIN | CLI_INSPECTS, .example = "upgrade status"},
     {"upgrade finish", "[--wait DURATION]",
      "Finalize an upgrade from release 0.1.0.", wait_options, 0, 0,
      run_upgrade_finish, CLI_ADMIN, .example = "upgrade finish"},

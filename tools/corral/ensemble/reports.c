@@ -14,8 +14,8 @@ static struct server_login *make_credentials(const struct cli *cli)
     struct server_login *logins =
         MEM_ARRAY(struct server_login, cli->auths_count + 1);
 
-    for (size_t i = 0; i < cli->auths_count; i++) {
-        logins[i] =
+    for (size_t i = cli->auths_first; i < cli->auths_count; i++) {
+        logins[i - cli->auths_first] =
             (struct server_login){cli->auths[i].scheme, cli->auths[i].cert};
     }
     return logins;
@@ -25,7 +25,8 @@ static struct server_access
 make_server_access(struct cli *cli, const struct server_login *logins)
 {
     struct server_access access = {.logins = logins,
-                                   .logins_count = cli->auths_count,
+                                   .logins_count =
+                                       cli->auths_count - cli->auths_first,
                                    .operator_link = cli->operator_link,
                                    .timeout_ms = cli->timeout_ms};
 

@@ -396,14 +396,15 @@ const struct cli_command cli_admin_commands[] = {
               "exceed a hard limit\nis rejected. BYTES accepts suffixes, as in "
               "100k or 50M. The value -1 removes\na limit.\n"},
     {"quota list", "[PATH]", "List quotas and their current usage.", NULL, 0, 1,
-     cli_quota_list, CLI_ADMIN, .example = "quota list /app"},
+     cli_quota_list, CLI_ADMIN | CLI_INSPECTS, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
      "Remove some or all limits of a subtree's quota.",
      cli_quota_delete_options, 1, 1, cli_quota_delete, CLI_ADMIN,
      .example = "quota delete /app"},
     {"status", "[--wait DURATION]",
      "Show the role, lag, free disk space and health of each server.",
-     status_options, 0, 0, status_show, CLI_ADMIN,
+     status_options, 0, 0, status_show,
+     CLI_ADMIN | CLI_INSPECTS | CLI_WORDS_ONLY,
      .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or\ndoes not reply, and 7 if the ensemble is "
@@ -425,7 +426,8 @@ const struct cli_command cli_admin_commands[] = {
               "such as server.5=host:2888:3888:participant;2181.\n"},
     {"word", "WORD",
      "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
-     run_four_letter_command, CLI_ADMIN, .example = "word mntr"},
+     run_four_letter_command, CLI_ADMIN | CLI_WORDS_ONLY,
+     .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,

@@ -499,7 +499,8 @@ const struct cli_command cli_session_commands[] = {
      "       [--sort ephemerals|watches|age|idle] [--by address|who|server] "
      "[ID]...",
      "List the client sessions on all servers.", sessions_options, 0, -1,
-     run_sessions, CLI_ADMIN, .example = "sessions --address 10.0.0.7"},
+     run_sessions, CLI_ADMIN | CLI_INSPECTS,
+     .example = "sessions --address 10.0.0.7"},
     {"session end", "ID...",
      "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
      run_session_end, CLI_ADMIN, .example = "session end 0x100000000000001"},

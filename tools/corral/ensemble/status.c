@@ -463,7 +463,8 @@ static int query_until_healthy(struct cli *cli, int64_t until_ms,
             return cli_signal_exit_status(cli, cli->signal);
         }
         /* A server that was not running may have created its socket by now. */
-        status = cli_operator_begin(cli, CLI_ADMIN, 0);
+        status = cli_operator_begin(cli, CLI_ADMIN | CLI_WORDS_ONLY,
+                                    RETRY_INTERVAL_MS);
         if (status != CLI_OK) {
             return status;
         }

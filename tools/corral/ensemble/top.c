@@ -92,5 +92,5 @@ static int run_top(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_top_commands[] = {
     {"top", "[--once]",
      "Show load, latency and top clients for the last minute.", top_options, 0,
-     0, run_top, CLI_ADMIN, .example = "top"},
+     0, run_top, CLI_ADMIN | CLI_INSPECTS, .example = "top"},
     {0}};

@@ -417,6 +417,6 @@ const struct cli_command cli_usage_commands[] = {
     {"usage",
      "[-n COUNT] [--sort nodes|data|reads|writes|connections|watches] [PATH]",
      "Show space usage and request rates by subtree and identity.",
-     usage_options, 0, 1, run_usage, CLI_ADMIN,
+     usage_options, 0, 1, run_usage, CLI_ADMIN | CLI_INSPECTS,
      .example = "usage --sort writes /teams"},
     {0}};

@@ -9,11 +9,12 @@
 #include "client-lib/admin/pagers.h"
 #include "client-lib/admin/server_client.h"
 #include "client-lib/history/moment_text.h"
+#include "proto/operator_socket.h"
 #include "tools/corral/cli.h"
 
 /* Hint appended to error messages that explains how to authenticate as the
  * superuser. */
-#define CLI_AS_OPERATOR "on a server host, use 'sudo corral --operator'"
+#define CLI_AS_OPERATOR "on a server host, " OPERATOR_ADVICE
 
 /* Parses the option id as a point in time, which defaults to the present.
  * Returns CLI_OK, or CLI_USAGE after reporting an error. */

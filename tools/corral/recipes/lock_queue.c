@@ -12,6 +12,7 @@
 #include "client-lib/admin/lock_queue.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/report.h"
+#include "proto/operator_socket.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -78,7 +79,7 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     *why = "cannot retrieve client addresses from any server";
     if (code == CORRAL_NO_AUTH) {
         *why = "only administrators can see client addresses; on a server "
-               "host, use 'sudo corral --operator'";
+               "host, " OPERATOR_ADVICE;
     } else if (code == CORRAL_UNIMPLEMENTED) {
         *why = "these servers do not report client addresses";
     }
