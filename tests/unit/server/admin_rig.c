@@ -61,13 +61,6 @@ bool inspect_cluster_id(const struct replica *replica,
     return false;
 }
 
-uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms)
-{
-    (void)replica;
-    *left_ms = 0;
-    return 0;
-}
-
 void inspect_differing_voters(const struct replica *replica, struct buf *out)
 {
     (void)replica;
