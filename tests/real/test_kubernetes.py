@@ -389,11 +389,11 @@ def test_chart_of_0_4_0_can_be_upgraded_and_rolled_back() -> None:
             wait_for_upgraded_membership(corral, 3)
             session.check(corral, 'the upgrade')
             assert corral.read('/old') == 'value'
-            assert session.longest_pause_s < 5
 
             corral.helm('rollback', 'corral')
             corral.settle(3)
             session.check(corral, 'the rollback')
+            assert session.longest_pause_s < 5
             # The old pods recognize each other only by their short names.
             corral.exec(0, 'corral', 'server', 'add', *(
                 '%d=corral-%d.corral-headless:2888:3888;2181' % (n + 1, n)

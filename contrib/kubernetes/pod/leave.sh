@@ -37,13 +37,15 @@ remaining_voters() { # POD_STATES
 }
 
 # Succeeds if the ensemble has a quorum only as long as this pod runs. Fails if
-# waiting is pointless: all ready pods are terminating, the API rejects the request
-# as it does after uninstalling, or the ensemble never tolerates a failure.
+# waiting is pointless: all ready pods are terminating, the StatefulSet is gone, or
+# the ensemble never tolerates a failure.
 is_needed_for_quorum() {
     states=$(pod_states)
     case $? in
         0) echo "$states" | grep -v "^$pod " | grep -q ' ready$' || return ;;
-        22) return 1 ;; # curl's status for an HTTP error
+        # The API rejects the request after uninstalling, but also during a rollback
+        # to a chart whose Role lacks the permission.
+        22) [ "$(desired_replicas || echo 0)" -gt 0 ] || return ;;
     esac
     voters=$(members | grep -cv :observer)
     [ "$voters" -ge 3 ] &&
