@@ -146,9 +146,10 @@ def test_credentials_for_other_servers_are_not_sent() -> None:
         config.write_text('servers = 127.0.0.9\nauth-file = auth\n'
                           'tls-dir = missing\n')
         Path(server.directory, 'auth').write_text('digest:file:secret\n')
-        for env in ({}, {'CORRAL_AUTH': 'digest:variable:secret'}):
+        env = {'CORRAL_CONFIG': str(config)}
+        for more in (env, dict(env, CORRAL_AUTH='digest:variable:secret')):
             ids = CLI('--operator', '--auth', 'digest:option:secret', 'whoami',
-                      env=dict(env, CORRAL_CONFIG=str(config)))
+                      env=more)
             equal(re.findall('digest:(.*)', ids), ['super', 'option'])
 
 
