@@ -547,7 +547,8 @@ struct store *disk_stop_keep_store(struct disk *disk)
     CHECK(pthread_join(disk->checkpointer, NULL) == 0);
     (void)event_del(&disk->event);
     (void)close(disk->wake_fd); /* an eventfd has no data to lose */
-    if (disk->loop.damaged && store_mark_corrupt(disk->store) != 0) {
+    if ((disk->loop.replaced && store_mark_replaced(disk->store) != 0) ||
+        (disk->loop.damaged && store_mark_corrupt(disk->store) != 0)) {
         log_failure(disk);
     }
     CHECK(disk->shared.submitted.count + disk->own.incoming.count == 0);
@@ -579,6 +580,11 @@ void disk_stop(struct disk *disk)
 void disk_mark_corrupt(struct disk *disk)
 {
     disk->loop.damaged = true;
+}
+
+void disk_mark_replaced(struct disk *disk)
+{
+    disk->loop.replaced = true;
 }
 
 void disk_enqueue(struct disk *disk, const struct store_op *ops, size_t count)

@@ -29,6 +29,8 @@ void disk_stop(struct disk *disk);
  * detect. The store is marked as corrupt when it stops, so that a server in an
  * ensemble quarantines its data at the next start. */
 void disk_mark_corrupt(struct disk *disk);
+/* Like disk_mark_corrupt(), but also marks the data of a sole voter. */
+void disk_mark_replaced(struct disk *disk);
 /* Queues copies of the operations. Takes ownership of their payload references,
  * which are later released on the event loop thread. */
 void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);

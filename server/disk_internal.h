@@ -44,6 +44,7 @@ struct loop_part {
     struct recent_syncs syncs;
     size_t queued;
     bool damaged;
+    bool replaced;
     bool space_reported;
     struct store_space space; /* the free space that was last reported */
     struct completed_ops collected;

@@ -652,7 +652,7 @@ void loop_stop_as_replaced(struct loop *loop)
 {
     /* A failure stops the replica at once, without a graceful shutdown. */
     loop->replaced |= loop->failure == 0;
-    disk_mark_corrupt(loop->disk);
+    disk_mark_replaced(loop->disk);
     loop_fail(loop, ERR_INVALID);
 }
 

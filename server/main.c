@@ -255,6 +255,7 @@ static int run_server(struct service *service)
             err = loop_run(loop, announce_ready, service);
             again = loop_should_restart(loop);
             loop_destroy(loop);
+            signals_resume();
             audit_write_server_event("serverStop", "invoked");
         }
         archive_stop();

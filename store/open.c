@@ -330,8 +330,10 @@ static int open_or_quarantine(struct store *store)
     if (err == 0) {
         err = verify_and_open_data(store);
     }
-    if (err == ERR_CORRUPT && store->options.quarantine &&
-        !store->fs.read_only) {
+    if (err == ERR_CORRUPT && !store->fs.read_only &&
+        (store->options.quarantine ||
+         (store->options.finish_quarantine &&
+          (store->state.flags & STATE_QUARANTINING) != 0))) {
         close_log_and_checkpoint(store);
         err = store_quarantine(store);
         err = err != 0 ? err : verify_and_open_data(store);

@@ -354,18 +354,14 @@ int store_quarantine(struct store *store)
     return err;
 }
 
-/* Marks the data as corrupt by setting the quarantine flag, after copying the
- * state files to the quarantine directory. The next start moves the log and the
- * checkpoint to that directory. */
-int store_mark_corrupt(struct store *store)
+/* Sets the quarantine flag, after copying the state files to the quarantine
+ * directory. The next start moves the log and the checkpoint there. */
+static int mark_for_quarantine(struct store *store)
 {
     const struct store_fs *fs = &store->fs;
     char path[STORE_PATH_SIZE];
     uint64_t number;
 
-    if (!store->options.quarantine) {
-        return 0;
-    }
     /* Set the flag even if the copy fails, because the corrupt data must not be
      * used again. The next start then copies the state files. */
     number = next_quarantine_number(fs, DAMAGED);
@@ -376,6 +372,16 @@ int store_mark_corrupt(struct store *store)
         (void)copy_state_files(store, path);
     }
     return set_quarantine_flag(store);
+}
+
+int store_mark_corrupt(struct store *store)
+{
+    return store->options.quarantine ? mark_for_quarantine(store) : 0;
+}
+
+int store_mark_replaced(struct store *store)
+{
+    return mark_for_quarantine(store);
 }
 
 /* Creates a hard link to the file in dir, under the same name. */

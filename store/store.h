@@ -35,6 +35,9 @@ struct store_options {
      * starts empty in the recovering state. Use this only in an ensemble, where
      * other servers have copies of the data. */
     bool quarantine;
+    /* If true, a quarantine that an earlier run has begun is completed even if
+     * the option quarantine is false. */
+    bool finish_quarantine;
     /* If true, a log that ends earlier than the checkpoint or the state files
      * require is not an error. See store_log_is_outdated(). */
     bool accept_outdated_log;
@@ -121,6 +124,9 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
  * option quarantine is enabled, the next start quarantines all data. Returns 0
  * or ERR_IO. */
 int store_mark_corrupt(struct store *store);
+/* Marks the data for quarantine regardless of the options, because a new
+ * ensemble has replaced it. Returns 0 or ERR_IO. */
+int store_mark_replaced(struct store *store);
 /* Performs idle-time maintenance: appends an empty batch after the log's last
  * records, syncs the end record, recreates the reserve files, and calls
  * store_do_maintenance(). Call it every 100 ms while there are no operations.

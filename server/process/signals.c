@@ -133,6 +133,10 @@ void signals_close(struct signals *signals)
     for (size_t i = 0; i < NONFATAL_COUNT + STOP_COUNT; i++) {
         (void)event_del(&signals->events[i]);
     }
-    mask_signals(SIG_UNBLOCK, stop_signals, STOP_COUNT);
     mem_free(signals);
+}
+
+void signals_resume(void)
+{
+    mask_signals(SIG_UNBLOCK, stop_signals, STOP_COUNT);
 }

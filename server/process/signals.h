@@ -16,9 +16,12 @@ void signals_prepare(void);
  * signals_close(). */
 struct signals *signals_open(struct event_base *base, struct loop *loop);
 /* Handles the signals that have arrived since the event loop last ran, and
- * defers later stop signals until signals_close(). A process that restarts its
+ * defers later stop signals until signals_resume(). A process that restarts its
  * loop would otherwise lose a request to stop. */
 void signals_handle_last(struct event_base *base);
 void signals_close(struct signals *signals);
+/* Delivers the deferred stop signals. Call this function only after the loop
+ * has been destroyed, which marks replaced data for quarantine. */
+void signals_resume(void);
 
 #endif

@@ -150,6 +150,11 @@ int store_mark_corrupt(struct store *store)
     return 0;
 }
 
+int store_mark_replaced(struct store *store)
+{
+    return store_mark_corrupt(store);
+}
+
 void store_close(struct store *store)
 {
     CHECK(pthread_cond_destroy(&store->go) == 0);

@@ -173,5 +173,30 @@ def test_a_replaced_sole_voter_rejoins_although_it_may_bootstrap() -> None:
         equal(primary.log_text().count('event=replaced '), 1)
 
 
+def test_a_replaced_sole_voter_completes_an_interrupted_quarantine() -> None:
+    with Ensemble(servers=1, observers=1, config=ONE_VOTER).running() as e:
+        primary, standby = e.servers
+        stop_when_current(standby)
+        write(primary, '/replaced')
+        primary.stop()
+        new_ensemble(standby, '--yes')
+        standby.start().wait_serving()
+        write(standby, '/standby')
+        # A file in place of the quarantine directory interrupts the rejoining.
+        obstacle = os.path.join(primary.data_dir, 'damaged.1')
+        open(obstacle, 'w').close()
+        equal(primary.start().wait_exit(60), 1)
+        os.unlink(obstacle)
+
+        # No other server can tell the primary again that it was replaced.
+        standby.stop()
+        primary.start().wait_log('servers without data: 1')
+        assert not primary.mode()
+        standby.start()
+        rejoin(primary)
+        equal(names(primary), ['standby'])
+        equal(primary.log_text().count('event=replaced '), 1)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
