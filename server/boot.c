@@ -3,7 +3,6 @@
 #include "server/boot.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "proto/members_text.h"
+#include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
@@ -260,29 +260,20 @@ static bool has_other_voters(const struct config *config)
     return false;
 }
 
+/* Returns true if the server lines that the saved membership overrides include
+ * another voter. These lines apply again if the server loses its data. */
+static bool zoo_cfg_lists_other_voters(const struct config *config)
+{
+    return config->overridden_voters > 1 ||
+           (config->overridden_voters == 1 &&
+            config->overridden_voter_number != server_number(config->my_id));
+}
+
 /* Logs why the server cannot start and returns ERR_INVALID. */
 static int log_start_failure(const char *reason)
 {
     log_single_field(LOG_ERROR, "start_failed", "reason", reason);
     return ERR_INVALID;
-}
-
-/* Quarantines the data of a replaced ensemble, unless store_open() has done so.
- * The previous loop cannot mark the data if it started as the only voter. */
-static int quarantine_replaced_data(const struct store_options *options,
-                                    struct store **store, char *error,
-                                    size_t error_size)
-{
-    int err;
-
-    if (store_durable_state(*store)->recovering) {
-        return 0;
-    }
-    err = store_mark_corrupt(*store);
-    (void)snprintf(error, error_size, "%s", store_failure(*store));
-    store_close(*store);
-    *store = NULL;
-    return err != 0 ? err : store_open(options, store, error, error_size);
 }
 
 static int open_store(const struct config *config, bool replaced,
@@ -299,6 +290,7 @@ static int open_store(const struct config *config, bool replaced,
                           : (int64_t)config->archive_seconds * 1000,
         .history = config->history_bytes != 0,
         .quarantine = replaced || has_other_voters(config),
+        .finish_quarantine = config->ensemble,
         .server_id = config->ensemble ? config->my_id : 0};
     struct buf zookeeper_message = {0};
     char error[512] = "";
@@ -316,8 +308,11 @@ static int open_store(const struct config *config, bool replaced,
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
-    if (err == 0 && replaced) {
-        err = quarantine_replaced_data(&options, store, error, sizeof(error));
+    if (err == 0 && replaced && !store_durable_state(*store)->recovering) {
+        store_close(*store);
+        return log_start_failure(
+            "cannot mark the replaced data for quarantine; repair the disk, "
+            "and run 'corrald --set-aside' before starting the server");
     }
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
@@ -427,6 +422,7 @@ int boot_open(struct config *config, struct restart_state *previous,
     settings.data_is_new =
         members_data_id_is_new(store_durable_state(*store)->data_id);
     settings.must_stay_alone = !config->joins && !has_other_voters(config) &&
+                               !zoo_cfg_lists_other_voters(config) &&
                                !members_file_is_replaceable(config);
     settings.checkpoint_log_bytes = store_segment_size(*store);
     config_format_members(config, &members_text);

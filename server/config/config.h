@@ -68,6 +68,10 @@ struct config {
     struct server_line
         *servers; /* sorted by id; the position is the member index */
     size_t servers_count;
+    /* The number of voters in the lines of zoo.cfg that the saved membership
+     * overrides, and the N of the last such server.N line. */
+    size_t overridden_voters;
+    uint64_t overridden_voter_number;
     /* A copy of this server's line, saved at each membership change because the
      * change may remove this server. */
     struct server_line own;

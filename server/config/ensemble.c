@@ -95,6 +95,23 @@ static const char *find_entry_value(const struct config_parser *parser,
     return value;
 }
 
+/* Counts the entry if it is the server line of a voter. */
+static void count_overridden_voter(struct config *config,
+                                   const struct config_entry *entry)
+{
+    struct server_line line = {0};
+    uint64_t number;
+
+    if (!entry->overridden && strncmp(entry->key, "server.", 7) == 0 &&
+        parse_uint(slice_from_text(entry->key + 7), 10, INT64_MAX, &number) &&
+        server_line_parse(slice_from_text(entry->value), &line) == NULL &&
+        !line.observer) {
+        config->overridden_voters++;
+        config->overridden_voter_number = number;
+    }
+    server_line_deinit(&line);
+}
+
 /* Uses the membership saved in the data directory if it is newer than the one
  * in zoo.cfg. Returns true if it was used. */
 static bool use_saved_members(struct config_parser *parser, const char *dynamic)
@@ -119,6 +136,7 @@ static bool use_saved_members(struct config_parser *parser, const char *dynamic)
     for (size_t i = 0; i < from; i++) {
         struct config_entry *entry = &parser->entries[i];
 
+        count_overridden_voter(parser->config, entry);
         entry->overridden |= is_member_key(entry->key) ||
                              strcmp(entry->key, "dynamicConfigFile") == 0 ||
                              strcmp(entry->key, "peerType") == 0;

@@ -3,11 +3,15 @@
 the other servers rejoin while they keep running, and one command promotes
 them."""
 
+import contextlib
+import glob
 import json
 import os
+import re
 import signal
 import subprocess
-from typing import Any
+from collections import Counter
+from typing import Any, List
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
@@ -40,8 +44,21 @@ def status_text(e: Ensemble) -> str:
                        status=UNAVAILABLE).stdout)
 
 
-def count_descriptors(server: Member) -> int:
-    return len(os.listdir('/proc/%d/fd' % server.pid))
+def descriptors(server: Member) -> List[str]:
+    """Lists the open descriptors, except for established TCP connections and
+    the files of the current data."""
+    with open('/proc/%d/net/tcp' % server.pid) as table:
+        connected = {'socket:[%s]' % row[9] for row in map(str.split, table)
+                     if row[3] == '01'}
+    found = []
+    for path in glob.glob('/proc/%d/fd/*' % server.pid):
+        with contextlib.suppress(FileNotFoundError):
+            target = os.readlink(path)
+            if target not in connected and (
+                    not target.startswith(server.data_dir) or
+                    'damaged.' in target):
+                found.append(re.sub(r':\[\d+\]', '', target))
+    return sorted(found)
 
 
 def test_running_servers_rejoin_and_one_command_promotes_them() -> None:
@@ -73,7 +90,7 @@ def test_running_servers_rejoin_and_one_command_promotes_them() -> None:
         stale.start()
         wait_for(lambda: stale.hosts not in newest_data(e)['unknown'],
                  'an answer from server 1')
-        descriptors = count_descriptors(stale)
+        before = descriptors(stale)
         newest.stop()
         assert 'corral server promote 1 3 4 5\n' in recover(newest)
         newest.start().wait_serving()
@@ -95,7 +112,8 @@ def test_running_servers_rejoin_and_one_command_promotes_them() -> None:
             server.wait_serving()
             server.corral('exists', '/late')
         equal(stale.log_text().count('event=replaced '), 1)
-        assert count_descriptors(stale) < descriptors + 15
+        wait_for(lambda: not Counter(descriptors(stale)) - Counter(before),
+                 'no more descriptors than before the server rejoined')
         equal(stale.signal(signal.SIGTERM), 0)
 
 
@@ -120,6 +138,26 @@ def test_status_recommends_a_recovery_if_a_majority_has_lost_its_data(
         e.leader().corral('exists', '/kept')
 
 
+def test_promotion_works_after_a_restart_under_a_fixed_zoo_cfg() -> None:
+    with NamedPorts() as e:
+        one, two, three = e.servers
+        # The name of the temporary file would be too long for a rewrite.
+        one.config_path = os.path.join(one.directory, 'z' * 250)
+        e.start().wait_serving()
+        for server in e.servers:
+            server.kill()
+        recover(one)
+        one.start().wait_serving()
+        one.wait_log('event=members_not_written')
+        one.stop()
+        for server in e.servers:
+            server.start()
+        one.wait_serving()
+        one.corral('server', 'promote', '2', '3')
+        one.kill()
+        e.leader()
+
+
 def test_a_waiting_promotion_notices_that_its_server_was_removed() -> None:
     with NamedPorts(servers=3, observers=1).running() as e:
         leader = e.leader()
@@ -129,7 +167,8 @@ def test_a_waiting_promotion_notices_that_its_server_was_removed() -> None:
                 [CORRAL, '-s', leader.hosts, '--auth-file',
                  leader.operator_file, 'server', 'promote', '--wait', '60s',
                  '4'], stderr=subprocess.PIPE, text=True) as promote:
-            assert promote.stderr and 'retrying' in promote.stderr.readline()
+            assert promote.stderr
+            assert 'has not synchronized' in promote.stderr.readline()
             leader.corral('server', 'remove', '4')
             assert 'no server with this ID' in promote.stderr.read()
 
