@@ -45,21 +45,25 @@ static void clear_sessions(struct map *sessions)
     }
 }
 
-static struct closed_sessions summarize_sessions(const struct map *sessions)
+/* Returns the number of client sessions, and raises the timeout of the
+ * placeholder, which may be NULL, to the longest timeout of any session. */
+static size_t summarize_sessions(const struct map *sessions,
+                                 struct txn *placeholder)
 {
-    struct closed_sessions closed = {0};
+    size_t count = 0;
 
     for (struct map_link *link = map_first(sessions); link != NULL;
          link = map_next(sessions, link)) {
         const struct open_session *session =
             MAP_ENTRY(link, struct open_session, by_id);
 
-        closed.count += session->is_placeholder ? 0 : 1;
-        if (session->timeout_ms > closed.timeout_ms_max) {
-            closed.timeout_ms_max = session->timeout_ms;
+        count += session->is_placeholder ? 0 : 1;
+        if (placeholder != NULL &&
+            session->timeout_ms > placeholder->create_session.timeout_ms) {
+            placeholder->create_session.timeout_ms = session->timeout_ms;
         }
     }
-    return closed;
+    return count;
 }
 
 static int scan_checkpoint_records(struct slice list, struct map *sessions)
@@ -168,9 +172,25 @@ static int append_close_session_txns(const struct store_runner *store,
     return err;
 }
 
+static int append_placeholder(const struct store_runner *store,
+                              struct txn *placeholder, zxid_t zxid)
+{
+    struct store_op op = {.type = STORE_APPEND, .zxid = zxid};
+    struct store_result result = {0};
+    struct buf bytes = {0};
+
+    placeholder->session_id = recovery_session_id(zxid);
+    txn_encode(placeholder, &bytes);
+    op.payload = blob_copy(buf_bytes(&bytes));
+    buf_deinit(&bytes);
+    store->run(store->context, &op, 1, &result);
+    blob_unref(op.payload);
+    return result.err;
+}
+
 int stored_sessions_close(const struct store_runner *store,
                           const struct durable_state *durable, int64_t time_ms,
-                          zxid_t *last, struct closed_sessions *closed)
+                          zxid_t *last, struct txn *placeholder, size_t *closed)
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
     struct map sessions;
@@ -186,7 +206,10 @@ int stored_sessions_close(const struct store_runner *store,
             (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
             &sessions);
     }
-    *closed = summarize_sessions(&sessions);
+    *closed = summarize_sessions(&sessions, placeholder);
+    if (err == 0 && placeholder != NULL) {
+        err = append_placeholder(store, placeholder, ++*last);
+    }
     if (err == 0 && map_count(&sessions) > 0) {
         err = append_close_session_txns(store, &sessions, time_ms, last);
     }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "proto/store_op.h"
+#include "proto/txn.h"
 
 /* Executes store operations synchronously, as store_run() does. */
 struct store_runner {
@@ -14,16 +15,18 @@ struct store_runner {
     void *context;
 };
 
-struct closed_sessions {
-    size_t count; /* excludes the placeholder session of an earlier recovery */
-    int32_t timeout_ms_max;
-};
-
 /* Appends a closeSession transaction to the log for every open session, so that
  * the next start also deletes their ephemeral znodes. The transactions get the
- * zxids after *last, which is updated. Returns 0 or an ERR_* value. */
+ * zxids after *last, which is updated. *closed is the number of sessions,
+ * excluding the placeholder of an earlier recovery. Returns 0 or an ERR_*
+ * value.
+ *
+ * If placeholder is not NULL, this createSession transaction gets an ID and at
+ * least the longest timeout of the open sessions. It is appended first, so that
+ * a crash cannot lose that timeout. */
 int stored_sessions_close(const struct store_runner *store,
                           const struct durable_state *durable, int64_t time_ms,
-                          zxid_t *last, struct closed_sessions *closed);
+                          zxid_t *last, struct txn *placeholder,
+                          size_t *closed);
 
 #endif

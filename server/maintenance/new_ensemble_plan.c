@@ -154,7 +154,7 @@ static int append_txn(const struct store_runner *store, zxid_t zxid,
     return err;
 }
 
-/* Closes all sessions, creates the placeholder session, and advances *last. */
+/* Creates the placeholder, closes all other sessions, and advances *last. */
 static int replace_sessions(const struct new_ensemble_plan *plan,
                             const struct store_runner *store, int64_t time_ms,
                             zxid_t *last, struct new_ensemble_result *result)
@@ -163,25 +163,17 @@ static int replace_sessions(const struct new_ensemble_plan *plan,
                       .request_op = ZK_OP_CREATE_SESSION,
                       .origin_id = plan->self_id,
                       .time_ms = time_ms};
-    struct closed_sessions closed;
-    struct buf bytes = {0};
-    int err =
-        stored_sessions_close(store, &plan->durable, time_ms, last, &closed);
+    int err;
 
-    result->sessions_closed = closed.count;
-    if (err != 0 || plan->lock_wait_ms == 0) {
-        return err;
-    }
-    /* Another server may have granted a longer timeout than this one would. */
-    result->lock_wait_ms = closed.timeout_ms_max > plan->lock_wait_ms
-                               ? closed.timeout_ms_max
-                               : plan->lock_wait_ms;
-    result->placeholder_id = recovery_session_id(++*last);
-    txn.session_id = result->placeholder_id;
-    txn.create_session.timeout_ms = result->lock_wait_ms;
+    txn.create_session.timeout_ms = plan->lock_wait_ms;
     memcpy(txn.create_session.password, plan->placeholder_password,
            sizeof(txn.create_session.password));
-    return append_txn(store, *last, &bytes, &txn);
+    err = stored_sessions_close(store, &plan->durable, time_ms, last,
+                                plan->lock_wait_ms != 0 ? &txn : NULL,
+                                &result->sessions_closed);
+    result->lock_wait_ms = txn.create_session.timeout_ms;
+    result->placeholder_id = txn.session_id;
+    return err;
 }
 
 /* Appends a membership record in which this server is the only voter. The
