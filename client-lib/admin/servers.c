@@ -620,6 +620,24 @@ uint64_t servers_query_number(const struct server_access *access,
     return number;
 }
 
+void servers_query_lock_wait(const struct server_access *access,
+                             struct buf *text)
+{
+    struct servers none = {0}, found;
+    struct secure *secure;
+    const char *why;
+
+    if (secure_create(&access->client, &secure) != CORRAL_OK) {
+        return;
+    }
+    if (query_hosts(access->client.hosts, secure, access, &none, &found,
+                    &why) == 0) {
+        recovery_describe_lock_wait(&found, text);
+    }
+    servers_deinit(&found);
+    secure_release(secure);
+}
+
 /* ---- JSON output ---- */
 
 static void write_text_or_null(struct json *json, const char *key,

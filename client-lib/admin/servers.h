@@ -58,6 +58,10 @@ int servers_query_status(const struct server_access *access,
  * are ignored. */
 uint64_t servers_query_number(const struct server_access *access,
                               const char *address);
+/* Appends a description of the wait for locks after a recovery, if any of the
+ * hosts in access reports that wait. Does not discover other servers. */
+void servers_query_lock_wait(const struct server_access *access,
+                             struct buf *text);
 void servers_deinit(struct servers *servers);
 /* Writes the status of the ensemble as a JSON object. Unknown values are
  * written as null. */

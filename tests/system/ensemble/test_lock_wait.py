@@ -6,6 +6,8 @@ import contextlib
 import fcntl
 import json
 import os
+import re
+import signal
 import subprocess
 from typing import Any, Iterator
 
@@ -15,7 +17,7 @@ from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.processes import capture
-from harness.programs import CORRAL, CORRALD
+from harness.programs import CORRAL, CORRALD, CORRAL_DUMP
 from harness.server_process import ServerProcess
 
 TIMED_OUT = 121  # the exit status of corral lock
@@ -144,6 +146,10 @@ def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
         server.command()
         assert 'locks' not in recover(server, '--keep-sessions')
         assert 'first 900 s' in recover(server)
+        # A crash loses the end of the log, so the placeholder must come first.
+        log = capture([CORRAL_DUMP, server.data_dir], status=0).stdout
+        equal(re.findall('(create|close)Session', log),
+              ['create', 'create', 'close'])
         server.start()
         assert lock_wait(server)['remaining_ms'] > 800000
 
@@ -157,6 +163,38 @@ def test_a_restore_does_not_shorten_the_wait() -> None:
         server.start()
         server.corral('restore', '--yes', backup)
         server.wait_log('event=session_expired session=' + session)
+
+
+def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
+    with CorralServer('maxSessionTimeout=600000\n') as server:
+        backup = os.path.join(server.directory, 'backup')
+        server.corral('backup', backup)
+        server.stop()
+        session = recover(server).split()[-1]
+        server.start()
+
+        @contextlib.contextmanager
+        def waiting(*words: str) -> Iterator['subprocess.Popen[str]']:
+            with subprocess.Popen(
+                    [CORRAL, '-s', server.hosts, '--timeout', '600s',
+                     '--auth-file', server.operator_file, *words],
+                    stderr=subprocess.PIPE, text=True) as process:
+                try:
+                    assert process.stderr
+                    assert 'held back' in process.stderr.readline()
+                    assert 'end ' + session in process.stderr.readline()
+                    yield process
+                finally:
+                    process.kill()
+
+        with waiting('lock', '--wait', '0', '/lock', '--', 'true') as lock:
+            equal(lock.wait(30), TIMED_OUT)
+        with waiting('lock', '/lock', '--', 'true') as lock:
+            lock.send_signal(signal.SIGTERM)
+            equal(lock.wait(30), 128 + signal.SIGTERM)
+        with waiting('restore', '--yes', backup) as restore:
+            server.corral('session', 'end', session)
+            equal(restore.wait(60), 0)
 
 
 if __name__ == '__main__':

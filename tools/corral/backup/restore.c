@@ -18,6 +18,7 @@
 #include "proto/txn.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "znode/tree.h"
 
@@ -39,6 +40,7 @@ struct restore {
     /* True while searching for the leader again after ZK_RESTORE_END was sent.
      * Errors are not reported during that search. */
     bool again;
+    bool lock_wait_reported;
     /* The czxid of the new tree's config znode, or 0 if unknown. */
     int64_t zxid;
     int64_t before; /* The czxid of the old tree's config znode. */
@@ -249,6 +251,9 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
         }
         /* Skip an unreachable server, since another one may be the leader. */
         if (restore->client != NULL) {
+            if (!restore->again && !restore->lock_wait_reported) {
+                restore->lock_wait_reported = cli_report_lock_wait(cli);
+            }
             status = send_restore_step(cli, restore, ZK_RESTORE_BEGIN,
                                        (struct slice){0});
             if (status != CLI_OK) {

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "tools/corral/output.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
@@ -94,6 +95,28 @@ uint64_t cli_query_server_number(struct cli *cli, const char *address)
 
     mem_free(logins);
     return number;
+}
+
+bool cli_report_lock_wait(struct cli *cli)
+{
+    /* Unreachable servers are likely, and must not delay the command much. */
+    enum { QUERY_TIMEOUT_MS = 1000 };
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
+    struct buf text = {0};
+    bool waiting;
+
+    access.timeout_ms = QUERY_TIMEOUT_MS;
+    servers_query_lock_wait(&access, &text);
+    waiting = text.len > 0;
+    for (struct slice rest = buf_bytes(&text); rest.len > 0;) {
+        struct slice line = parse_field(&rest, '\n');
+
+        cli_notice(cli, "%.*s", (int)line.len, (const char *)line.ptr);
+    }
+    buf_deinit(&text);
+    mem_free(logins);
+    return waiting;
 }
 
 bool cli_server_open(struct cli *cli, const char *hosts,

@@ -19,6 +19,9 @@ int cli_redact_on_all_servers(struct cli *cli,
                               struct reports *reports);
 /* Calls servers_query_number() with the options from the command line. */
 uint64_t cli_query_server_number(struct cli *cli, const char *address);
+/* Returns true, after telling the user, if the servers are holding back locks
+ * and restores after a recovery. */
+bool cli_report_lock_wait(struct cli *cli);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
 bool cli_server_open(struct cli *cli, const char *hosts,

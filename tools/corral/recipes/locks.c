@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/recipes/identity.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/lock_queue.h"
 #include "tools/corral/recipes/recipes.h"
@@ -17,6 +18,9 @@
 #include "tools/corral/text.h"
 
 #define POLL_INTERVAL_MS 200
+/* If joining the wait queue takes this long, corral queries the reason. */
+#define JOIN_SLOW_MS 1000
+#define HELD_BACK INT_MAX /* a result of wait_for_completion() */
 
 /* The options and the synopsis that lock, semaphore and elect share. */
 #define CLAIM_OPTIONS                                                          \
@@ -55,6 +59,9 @@ struct lock_command {
     struct corral *client;
     struct corral_claim *claim;
     const char *resource; /* the name of what is held, for messages */
+    /* True if the servers hold back the request after a recovery. */
+    bool held_back;
+    int64_t began_ms, query_after_ms; /* see check_slow_join() */
 };
 
 void cli_post_done_event(void *arg, int code)
@@ -94,14 +101,59 @@ static int release_lock(struct lock_command *hold, int ends)
                : cli_fail(cli, code, "release", hold->args->words[0]);
 }
 
+static bool has_joined_queue(const struct lock_command *hold)
+{
+    char node[400];
+
+    corral_claim_node(hold->claim, node, sizeof(node));
+    return node[0] != '\0';
+}
+
+static void ignore_code(void *arg, int code)
+{
+    (void)arg;
+    (void)code;
+}
+
+/* Cancels a pending acquisition. Does not wait for the servers if they have not
+ * created the znode yet, because they may be holding back that request. The
+ * library or the end of the session then deletes the znode. */
+static void cancel_acquisition(struct lock_command *hold)
+{
+    if (has_joined_queue(hold)) {
+        (void)release_lock(hold, 2);
+    } else if (corral_claim_release(hold->claim, ignore_code, NULL) ==
+               CORRAL_OK) {
+        (void)cli_wait_done_or_expired(hold->cli, hold->client);
+    }
+}
+
+/* Asks the servers why the client has not joined the wait queue, at increasing
+ * intervals. Returns true if the caller must call this function again. */
+static bool check_slow_join(struct lock_command *hold)
+{
+    if (hold->held_back || has_joined_queue(hold)) {
+        return false;
+    }
+    if (clock_monotonic_ms() - hold->began_ms >= hold->query_after_ms &&
+        corral_state(hold->client) == CORRAL_STATE_CONNECTED) {
+        hold->held_back = cli_report_lock_wait(hold->cli);
+        hold->query_after_ms *= 2;
+    }
+    return !hold->held_back;
+}
+
 /* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a signal
  * arrives.
  *
- * The last three arguments may be NULL. If client is set, the wait ends when
+ * The last four arguments may be NULL. If client is set, the wait ends when
  * its session must have expired. what names the resource in a progress message
- * for long waits, and tracker reports who holds it. */
+ * for long waits, and tracker reports who holds it. hold is the command that
+ * is acquiring a lock; with --wait 0, the result is HELD_BACK as
+ * soon as the servers are known to hold back locks. */
 static int wait_for_completion(struct cli *cli, const struct corral *client,
-                               const char *what, struct holder_tracker *tracker)
+                               const char *what, struct holder_tracker *tracker,
+                               struct lock_command *hold)
 {
     int64_t end = INT64_MAX;
     bool show_progress = what != NULL && isatty(STDERR_FILENO) == 1;
@@ -110,6 +162,7 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
         struct cli_event *mail;
         int64_t now = clock_monotonic_ms();
         int left = client == NULL ? 0 : corral_time_left_ms(client);
+        bool joining;
         int wake;
 
         while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
@@ -133,8 +186,13 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
         if (now >= end) {
             return CORRAL_CONNECTION_LOSS;
         }
+        joining = hold != NULL && check_slow_join(hold);
+        if (hold != NULL && hold->held_back && hold->args->wait_ms == 0) {
+            return HELD_BACK;
+        }
         wake = cli_wait(
-            cli, -1, client == NULL && !show_progress ? -1 : POLL_INTERVAL_MS);
+            cli, -1,
+            client != NULL || show_progress || joining ? POLL_INTERVAL_MS : -1);
         if ((wake & CLI_WAKE_SIGNAL) != 0) {
             return INT_MIN;
         }
@@ -149,7 +207,7 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
 
 int cli_wait_done(struct cli *cli, const char *what)
 {
-    return wait_for_completion(cli, NULL, what, NULL);
+    return wait_for_completion(cli, NULL, what, NULL, NULL);
 }
 
 static int acquire_lock(struct lock_command *hold)
@@ -161,6 +219,8 @@ static int acquire_lock(struct lock_command *hold)
         .cli = cli, .client = hold->client, .claim = hold->claim, .path = path};
     int code;
 
+    hold->began_ms = clock_monotonic_ms();
+    hold->query_after_ms = JOIN_SLOW_MS;
     do {
         int64_t left = end - clock_monotonic_ms();
 
@@ -170,7 +230,7 @@ static int acquire_lock(struct lock_command *hold)
                                                             : (int)left,
                                     cli_post_done_event, cli);
         if (code == CORRAL_OK) {
-            code = wait_for_completion(cli, NULL, path, &tracker);
+            code = wait_for_completion(cli, NULL, path, &tracker, hold);
         }
         /* If the position in the wait queue was lost, queue again at the
          * end. */
@@ -184,8 +244,18 @@ static int acquire_lock(struct lock_command *hold)
     if (code == CORRAL_OK || code == INT_MIN) {
         int number = cli->signal;
 
-        (void)release_lock(hold, 2);
+        if (code == CORRAL_OK) {
+            (void)release_lock(hold, 1);
+        } else {
+            cancel_acquisition(hold);
+        }
         return cli_signal_exit_status(cli, number);
+    }
+    if (code == HELD_BACK) {
+        cancel_acquisition(hold);
+        return cli_error_about(cli, CLI_TIMED_OUT,
+                               "cannot acquire a lock so soon after a recovery",
+                               path);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && hold->args->wait_ms >= 0) {
         return lock_queue_report_timeout(cli, hold->client, path);
@@ -341,7 +411,7 @@ static int acquire_run_and_release(struct lock_command *hold,
 
 int cli_wait_done_or_expired(struct cli *cli, const struct corral *client)
 {
-    return wait_for_completion(cli, client, NULL, NULL);
+    return wait_for_completion(cli, client, NULL, NULL, NULL);
 }
 
 /* ---- Commands ---- */
