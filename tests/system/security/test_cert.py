@@ -220,6 +220,8 @@ def test_renewing_everything_skips_temporary_clients() -> None:
     cli('cert', 'client', 'guest', '--valid-for', '7d')
     wait_for(lambda: cli('cert', 'list').count(' expired ') == 2, 'the expiry')
     before = expiry_dates()
+    key = 'corral-certs/clients/expired/tls.key'
+    os.rename(key, 'tls.key')
     for options in [], ['--ca']:
         notices = error('cert', 'renew', *options, status=0)
         for name in 'expired', 'guest':
@@ -228,7 +230,9 @@ def test_renewing_everything_skips_temporary_clients() -> None:
     cli('cert', 'renew', '--valid-for', '30d')
     expires_on_day('corral-certs/clients/guest/tls.crt', 30)
     equal(expiry_dates()['expired'], before['expired'])
+    os.rename('tls.key', key)
     cli('cert', 'renew', 'expired')
+    equal(len({path.read_text() for path in Path().rglob('ca.crt')}), 1)
     expires_on_day('corral-certs/clients/expired/tls.crt', 730)
 
 

@@ -283,7 +283,14 @@ static int renew_entry(struct cert_directory *directory,
                        struct cert_entry *entry, int64_t validity_ms)
 {
     const struct cert_entry *ca = directory->entries[0];
+    /* Only a client has files that combine the certificate and the key. */
+    int status = entry->kind == CERT_CLIENT
+                     ? cert_entry_load_key(directory->cli, entry)
+                     : CLI_OK;
 
+    if (status != CLI_OK) {
+        return status;
+    }
     /* Renewal copies the contents, so the CA must have approved them before. */
     if (!cert_is_signed_by(&entry->pair, &ca->pair)) {
         return cli_error(directory->cli, CLI_FAILED,
@@ -341,9 +348,7 @@ static int renew_named(struct cert_directory *directory, const char *name,
         if (entry->is_changed) {
             continue;
         }
-        /* Only a client has files that combine the certificate and the key. */
-        status =
-            cert_entry_load(directory->cli, entry, entry->kind == CERT_CLIENT);
+        status = cert_entry_load(directory->cli, entry, false);
         if (status != CLI_OK) {
             break;
         }

@@ -163,6 +163,11 @@ int cert_entry_load(const struct cli *cli, struct cert_entry *entry,
     return status == CLI_OK && with_key ? load_file(cli, entry, true) : status;
 }
 
+int cert_entry_load_key(const struct cli *cli, struct cert_entry *entry)
+{
+    return load_file(cli, entry, true);
+}
+
 /* ---- writing ---- */
 
 /* Stages a file if encoding its contents has succeeded, and wipes contents. */
@@ -233,6 +238,26 @@ static int make_parents(const struct cert_directory *directory,
     return status;
 }
 
+/* Returns true if the operator has added a certificate to the entry's ca.crt,
+ * as is necessary while the CA is being replaced. */
+static bool trusts_several_cas(const struct cert_entry *entry)
+{
+    static const char marker[] = "-----BEGIN CERTIFICATE-----";
+    char *path =
+        text_printf("%s/%s", entry->path, layouts[CERT_CA].certificate);
+    struct buf text = {0};
+    const char *why, *first = NULL;
+    bool several;
+
+    if (text_file_read(path, FILE_SIZE_MAX, &text, &why) == 0) {
+        first = strstr(buf_text(&text), marker);
+    }
+    several = first != NULL && strstr(first + 1, marker) != NULL;
+    buf_deinit(&text);
+    mem_free(path);
+    return several;
+}
+
 static int stage_entry(const struct cert_directory *directory,
                        struct cert_entry *entry)
 {
@@ -244,10 +269,8 @@ static int stage_entry(const struct cert_directory *directory,
         status = staging_begin(cli, &entry->staging, entry->path, entry->is_new,
                                entry->kind == CERT_CA ? 0700 : 0755);
     }
-    /* An existing ca.crt may list a second CA while the CA is being replaced.
-     */
     if (status == CLI_OK && entry->kind != CERT_CA &&
-        (entry->is_new || directory->entries[0]->is_changed)) {
+        !trusts_several_cas(entry)) {
         status = stage_file(
             cli, entry, layouts[CERT_CA].certificate, PUBLIC_MODE,
             cert_encode_certificate(&directory->entries[0]->pair, &out), &out);

@@ -47,5 +47,7 @@ bool cert_entry_exists(const struct cert_entry *entry);
 /* Reads the certificate and, if with_key is true, the matching private key. */
 int cert_entry_load(const struct cli *cli, struct cert_entry *entry,
                     bool with_key);
+/* Reads the private key of a certificate that has been loaded. */
+int cert_entry_load_key(const struct cli *cli, struct cert_entry *entry);
 
 #endif
