@@ -24,8 +24,7 @@ struct config_tls {
     struct config_store client_key_store, server_trust_store;
     /* The files in tlsDir, which apply if no other store is configured. */
     struct config_store dir_keys, dir_trust;
-    bool trusts_dir; /* incoming connections are verified with dir_trust's file
-                      */
+    bool trusts_dir;    /* dir_trust verifies incoming connections */
     char *revoked_file; /* crlFile */
     char *protocol, *protocols, *ciphers;
     int32_t client_auth; /* a value of enum tls_peer */

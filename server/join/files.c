@@ -103,8 +103,7 @@ static int create_directories(struct join *join)
 }
 
 /* Creates the data directory of a service as its user, because that user may
- * be able to edit dataDir. Only the unit's StateDirectory is created as root.
- */
+ * be able to edit dataDir. root creates only the unit's StateDirectory. */
 static int create_data_dir(struct join *join)
 {
     static const char state_dir[] = "/var/lib/corral";
@@ -144,7 +143,8 @@ static bool lock_data_dir(struct join *join)
         files->lock_fd =
             open(files->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (files->lock_fd < 0) {
-            return join_fail("cannot use the data directory %s: %s",
+            return join_fail("cannot use the data directory %s: %s (create it "
+                             "for the user that runs the server)",
                              files->data_dir,
                              errno_text(err != 0 ? err : errno));
         }

@@ -172,7 +172,8 @@ static bool report_not_a_member(const struct join *join)
 {
     return join_fail("server %" PRIu64
                      " is not in the ensemble at %s. Check that address. If "
-                     "the server was removed, stop it, empty %s, and try again",
+                     "the server was removed, stop it, move the contents of %s "
+                     "elsewhere, and try again",
                      server_number(join->line.id), join->options->host,
                      join->files.data_dir);
 }
@@ -182,6 +183,12 @@ static bool report_not_a_member(const struct join *join)
  * exit status must confirm the membership. */
 static bool start_member(struct join *join)
 {
+    /* A running service may not have read files that someone else wrote. */
+    if (join->service.used && !join_files_are_from_join(join)) {
+        return join_fail("%s and %s already configure a member of an ensemble. "
+                         "To run that member, use 'systemctl restart corral'",
+                         join->files.config, join->files.my_id);
+    }
     join_say("ignoring --join, because %s already configures a member of an "
              "ensemble",
              join->files.config);

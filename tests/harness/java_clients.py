@@ -1,6 +1,7 @@
 """Apache's Java client and Curator, as processes that a test controls."""
 
 import os
+import shutil
 import subprocess
 import tempfile
 import time
@@ -29,9 +30,12 @@ def current_curator() -> str:
     /zookeeper/config even if it cannot resolve them."""
     directory = os.path.join(SOURCE, 'build-tests', 'maven', 'curator')
     jars = os.path.join(directory, 'jars')
-    if not os.path.isdir(jars) and not maven.jars(
-            directory, 'org.apache.curator:curator-recipes:5.9.0'):
-        raise named_tests.Skip('Maven cannot download Curator')
+    complete = os.path.join(directory, 'complete')
+    if not os.path.exists(complete):
+        if not shutil.which('mvn') or not maven.jars(
+                directory, 'org.apache.curator:curator-recipes:5.9.0'):
+            raise named_tests.Skip('Maven cannot download Curator')
+        open(complete, 'w').close()
     return jars + '/*'
 
 

@@ -69,6 +69,12 @@ def test_join_reconfigures_the_packaged_service() -> None:
     assert result.returncode == 1, result
     assert 'is not in the ensemble' in result.stderr, result
 
+    # The service may not have read files that were written by hand.
+    run("sed -i '/^#/d' /etc/corral/zoo.cfg")
+    result = try_run(JOIN)
+    assert result.returncode == 1, result
+    assert 'systemctl restart corral' in result.stderr, result
+
 
 if __name__ == '__main__':
     named_tests.main(globals())

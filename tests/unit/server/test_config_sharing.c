@@ -19,12 +19,16 @@ Test(server_config_sharing, every_supported_key_is_classified)
 Test(server_config_sharing, passwords_and_machine_keys_are_not_sent)
 {
     struct config config = {0};
-    struct buf text = {0};
+    struct buf text = {0}, said = {0};
 
-    config_rig_accept(&config, "dataDir=/d\nclientPort=2181\nlogFile=/log\n"
-                               "snapCount=5\nmaxCnxns=2\n"
-                               "ssl.keyStore.password=hunter2\n"
-                               "ssl.keyStore.location=/a\\\\b\n");
+    cr_assert_eq(config_rig_parse(&config,
+                                  "dataDir=/d\nclientPort=2181\nlogFile=/log\n"
+                                  "snapCount=5\nmaxCnxns=1\nmaxCnxns=2\n"
+                                  "ssl.keyStore.password=hunter2\n"
+                                  "ssl.keyStore.location=/a\\\\b\n",
+                                  &said),
+                 0);
+    buf_deinit(&said);
     config_format_shared(&config, &text);
     cr_expect_str_eq(buf_text(&text),
                      "myid=1\nclientPort=2181\ntickTime=3000\ninitLimit=10\n"
