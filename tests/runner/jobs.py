@@ -84,6 +84,7 @@ SMOKE = 'tests/system/server/test_smoke.py'
 LIMITS = 'tests/system/server/test_limits.py'
 HOSTILE = 'tests/system/server/test_hostile.py'
 TOOLS = 'tests/system/cli/test_tools.py'
+KUBERNETES_SMOKE = 'tests/real/test_kubernetes_smoke.py'
 DIFFERENTIAL = 'tests/interop/differential.py'
 
 # Make targets.
@@ -277,7 +278,7 @@ class Table:
         for path in sources.find('tests/portable/test_*.py',
                                  'tests/real/test_*.py'):
             self.script(script_name(path), path, env=env, alone=True,
-                        long_only=True)
+                        long_only=path != KUBERNETES_SMOKE)
 
     def chaos(self) -> None:
         def test(name: str, command: str, **fields: Any) -> None:
