@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 import shutil
+import tempfile
 import time
 from typing import Any, Dict, Generator, List, NamedTuple, Tuple
 
@@ -253,7 +254,9 @@ def test_documented_commands_recover_a_deleted_subtree() -> None:
         section = file.read().split('## Recovering a deleted subtree')[1]
     commands = re.findall(r'^ +\$ corral (.*)', section.split('\n## ')[0],
                           re.M)
-    with world() as (server, zk, cli, operator):
+    with tempfile.TemporaryDirectory() as run, world(
+            'operatorSocket=%s/socket\n' % run) as (server, zk, cli, operator):
+        local = Cli(server.hosts, CORRAL_SOCKET=run + '/socket')
         zk.create('/app/old', makepath=True)
         # This intentional deletion must not be reverted.
         zk.delete('/app/old')
@@ -271,9 +274,8 @@ def test_documented_commands_recover_a_deleted_subtree() -> None:
             cli.json('log', '/app')[0]['zxid'], status=0)
 
         equal(len(commands), 2)
-        assert 'by digest:bob' in cli(*operator, *commands[0].split())
-        shell = Terminal(cli, *operator, *commands[1].split(),
-                         home=server.directory)
+        assert 'by digest:bob' in local(*commands[0].split())
+        shell = Terminal(local, *commands[1].split(), home=server.directory)
         plan = shell.see('Type yes to continue: ')
         assert '/app/held  (ephemeral znodes cannot' in plan
         assert 'by digest:bob' in plan and not zk.exists('/app')
