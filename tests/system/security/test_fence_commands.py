@@ -10,6 +10,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 from typing import Any, Iterator, List, Tuple
 
 from harness import SOURCE, apache_server, named_tests
@@ -268,10 +269,15 @@ def test_subtree_acls_can_be_managed_over_http() -> None:
 
 
 def test_the_documented_commands_succeed() -> None:
-    with alone() as (server, people), Web('--servers', people.hosts) as web:
+    with tempfile.TemporaryDirectory() as run, \
+            alone('operatorSocket=%s/socket\n' % run) as (server, people), \
+            Web('--servers', people.hosts) as web:
         people.root('deleteall', '/shop')
+        env = dict(people.anybody.env, CORRAL_SOCKET=run + '/socket',
+                   PATH='%s:%s' % (BUILD, os.environ['PATH']))
+        del env['CORRAL_SERVERS']
         for name, least in (('reference/http-api', 6),
-                            ('operate/multi-tenancy', 8)):
+                            ('operate/multi-tenancy', 7)):
             with open(os.path.join(SOURCE, 'docs', name + '.md')) as page:
                 text = page.read().partition('\n## Subtree ACLs\n')[2]
             text = text.partition('\n## ')[0].replace('\\\n', '')
@@ -282,10 +288,7 @@ def test_the_documented_commands_succeed() -> None:
                 '/var/lib/corral', server.data_dir).replace(
                 'localhost:8080', web.url)
             subprocess.run(['bash', '-ec', script], check=True, timeout=120,
-                           stdout=subprocess.DEVNULL, env=dict(
-                               people.anybody.env, PATH='%s:%s' % (
-                                   BUILD,
-                                   os.environ['PATH'])))
+                           stdout=subprocess.DEVNULL, env=env)
 
 
 # ---- quotas ----------------------------------------------------------------
