@@ -1,6 +1,7 @@
 # Prometheus alerting rules for Corral. Add this file to rule_files in
 # prometheus.yml. The rules assume that the scrape job is named "corral". The
-# metrics are described in docs/reference/metrics.md.
+# metrics are described in docs/reference/metrics.md, and the response to each
+# alert in docs/reference/messages.md.
 groups:
   - name: corral
     rules:

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Checks that the documentation covers every configuration key (in the right
 # section of docs/reference/configuration.md), operation (docs/reference/compatibility.md), four-letter
-# command (docs/reference/admin-commands.md) and alert (docs/operate/troubleshooting.md). Also checks
-# that the files and functions named in the developer documentation exist.
+# command (docs/reference/admin-commands.md), alert and wait reason (docs/reference/messages.md). Also
+# checks that the files and functions named in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
 # shellcheck disable=SC2016 # the backquotes are Markdown
 cd "${1:-${srcdir:-.}}" || exit 99
@@ -64,9 +64,12 @@ for word in $words; do
 done
 
 alerts=$(sed -n 's/.*alert: //p' contrib/prometheus/alerts.yml)
-for alert in $alerts; do
-    grep -q "\`$alert\`" docs/operate/troubleshooting.md ||
-        complain "docs/operate/troubleshooting.md: no row of $alert"
+reasons=$(tr -d ' \n' <proto/wait_reason.c |
+    grep -o '\[WAIT_CODE_[A-Z_]*\]={"[a-z_][a-z_]*' | sed 's/.*"//')
+[ "$(echo "$reasons" | wc -l)" -gt 20 ] || complain 'wait_reason.c: not read'
+for name in $alerts $reasons; do
+    grep -q "^| \`$name\` | " docs/reference/messages.md ||
+        complain "docs/reference/messages.md: no row of $name"
 done
 
 # Check that the functions and files named in the developer documentation exist.
