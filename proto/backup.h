@@ -1,5 +1,5 @@
-/* The format of backup files (see docs/operate/backup.md). A file consists of a
- * header, blocks of records, and an empty block that marks the end. It contains
+/* The format of backup files (see docs/internals/backup.md). A file consists of
+ * a header, blocks of records, and an empty block that marks the end. It holds
  * either the entire tree as of one zxid, or a part of the transaction log.
  *
  * Each block's checksum is chained to that of the previous block, which detects
