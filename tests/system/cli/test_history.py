@@ -319,7 +319,7 @@ def test_long_revert_preview_ends_with_a_summary_of_skipped_znodes() -> None:
         zk.create('/q/hidden', acl=[BOB_ALL])
         zk.delete('/q', recursive=True)
         assert '--operator' in said(cli, 'revert', '--deleted', '/q',
-                                       '--dry-run', status=0)
+                                    '--dry-run', status=0)
         assert 'without the chroot' in said(
             Cli(server.hosts + '/p/app'), *operator, 'revert', '--deleted',
             '/', status=3)
@@ -655,7 +655,7 @@ def test_query_outside_the_history_reports_the_available_range() -> None:
         cli(*operator, 'restore', '--yes', backup)
         assert 'is missing changes up to this zxid' in cli('log')
         assert '--operator' in said(cli, 'get', '/a', '--at', zxid,
-                                       status=6)
+                                    status=6)
         assert 'add --at' in said(cli, *operator, 'revert', '--deleted', '/a',
                                   status=UNKNOWN)
         cli(*operator, 'revert', '/a', '--at', zxid, '--yes')
