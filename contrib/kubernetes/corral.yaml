@@ -200,7 +200,9 @@ spec:
             - name: QUORUM_WAIT_SECONDS
               value: "300"
             - name: CORRAL_SOCKET
-              value: /data/operator.sock
+              value: /dev/shm/corral-data.sock
+            - name: PASSWORD_FILE
+              value: /secret/password
             - name: PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -247,6 +249,15 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: secret
+              mountPath: /secret
+              readOnly: true
+      volumes:
+        - name: secret
+          secret:
+            secretName: corral
+            defaultMode: 288 # 0440
+            items: [{key: password, path: password}]
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -203,6 +203,7 @@ def script_fixture() -> Iterator[None]:
     if not names.enter():
         raise named_tests.Skip('cannot create a network namespace')
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+    subprocess.run(['mount', '-t', 'tmpfs', 'none', '/dev/shm'], check=True)
     with tempfile.NamedTemporaryFile('w') as hosts:
         print('127.0.0.1 localhost corral-0.headless\n'
               '127.0.0.1 corral-0.headless.shop.svc.example.internal',

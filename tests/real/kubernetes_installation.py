@@ -28,6 +28,14 @@ SERVER_PODS = 'app.kubernetes.io/name=corral'
 Pod = Dict[str, Any]
 
 
+def impatient_manifest() -> str:
+    """Returns the manifest for tests that stop a second pod on purpose."""
+    with open(MANIFEST) as file:
+        text = file.read()
+    assert text.count('value: "300"') == 1  # QUORUM_WAIT_SECONDS
+    return text.replace('value: "300"', 'value: "10"')
+
+
 def is_ready(pod: Pod) -> bool:
     return 'deletionTimestamp' not in pod['metadata'] and any(
         condition['type'] == 'Ready' and condition['status'] == 'True'

@@ -19,7 +19,8 @@ from typing import Any, Callable, Iterator, List, Set
 import kubernetes_cluster as cluster
 from kubernetes_cluster import refused, run, wait_for
 from kubernetes_installation import (
-    CHART, MANIFEST, Installation, Session, installation, is_ready)
+    CHART, MANIFEST, Installation, Session, impatient_manifest, installation,
+    is_ready)
 from harness import named_tests
 from harness.certificates import Authority
 
@@ -223,7 +224,7 @@ def test_stopped_pods_remain_members_of_the_ensemble() -> None:
     """All pods are stopped one at a time, and the last one loses its volume.
     In between, a pod without a quorum is not ready."""
     with installation() as corral:
-        corral.kubectl('apply', '-f', MANIFEST)
+        corral.kubectl('apply', '-f', '-', stdin=impatient_manifest())
         corral.settle(3)
         corral.exec(0, 'corral', 'create', '/kept', 'value')
         corral.kubectl('cordon', *cluster.NODES)
@@ -401,6 +402,22 @@ def test_chart_of_0_4_0_can_be_upgraded_and_rolled_back() -> None:
             corral.scale(1)
             corral.settle(1)
             assert corral.read('/old') == 'value'
+
+
+def test_chart_of_0_4_0_works_with_the_current_image() -> None:
+    """Stands for any StatefulSet in which only the image changes."""
+    with installation() as corral:
+        install_0_4_0(corral)
+        with contextlib.closing(Session(corral.service)) as session:
+            corral.kubectl('set', 'image', 'statefulset/corral',
+                           'corral=corral')
+            corral.settle(3)
+            for ordinal in range(3):
+                corral.wait_for_log(ordinal, 'event=quorum_secret_required')
+            corral.scale(1)
+            corral.settle(1)
+            session.check(corral, 'a new image')
+        assert corral.read('/old') == 'value'
 
 
 def test_chart_of_0_4_0_can_be_upgraded_while_scaling_up() -> None:

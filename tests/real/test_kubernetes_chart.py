@@ -87,7 +87,8 @@ def test_chart_accepts_valid_values_and_rejects_invalid_ones() -> None:
 
 # ---- Subcharts ----
 
-def write_parent(directory: str, chart: str, *aliases: str) -> None:
+def write_parent(directory: str, chart: str, *aliases: str,
+                 **values: str) -> None:
     """Writes a chart that includes the given chart once for each alias."""
     shutil.rmtree(directory)
     shutil.copytree(chart, os.path.join(directory, 'charts', 'corral'))
@@ -99,7 +100,8 @@ def write_parent(directory: str, chart: str, *aliases: str) -> None:
                               'condition': alias + '.enabled'}
                              for alias in aliases]},
         'values.yaml': {'global': {'region': 'north'}, **{
-            alias: {'enabled': True, 'replicas': 1} for alias in aliases}}}
+            alias: {'enabled': True, 'replicas': 1, **values}
+            for alias in aliases}}}
     for name, content in files.items():
         with open(os.path.join(directory, name), 'w') as file:
             json.dump(content, file)
@@ -110,9 +112,10 @@ def statefulsets(corral: Installation) -> List[str]:
                           'jsonpath={.items[*].metadata.name}').split()
 
 
-def test_subcharts_are_named_after_their_aliases() -> None:
+def test_subcharts_can_be_named_after_their_aliases() -> None:
     with installation() as corral, tempfile.TemporaryDirectory() as parent:
-        write_parent(parent, CHART, 'locks', 'Main_zk', 'unused')
+        write_parent(parent, CHART, 'locks', 'main-zk', 'unused',
+                     fullnameOverride='{{ .Release.Name }}-{{ .Chart.Name }}')
         corral.helm('install', 'shop', parent, '--wait',
                     '--set=unused.enabled=false')
         assert statefulsets(corral) == ['shop-locks', 'shop-main-zk']
@@ -137,11 +140,8 @@ def test_subchart_of_0_4_0_keeps_its_names_and_data() -> None:
         write_parent(parent, CHART, 'zk')
         corral.helm('upgrade', 'corral', parent, '--wait', '--reset-values')
         assert statefulsets(corral) == ['corral']
-        write_parent(parent, CHART, 'zk', 'second')
-        corral.helm('upgrade', 'corral', parent, '--wait')
-        assert statefulsets(corral) == ['corral', 'corral-second']
         corral.helm('upgrade', 'corral', parent, '--wait',
-                    '--set=zk.replicas=2,second.enabled=false')
+                    '--set=zk.replicas=2')
         corral.settle(2)
         assert corral.read('/old', 1) == 'value'
         assert corral.read('/zookeeper/config').count(corral.domain) == 2
@@ -162,6 +162,19 @@ def test_pods_that_are_deleted_together_stop_one_at_a_time() -> None:
                            'corral-2')
             corral.settle(3)
             session.check(corral, 'deleting two pods')
+            assert session.longest_pause_s < 5
+
+
+def test_update_waits_for_dns_even_without_min_ready_seconds() -> None:
+    """Before Kubernetes 1.34, only the preStop hook protects the manifest."""
+    assert 'initialDelaySeconds: 30' in run(
+        'helm', 'template', 'corral', CHART, '--kube-version=1.33.0')
+    with installation() as corral:
+        install(corral, '--set=minReadySeconds=0')
+        with contextlib.closing(Session(corral.service)) as session:
+            corral.kubectl('rollout', 'restart', 'statefulset', 'corral')
+            corral.settle(3)
+            session.check(corral, 'an update')
             assert session.longest_pause_s < 5
 
 
@@ -191,6 +204,27 @@ def test_stopping_all_pods_does_not_wait_for_a_pod_that_is_down() -> None:
 
 
 # ---- Security ----
+
+def test_empty_pod_joins_only_with_the_password_of_the_other_pods() -> None:
+    with installation() as corral:
+        install(corral)
+        # The running pods learn of a new password without restarting.
+        corral.kubectl('patch', 'secret', 'corral', '--patch',
+                       '{"stringData": {"password": "changed"}}')
+        corral.delete_volumes(2)
+        corral.settle(3)
+
+        corral.kubectl('create', 'secret', 'generic', 'other',
+                       '--from-literal=password=other')
+        corral.kubectl('patch', 'statefulset', 'corral', '--patch',
+                       '{"spec": {"updateStrategy": {"rollingUpdate": '
+                       '{"partition": 3}}}}')
+        corral.helm('upgrade', 'corral', CHART, '--force-conflicts',
+                    '--set=secret=other,replicas=4')
+        corral.wait_for_log(3, 'the servers use different shared secrets')
+        assert not is_ready(corral.pods()[3])
+        assert corral.voters() == [0, 1, 2]
+
 
 def test_pods_scale_without_the_api_and_without_client_credentials() -> None:
     """Stands for a StatefulSet of the user's. The servers reject the password,
@@ -237,8 +271,8 @@ def test_tls_can_be_required_on_a_running_installation() -> None:
             assert session.longest_pause_s < 5
         for ordinal, pod in corral.pods().items():
             address = pod['status']['podIP']
-            refused(lambda: corral.exec(
-                ordinal, 'env', '-i', 'corral', '--timeout', '1s', 'ls', '/'))
+            assert '--tls-dir' in refused(lambda: corral.exec(
+                ordinal, 'env', '-i', 'corral', '--timeout', '2s', 'ls', '/'))
             with urllib.request.build_opener(
                     urllib.request.ProxyHandler({})).open(
                     'http://%s:7000/metrics' % address) as response:

@@ -27,7 +27,8 @@ from typing import Callable, Counter, Dict, List, Set
 import kubernetes_cluster as cluster
 from kubernetes_cluster import NODES, wait_for
 from kubernetes_installation import (
-    MANIFEST, Installation, KazooClient, connect, exceptions, installation)
+    Installation, KazooClient, connect, exceptions, impatient_manifest,
+    installation)
 
 sys.path.append(os.path.join(cluster.SOURCE, 'tests'))
 from harness.seeds import SEED  # noqa: E402
@@ -280,8 +281,8 @@ class Campaign:
 
     def reapply_manifest(self) -> None:
         self.report('reapply manifest')
-        with open(MANIFEST) as file:
-            self.corral.kubectl('apply', '-f', '-', stdin=file.read().replace(
+        self.corral.kubectl(
+            'apply', '-f', '-', stdin=impatient_manifest().replace(
                 'replicas: 3', 'replicas: %d' % len(self.volumes)))
 
     def scale(self, count: int) -> None:
@@ -329,7 +330,7 @@ def main() -> None:
     options = parser.parse_args()
     cluster.enter()
     with installation() as corral:
-        corral.kubectl('apply', '-f', MANIFEST)
+        corral.kubectl('apply', '-f', '-', stdin=impatient_manifest())
         corral.settle(3)
         with contextlib.closing(Writer(corral.service)) as writer:
             campaign = Campaign(corral, writer)

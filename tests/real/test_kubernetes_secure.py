@@ -216,10 +216,11 @@ class Campaign:
             self.corral.exec(ordinal, 'corral', 'status', '--wait', '1m')
             self.corral.exec(ordinal, 'sh', '-ec', 'corral backup /dev/shm/b;'
                              'corral backup verify /dev/shm/b')
-        # These clients lack the certificate or the SASL password.
-        for variable in 'CORRAL_TLS_DIR', 'CORRAL_AUTH':
-            refused(lambda: self.corral.exec(
-                0, 'env', '-u', variable, 'corral', '-t', '2s', 'ls', '/'))
+        assert 'certificate' in refused(lambda: self.corral.exec(
+            0, 'sh', '-c', 'CORRAL_TLS_DIR= corral --tls-ca /tls/ca.crt ls /'))
+        self.corral.wait_for_log(0, 'did not return a certificate')
+        assert 'status 6' in refused(lambda: self.corral.exec(
+            0, 'env', 'CORRAL_AUTH=', 'corral', 'ls', '/'))
 
 
 def install(corral: Installation) -> None:
@@ -231,8 +232,8 @@ def install(corral: Installation) -> None:
         'metadata': {'name': 'backups', 'namespace': corral.namespace},
         'spec': {'accessModes': ['ReadWriteOnce'],
                  'resources': {'requests': {'storage': '1Gi'}}}})
-    corral.helm('install', 'corral', CHART, '--wait', '--set=replicas=1',
-                *VALUES)
+    assert corral.servers() in corral.helm(
+        'install', 'corral', CHART, '--wait', '--set=replicas=1', *VALUES)
     corral.exec(0, 'corral', 'create', '/app', '', 'sasl:app:cdrwa')
 
 

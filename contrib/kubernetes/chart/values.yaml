@@ -27,7 +27,9 @@ tls: null
 # Whether the client, peer and HTTP ports require TLS and a certificate. The
 # Secret in tls must then contain ca.crt, tls.crt and tls.key. The certificate
 # must allow both server and client authentication, and must be valid for
-# *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN.
+# *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. Use an issuer for Corral alone,
+# or set "administrators" in config, because anyone who can obtain a certificate
+# for CN=admin is an administrator.
 tlsRequired: false
 # The name of a Secret whose key "jaas.conf" configures SASL. All keys of the
 # Secret, such as a keytab, appear in the directory /jaas.
@@ -46,8 +48,9 @@ networkPolicy:
 # printed connection string, tlsRequired and backup assume cluster.local.
 clusterDomain: null
 # The name of the StatefulSet, and the prefix of all other names. The default is
-# the release name, or RELEASE-CHART for a subchart. If you change the name of an
-# existing installation, the new pods start with new, empty volumes.
+# the release name. The value is a template, so a parent chart can avoid a
+# collision with its own objects by setting "{{ .Release.Name }}-corral". If you
+# change the name of an existing installation, the pods start with empty volumes.
 fullnameOverride: null
 
 # ---- Updates ----

@@ -2,8 +2,11 @@
 # Reads and updates objects through the Kubernetes API.
 # shellcheck disable=SC2154 # corral-pod sets the variables.
 
+api_denied=100 # curl does not use this status.
+
 # Sends a request for a resource in the pod's namespace, and prints the response
-# without whitespace. The token is piped to keep it off the command line.
+# without whitespace. Returns $api_denied if the object or the permission is
+# missing. The token is piped to keep it off the command line.
 api() { # GROUP RESOURCE [CURL_OPTION...]
     address=${KUBERNETES_SERVICE_HOST-}
     case $address in *:*) address="[$address]" ;; esac
@@ -12,8 +15,10 @@ api() { # GROUP RESOURCE [CURL_OPTION...]
     shift 2
     response=$(echo "Authorization: Bearer $(cat "$account/token")" |
         curl --fail --silent --show-error --globoff --noproxy '*' --max-time 5 \
-            --cacert "$account/ca.crt" --header @- "$@" "$url") || return
-    echo "$response" | tr -d ' \n'
+            --cacert "$account/ca.crt" --header @- --write-out '%{http_code}' \
+            "$@" "$url") ||
+        case $response in 40[134]) return "$api_denied" ;; *) return 1 ;; esac
+    echo "${response%???}" | tr -d ' \n'
 }
 
 # Prints the desired replica count. The API omits the field if it is zero.

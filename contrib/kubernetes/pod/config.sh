@@ -114,8 +114,6 @@ print_config() { # DIGEST MEMBERSHIP
     # are created only after this one is ready. The chart turns this off.
     print_default readyWithoutVotersMs 5000
     echo "DigestAuthenticationProvider.superDigest=$1"
-    # Backup jobs and "kubectl exec" have the password, but no SASL credentials.
-    print_default enforce.auth.exemptSuperDigest true
     print_secret_config
     printf '%s\n' "$2" "${CONFIG-}"
     extra_config

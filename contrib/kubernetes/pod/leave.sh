@@ -16,40 +16,46 @@ is_active_voter() {
     return 1
 }
 
-# Asks by name, so that a pod also counts as down while its DNS name is outdated.
-# /readyz needs no credentials under any security settings.
-is_ready() { # HOST
-    curl --fail --silent --noproxy '*' --max-time 2 --header 'Host: localhost' \
-        "http://$1:8080/readyz?exclude=disk" >/dev/null
+# Succeeds if another voter will keep serving when this pod stops. Of several
+# terminating pods, the pod with the highest ordinal stops first. The port is
+# tested by name, so that a pod also counts as down while its DNS name is outdated.
+will_remain() { # POD_STATES ID HOST ELECTION_PORT
+    if [ -n "$1" ] && is_pod "$2" "$3"; then
+        case $(echo "$1" | sed -n "s/^${3%%.*} //p") in
+            ready) ;;
+            terminating) [ "$2" -le "$ordinal" ] || return ;;
+            *) return 1 ;;
+        esac
+    fi
+    nc -z -w 2 "$3" "$4"
 }
 
-# Prints the IDs of the other voters that will keep running if this pod stops.
-# Of several terminating pods, the pod with the highest ordinal stops first.
-remaining_voters() { # POD_STATES
-    members | grep -v :observer | while read -r id name _; do
-        if ! is_pod "$id" "$name"; then
-            echo "$id"
-        elif [ "$id" -le "$ordinal" ] || { [ "$id" != $((ordinal + 1)) ] &&
-            ! echo "$1" | grep -qx "${name%%.*} terminating"; }; then
-            is_ready "$name" && echo "$id"
-        fi &
-    done
+count_remaining_voters() { # POD_STATES
+    members | grep -v ":observer\|^$((ordinal + 1)) " | tr ':;' '  ' |
+        while read -r id name _ port _; do
+            { will_remain "$1" "$id" "$name" "$port" && echo "$id"; } &
+        done | wc -l
+}
+
+# Succeeds if the StatefulSet has been deleted or scaled to zero.
+is_shutting_down() {
+    count=$(desired_replicas)
+    [ $? = "$api_denied" ] || [ "$count" = 0 ]
 }
 
 # Succeeds if the ensemble has a quorum only as long as this pod runs. Fails if
 # waiting is pointless: all ready pods are terminating, the StatefulSet is gone, or
 # the ensemble never tolerates a failure.
 is_needed_for_quorum() {
-    states=$(pod_states)
-    case $? in
-        0) echo "$states" | grep -v "^$pod " | grep -q ' ready$' || return ;;
-        # The API rejects the request after uninstalling, but also during a rollback
-        # to a chart whose Role lacks the permission.
-        22) [ "$(desired_replicas || echo 0)" -gt 0 ] || return ;;
-    esac
+    # A rollback to an older chart revokes the permission to read the states.
+    if states=$(pod_states); then
+        echo "$states" | grep -v "^$pod " | grep -q ' ready$' || return
+    elif is_shutting_down; then
+        return 1
+    fi
     voters=$(members | grep -cv :observer)
     [ "$voters" -ge 3 ] &&
-        [ $(($(remaining_voters "$states" | wc -l) * 2)) -le "$voters" ] &&
+        [ $(($(count_remaining_voters "$states") * 2)) -le "$voters" ] &&
         is_active_voter
 }
 

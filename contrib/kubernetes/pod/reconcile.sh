@@ -52,7 +52,7 @@ reconcile_pod() { # ORDINAL
         *:observer*) wants_to_join "$1" && change_member promote $(($1 + 1)) ;;
         *" $(host "$1") "*) ;;
         # A name that does not resolve, as with a mistyped domain, is not published.
-        *) getent hosts "$(host "$1")" >/dev/null &&
+        *) [ -n "$DOMAIN" ] && getent hosts "$(host "$1")" >/dev/null &&
             change_member add --force "$(server_line "$1")" ;;
     esac
 }
@@ -108,7 +108,10 @@ reconcile_members() { # ROLE
 # the password until it knows that all members have been upgraded. Copying the
 # data can take long, so the command is cancelled when the pod begins to terminate.
 join_older_release() {
-    ! secret_is_required || return 0
+    if is_configured tlsDir || { has_data && secret_is_required; }; then
+        return 0
+    fi
+    getent hosts "$(host "$ordinal")" >/dev/null || return
     if [ -n "$configmap" ] && count=$(desired_replicas); then
         [ "$ordinal" -lt "$count" ] || return 0
     fi
@@ -144,7 +147,7 @@ reconcile() { # MEMBERSHIP_IF_STARTED_EMPTY
     set +e
     while sleep 1 && kill -0 $$ && [ ! -e "$data/leaving" ]; do
         role=$(local_role)
-        [ -z "$role" ] || commit_secret_if_shared
+        update_secret
         if [ -n "$configmap" ] && [ "$role" != follower ]; then
             reconcile_with_api "$1"
         fi

@@ -38,12 +38,16 @@ secret_is_required() {
     [ -e "$data/quorum.required" ]
 }
 
+derive_secret() {
+    credentials=$(super_credentials) || exit
+    printf 'corral peer secret %s' "$credentials" | sha256sum | cut -c -64
+}
+
 # Writes the secret of the current password, followed by the previous secrets,
 # which the pods that have not restarted since a password change still need.
 write_secret() (
     umask 077
-    credentials=$(super_credentials) || exit
-    current=$(printf 'corral peer secret %s' "$credentials" | sha256sum | cut -c -64)
+    current=$(derive_secret) || exit
     write_file "$data/quorum.secret" "$(echo "$current"
         grep -svx "$current" "$data/quorum.secret" | head -n 3)"
     # Older images append extra.cfg to zoo.cfg. Without the secret, the first pod
@@ -53,12 +57,24 @@ write_secret() (
             quorumSecretRequired=false)"
 )
 
+# Prints the secret of the password with which this pod started, and that of the
+# mounted password, with which a new pod would start.
+current_secrets() {
+    {
+        head -n 1 "$data/quorum.secret"
+        [ ! -s "${PASSWORD_FILE-}" ] || (
+            CORRAL_AUTH=digest:super:$(cat "$PASSWORD_FILE")
+            derive_secret 2>/dev/null
+        )
+    } | uniq
+}
+
 # Requires the secret from now on, and revokes the secrets of earlier passwords.
-# Call this only if all members have the current secret.
+# Call this only if all members have the first secret.
 commit_secret() (
     umask 077
     touch "$data/quorum.required"
-    write_file "$data/quorum.secret" "$(head -n 1 "$data/quorum.secret")"
+    write_file "$data/quorum.secret" "$(current_secrets)"
 )
 
 # Succeeds if a pod without data cannot meet the pods of an older release.
@@ -73,7 +89,11 @@ ensemble_requires_secret() {
 # Decides whether the secret is required from the start. If it is not, corrald
 # begins to require the secret when all members have proved that they know it.
 prepare_secret() {
-    secret_is_derived || return 0
+    if ! secret_is_derived; then
+        ! grep -qs "^$rollback_comment" "$data/extra.cfg" ||
+            write_file "$data/extra.cfg" "$(extra_config)"
+        return 0
+    fi
     # An upgraded pod must be able to start on a full volume.
     write_secret || [ -s "$data/quorum.secret" ] || return 0
     if ! has_data; then
@@ -95,9 +115,18 @@ print_secret_config() {
     fi
 }
 
-commit_secret_if_shared() {
+# Adds the secret of a changed password, so that a pod with an empty volume can
+# join before the other pods have restarted. corrald reloads the file.
+update_secret() (
     secret_is_derived && [ -s "$data/quorum.secret" ] || return 0
-    if ! secret_is_required || [ "$(wc -l <"$data/quorum.secret")" != 1 ]; then
-        [ "$(local_health quorum_secret_shared)" != 1 ] || commit_secret
+    wanted=$(current_secrets)
+    if secret_is_required && [ "$wanted" = "$(cat "$data/quorum.secret")" ]; then
+        return 0
+    elif [ "$(local_health quorum_secret_shared)" = 1 ]; then
+        commit_secret
+    else
+        umask 077
+        write_file "$data/quorum.secret" "$({ echo "$wanted" &&
+            cat "$data/quorum.secret"; } | awk '!seen[$0]++' | head -n 4)"
     fi
-}
+)

@@ -3,34 +3,9 @@
 templates must tolerate the absence of every value that release 0.4.0 lacks.
 */}}
 
-{{/* Returns "true" if another chart includes this one. */}}
-{{- define "corral.isSubchart" -}}
-{{- if contains "/charts/" .Template.BasePath }}true{{ end }}
-{{- end }}
-
-{{/*
-Returns "true" if this subchart was installed by release 0.4.0 or earlier, which
-named all objects after the Helm release. New names would abandon the volumes.
-*/}}
-{{- define "corral.hasReleaseName" -}}
-{{- $namespace := .Release.Namespace }}
-{{- $object := or
-    (lookup "v1" "ConfigMap" $namespace (print .Release.Name "-bootstrap"))
-    (lookup "v1" "PersistentVolumeClaim" $namespace (print "data-" .Release.Name "-0")) }}
-{{- if and
-    (eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $object) "corral")
-    (eq (dig "metadata" "annotations" "corral/chart" .Chart.Name $object) .Chart.Name) }}true{{ end }}
-{{- end }}
-
 {{/* Returns the name of the StatefulSet, from which all other names are derived. */}}
 {{- define "corral.name" -}}
-{{- if .Values.fullnameOverride }}
-{{- .Values.fullnameOverride }}
-{{- else if and (include "corral.isSubchart" .) (not (include "corral.hasReleaseName" .)) }}
-{{- .Release.Name }}-{{ .Chart.Name | lower | replace "_" "-" }}
-{{- else }}
-{{- .Release.Name }}
-{{- end }}
+{{ tpl (.Values.fullnameOverride | default "") . | default .Release.Name }}
 {{- end }}
 
 {{- define "corral.labels" -}}
@@ -49,11 +24,14 @@ app.kubernetes.io/instance: {{ include "corral.name" . }}-backup
 {{ include "corral.name" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain | default "cluster.local" }}
 {{- end }}
 
-{{/* Returns a connection string that lists all pods. */}}
+{{/*
+Returns a connection string that lists all pods, and at least three. A Java client
+that knows only one name loses its session when that pod is replaced.
+*/}}
 {{- define "corral.servers" -}}
 {{- $name := include "corral.name" . }}
 {{- $domain := include "corral.domain" . }}
-{{- range until (max 1 .Values.replicas | int) }}
+{{- range until (max 3 .Values.replicas | int) }}
 {{- if . }},{{ end }}{{ $name }}-{{ . }}.{{ $domain }}:2181
 {{- end }}
 {{- end }}

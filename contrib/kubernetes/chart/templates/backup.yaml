@@ -59,6 +59,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # A job whose pod cannot start would otherwise block all later backups.
+      activeDeadlineSeconds: 3600
       template:
         {{- include "corral.backupPod" (dict "root" . "command"
             (list "corral-backup-job" $name $keep)) | nindent 8 }}

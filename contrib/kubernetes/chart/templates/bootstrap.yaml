@@ -8,7 +8,3 @@ metadata:
   name: {{ include "corral.name" . }}-bootstrap
   labels:
     {{- include "corral.labels" . | nindent 4 }}
-  {{- if include "corral.isSubchart" . }}
-  annotations:
-    corral/chart: {{ quote .Chart.Name }}
-  {{- end }}

@@ -2,6 +2,10 @@
 {{- fail "tlsRequired needs certificates: set tls to the name of a Secret with the keys ca.crt, tls.crt and tls.key" }}
 {{- end }}
 
+{{- if and (.Values.backup).claim (gt (len (include "corral.name" .)) 44) }}
+{{- fail "cannot name the backup CronJobs: with backup.claim, the release name or fullnameOverride can have at most 44 characters" }}
+{{- end }}
+
 {{- /*
 Refuses an upgrade while a pod is down, because Kubernetes would stop a second
 pod. If no pod is ready, there is no quorum to protect. The override names one
@@ -26,7 +30,7 @@ looks up nothing, and therefore always passes.
   {{- end }}
 {{- end }}
 {{- if and $up $down }}
-{{- $prefix := ternary (print .Chart.Name ".") "" (eq (include "corral.isSubchart" .) "true") }}
+{{- $prefix := ternary (print .Chart.Name ".") "" (contains "/charts/" .Template.BasePath) }}
 {{- fail (printf "cannot upgrade while a pod is down (%s): stopping another pod could cost the ensemble its quorum. Wait until all pods are ready. To upgrade anyway, add --set %sforceRevision=%d, which applies only to this upgrade" (join ", " $down) $prefix .Release.Revision) }}
 {{- end }}
 {{- end }}

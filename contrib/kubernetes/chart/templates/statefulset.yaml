@@ -1,6 +1,15 @@
 {{- $name := include "corral.name" . }}
 {{- $values := merge dict .Values }}
-{{- $quorumWait := dig "quorumWaitSeconds" 300 $values | int64 -}}
+{{- $quorumWait := dig "quorumWaitSeconds" 300 $values | int64 }}
+{{- $minReady := dig "minReadySeconds" 30 $values | int64 }}
+{{- /*
+Certificates that config names may be valid only for the pods' short names, so
+such an installation gets full names only on request, or if it has them already.
+*/}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $fullNames := or .Values.tlsRequired .Values.clusterDomain
+    (not (contains "ssl.quorum.keyStore" (.Values.config | default "")))
+    (contains "\"name\":\"DOMAIN\"" (toJson (dig "spec" dict $running))) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,7 +23,7 @@ spec:
   # still replace one pod at a time.
   podManagementPolicy: Parallel
   # An update waits until DNS caches have the new address of a replaced pod.
-  minReadySeconds: {{ dig "minReadySeconds" 30 $values | int64 }}
+  minReadySeconds: {{ $minReady }}
   selector:
     matchLabels:
       {{- include "corral.labels" . | nindent 6 }}
@@ -72,9 +81,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            {{- /* Certificates that config names may be valid only for the short names. */}}
-            {{- if or .Values.tlsRequired .Values.clusterDomain
-                (not (contains "ssl.quorum.keyStore" (.Values.config | default ""))) }}
+            {{- if $fullNames }}
             - name: DOMAIN
               value: $(NAMESPACE).svc{{ with .Values.clusterDomain }}.{{ . }}{{ end }}
             {{- end }}
@@ -83,7 +90,9 @@ spec:
             - name: QUORUM_WAIT_SECONDS
               value: {{ quote $quorumWait }}
             - name: CORRAL_SOCKET
-              value: /data/operator.sock
+              value: /dev/shm/corral-data.sock
+            - name: PASSWORD_FILE
+              value: /secret/password
             {{- include "corral.credentials" . | nindent 12 }}
             {{- if .Values.tlsRequired }}
             # The certificate does not name corral's default address, 127.0.0.1.
@@ -106,6 +115,10 @@ spec:
                 {{- end }}
                 {{- if .Values.jaas }}
                 java.security.auth.login.config=/jaas/jaas.conf
+                {{- end }}
+                {{- /* Backup jobs and "kubectl exec" have no SASL credentials. */}}
+                {{- if or .Values.jaas .Values.tlsRequired (.Values.backup).claim }}
+                enforce.auth.exemptSuperDigest=true
                 {{- end }}
                 {{- if (.Values.metrics).enabled }}
                 metricsProvider.httpPort=7000
@@ -144,29 +157,34 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
+            {{- if semverCompare "<1.34-0" .Capabilities.KubeVersion.Version }}
+            # Before Kubernetes 1.34, a Parallel StatefulSet ignores minReadySeconds.
+            initialDelaySeconds: {{ $minReady }}
+            {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - name: data
               mountPath: /data
-            {{- range $volume := list "tls" "jaas" }}
+            {{- range $volume := list "secret" "tls" "jaas" }}
             {{- if get $.Values $volume }}
             - name: {{ $volume }}
               mountPath: /{{ $volume }}
               readOnly: true
             {{- end }}
             {{- end }}
-      {{- if or .Values.tls .Values.jaas }}
       volumes:
-        {{- range $volume := list "tls" "jaas" }}
+        {{- range $volume := list "secret" "tls" "jaas" }}
         {{- with get $.Values $volume }}
         - name: {{ $volume }}
           secret:
             secretName: {{ toYaml . }}
             defaultMode: 288 # 0440
+            {{- if eq $volume "secret" }}
+            items: [{key: password, path: password}]
+            {{- end }}
         {{- end }}
         {{- end }}
-      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
