@@ -247,6 +247,13 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
 
     cli->credential_option_given |=
         id >= CLI_OPTION_ACCESS || id == GLOBAL_AUTH || id == GLOBAL_AUTH_FILE;
+    /* The operator's connections keep using the settings of their start. */
+    if (id >= CLI_OPTION_ACCESS && cli->operator_link != NULL) {
+        return cli_error(
+            cli, CLI_USAGE,
+            "cannot change TLS or SASL settings while the operator "
+            "socket is in use (specify them when you start corral)");
+    }
     if (id >= CLI_OPTION_ACCESS) {
         cli->tls_option_given |= id < CLI_OPTION_ACCESS + ACCESS_SASL;
         return security_set_option(

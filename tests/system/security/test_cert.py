@@ -222,7 +222,7 @@ def test_renewing_everything_skips_temporary_clients() -> None:
     before = expiry_dates()
     key = 'corral-certs/clients/expired/tls.key'
     os.rename(key, 'tls.key')
-    for options in [], ['--ca']:
+    for options in (), ('--ca',):
         notices = error('cert', 'renew', *options, status=0)
         for name in 'expired', 'guest':
             assert 'clients/' + name in notices

@@ -136,6 +136,7 @@ def test_the_shell_keeps_its_session_and_its_role() -> None:
              CORRAL_SOCKET=DEFAULT)
         says(2, 'single line', stdin=b'whoami --operator\n')
         says(0, 'super:', '--operator', stdin=b'sessions\nwhoami\n')
+        says(2, 'cannot change', '--operator', stdin=b'sessions --tls\n')
         says(2, 'cannot switch', '--operator',
              stdin=b'sessions -s 127.0.0.1:2182\n')
 

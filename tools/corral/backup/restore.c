@@ -579,6 +579,10 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
                               : send_tree(cli, &restore, tree);
         cli_progress_end(&restore.progress);
     }
+    /* In the shell, Ctrl-C does not interrupt a restore that is held back. */
+    if (status == CLI_OK && cli_is_interrupted(cli)) {
+        status = cli_signal_exit_status(cli, cli->signal);
+    }
     if (status == CLI_OK) {
         restore.before = read_config_czxid(cli, restore.client, &code);
         restore.zxid = 0;
