@@ -77,6 +77,7 @@ enum peer_link {
 #define PEER_VERSION_ACL_RECORDS 7U
 #define PEER_VERSION_LOGGED_RESTORE 7U
 #define PEER_VERSION_RESUME 7U
+#define PEER_VERSION_LOCK_WAIT 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

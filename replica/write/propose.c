@@ -368,6 +368,13 @@ bool propose_request(struct replica *r, const struct origin *origin,
         propose_close_session_txn(r, origin, origin);
         return true;
     }
+    /* Older servers do not hold back locks after a recovery. Client libraries
+     * retry after this error. */
+    if (lock_wait_holds_request(r, request) && origin->id != r->self_id &&
+        peer_version_is_older(r, origin->id, PEER_VERSION_LOCK_WAIT)) {
+        propose_rejection(r, origin, ZK_OPERATION_TIMEOUT);
+        return true;
+    }
     exempt = is_exempt_from_limits(r, origin, request);
     disk_low = status_disk_low(r) && !exempt;
     memory_low =

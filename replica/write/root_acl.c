@@ -13,9 +13,11 @@ static const char *const paths[] = {QUOTAS, "/zookeeper", "/"};
 
 static struct zk_stat stat_of(const struct replica *r, const char *path)
 {
+    const struct znode *node = tree_find(r->tree, slice_from_text(path));
     struct zk_stat stat;
 
-    znode_stat(tree_find(r->tree, slice_from_text(path)), &stat);
+    CHECK(node != NULL); /* Built-in znodes cannot be deleted. */
+    znode_stat(node, &stat);
     return stat;
 }
 

@@ -7,6 +7,7 @@ import fcntl
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 from typing import Any, Iterator
@@ -19,6 +20,7 @@ from harness.kazoo_client import Kazoo
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD, CORRAL_DUMP
 from harness.server_process import ServerProcess
+from kazoo.exceptions import OperationTimeoutError
 
 TIMED_OUT = 121  # the exit status of corral lock
 
@@ -136,6 +138,28 @@ def test_the_wait_survives_failures_until_the_operator_ends_it() -> None:
                   ['/single', ['/persistent', '/in-multi']])
         equal(lock_wait(leader), None)
         leader.wait_log('event=lock_wait_ended ')
+
+
+def test_a_server_of_an_older_release_grants_no_lock() -> None:
+    released = os.environ.get('CORRALD_RELEASED')
+    if released is None:
+        raise named_tests.Skip('CORRALD_RELEASED names no older corrald')
+    with Ensemble(config='maxSessionTimeout=600000\n').running() as e:
+        one, two, _ = e.servers
+        for server in e.servers:
+            server.kill()
+        recover(one)
+        one.start().wait_serving()
+        shutil.rmtree(two.data_dir)
+        setattr(two, 'binary', released)
+        two.start().wait_serving()
+        with Kazoo(two.hosts) as zk:
+            zk.create('/persistent')
+            refused = zk.create_async('/lock', ephemeral=True)
+            refused.wait(60)
+            assert isinstance(refused.exception, OperationTimeoutError)
+            one.corral('session', 'end', lock_wait(one)['session'])
+            zk.create('/lock', ephemeral=True)
 
 
 def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
