@@ -1,6 +1,7 @@
 /* Checks, measures and deletes the data of the joining server. */
 #include <errno.h>
 #include <ftw.h>
+#include <glob.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -9,6 +10,8 @@
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/four_letter.h"
+#include "io/unix_socket.h"
+#include "proto/operator_socket.h"
 #include "server/import/corral_data.h"
 #include "server/join/join_internal.h"
 #include "server/maintenance/zookeeper_data.h"
@@ -27,24 +30,48 @@ static bool refuse_data(const struct join *join)
                      join->files.data_dir);
 }
 
-bool join_data_check_running(const struct join *join)
+/* Sends srvr to the running service. The operator socket is preferred, because
+ * it also works if the client port requires TLS. */
+static bool query_service(const struct config_settings *local,
+                          struct buf *answer)
 {
-    static const char label[] = "Node count: ";
-    const struct config_settings *local = &join->files.settings;
     const char *port = config_settings_get(local, "clientPort");
     const char *host = config_settings_get(local, "clientPortAddress");
     struct host_name name = {
         .name = mem_copy_text(host != NULL ? host : "127.0.0.1")};
+    bool answered = false;
+    glob_t sockets = {0};
+    const char *why;
+
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): GLOB_TILDE is not used */
+    if (glob(OPERATOR_SOCKET_SYSTEM_DIR "/*" OPERATOR_SOCKET_SUFFIX, 0, NULL,
+             &sockets) == 0) {
+        uid_t uid;
+        int fd = unix_socket_connect(sockets.gl_pathv[0], &uid);
+
+        answered = fd >= 0 && four_letter_send_on_socket(fd, "srvr", QUERY_MS,
+                                                         answer, &why) == 0;
+        globfree(&sockets);
+    }
+    if (!answered && port != NULL &&
+        parse_port(slice_from_text(port), &name.port)) {
+        answered = four_letter_send_to_host(&name, NULL, "srvr", QUERY_MS,
+                                            answer, &why) == 0;
+    }
+    mem_free(name.name);
+    return answered;
+}
+
+bool join_data_check_running(const struct join *join)
+{
+    static const char label[] = "Node count: ";
     struct tree *unused = tree_create(0);
     struct buf answer = {0};
-    const char *why, *line = NULL;
+    const char *line = query_service(&join->files.settings, &answer)
+                           ? strstr(buf_text(&answer), label)
+                           : NULL;
     uint64_t znodes = 0;
 
-    if (port != NULL && parse_port(slice_from_text(port), &name.port) &&
-        four_letter_send_to_host(&name, NULL, "srvr", QUERY_MS, &answer,
-                                 &why) == 0) {
-        line = strstr(buf_text(&answer), label);
-    }
     if (line != NULL) {
         (void)parse_uint(
             parse_until(slice_from_text(line + strlen(label)), '\n'), 10,
@@ -53,7 +80,6 @@ bool join_data_check_running(const struct join *join)
     znodes = znodes > tree_count(unused) ? znodes : 0;
     tree_destroy(unused);
     buf_deinit(&answer);
-    mem_free(name.name);
     return znodes == 0 || refuse_data(join);
 }
 

@@ -151,6 +151,7 @@ static bool begin(struct join *join)
 /* Reads this server's ID and address from the existing files. */
 static bool read_own_line(struct join *join)
 {
+    const struct server_line *own;
     int err;
 
     join_service_user_begin(join);
@@ -160,11 +161,12 @@ static bool read_own_line(struct join *join)
     if (err != 0) {
         return false;
     }
-    if (config_own_server_line(&join->config) == NULL) {
+    own = config_own_server_line(&join->config);
+    if (own == NULL) {
         return join_fail("%s has no server.N line for the ID in %s",
                          join->files.config, join->files.my_id);
     }
-    join->line = server_line_copy(config_own_server_line(&join->config));
+    join->line = server_line_copy(own);
     return true;
 }
 

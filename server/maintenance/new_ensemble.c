@@ -231,6 +231,7 @@ static void print_other_servers(struct recovery_run *recovery)
     }
     recovery->is_unnecessary = recovery->running_voters > 0 && self != NULL &&
                                self->weight > 0 &&
+                               !store_log_is_outdated(recovery->store) &&
                                2 * (recovery->running_voters + 1) > voters;
     if (recovery->is_unnecessary) {
         (void)printf("WARNING: Starting this server as usual would restore the "

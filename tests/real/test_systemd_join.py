@@ -51,7 +51,14 @@ def test_join_reconfigures_the_packaged_service() -> None:
     server = show('corral', 'MainPID')
     join_fails('contains data')
     assert show('corral', 'MainPID') == server
-    run('corral delete /mine')
+    run('cp /etc/corral/zoo.cfg /root; '
+        'echo tlsDir=/etc/corral/tls >>/etc/corral/zoo.cfg; '
+        'systemctl restart corral')
+    server = show('corral', 'MainPID')
+    assert 'contains data' in try_run(JOIN).stderr
+    assert show('corral', 'MainPID') == server
+    run('cp /root/zoo.cfg /etc/corral; systemctl restart corral; '
+        'corral delete /mine')
     join_fails('received no data from the leader')
 
     run('cp /srv/member/secret /etc/corral/secret')

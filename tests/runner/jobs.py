@@ -278,6 +278,7 @@ class Table:
         for path in sources.find('tests/portable/test_*.py',
                                  'tests/real/test_*.py'):
             self.script(script_name(path), path, env=env, alone=True,
+                        retry=path == KUBERNETES_SMOKE,
                         long_only=path != KUBERNETES_SMOKE)
 
     def chaos(self) -> None:
