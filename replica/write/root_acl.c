@@ -2,6 +2,7 @@
  * if config.restricts_root is set. The leader proposes ordinary setACL
  * transactions before it accepts any request. */
 #include "base/array_size.h"
+#include "base/check.h"
 #include "base/parse.h"
 #include "replica/replica_internal.h"
 
