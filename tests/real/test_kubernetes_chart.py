@@ -88,7 +88,7 @@ def test_chart_accepts_valid_values_and_rejects_invalid_ones() -> None:
 # ---- Subcharts ----
 
 def write_parent(directory: str, chart: str, *aliases: str,
-                 **values: str) -> None:
+                 **values: Any) -> None:
     """Writes a chart that includes the given chart once for each alias."""
     shutil.rmtree(directory)
     shutil.copytree(chart, os.path.join(directory, 'charts', 'corral'))
