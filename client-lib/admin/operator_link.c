@@ -110,6 +110,13 @@ static bool is_local_server(const struct operator_link *link,
     return local;
 }
 
+/* Returns true if the local client port accepts both TLS and plaintext. */
+static bool has_unified_port(const struct operator_link *link)
+{
+    return link->info.address != NULL && link->info.tls_address != NULL &&
+           strcmp(link->info.address, link->info.tls_address) == 0;
+}
+
 int operator_link_send_word(const struct operator_link *link,
                             const struct host_name *name,
                             const struct secure *secure, const char *word,
@@ -119,8 +126,16 @@ int operator_link_send_word(const struct operator_link *link,
     int fd;
 
     if (link == NULL || !is_local_server(link, name)) {
-        return four_letter_send_to_host(name, secure, word, timeout_ms, answer,
-                                        why);
+        int err = four_letter_send_to_host(name, secure, word, timeout_ms,
+                                           answer, why);
+
+        /* Four-letter commands contain no secrets, and must also reach the
+         * servers that have not been switched to TLS yet. */
+        return err != 0 && link != NULL && secure != NULL &&
+                       has_unified_port(link) && four_letter_was_cut_off(*why)
+                   ? four_letter_send_to_host(name, NULL, word, timeout_ms,
+                                              answer, why)
+                   : err;
     }
     fd = connect_to_socket((void *)(uintptr_t)link);
     if (fd < 0) {

@@ -337,7 +337,6 @@ enum cli_flags {
     /* Changes nothing, so the command may select the system service even if
        that server is not at the default address. */
     CLI_INSPECTS = 1024,
-    CLI_WORDS_ONLY = 2048, /* Sends no credentials to other servers. */
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =

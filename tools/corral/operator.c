@@ -388,16 +388,14 @@ static struct corral_options borrow_server_tls(const struct cli *cli,
 /* Chooses between the plaintext and the TLS ports of the other servers. TLS
  * options take precedence over the server's files. SASL is never needed,
  * because the operator credentials are always accepted. */
-static struct corral_options choose_transport(const struct cli *cli, int flags,
+static struct corral_options choose_transport(const struct cli *cli,
                                               struct operator_link *link)
 {
     struct corral_options given = security_client_options(&cli->access);
     const struct operator_info *info = &link->info;
-    /* Four-letter commands contain no secrets, and must also reach servers that
-     * have not been switched to TLS yet. */
-    bool protects = info->prefers_tls != NULL && (flags & CLI_WORDS_ONLY) == 0;
 
-    if (!cli->tls_option_given && !protects && info->address != NULL) {
+    if (!cli->tls_option_given && info->prefers_tls == NULL &&
+        info->address != NULL) {
         return (struct corral_options){0};
     }
     if (info->tls_address != NULL) {
@@ -415,8 +413,7 @@ static struct corral_options choose_transport(const struct cli *cli, int flags,
 
 /* Takes ownership of the link. Sets the shell's session aside, so that the
  * session survives and never has the operator's role. */
-static void switch_to_socket(struct cli *cli, int flags,
-                             const struct operator_link *link)
+static void switch_to_socket(struct cli *cli, const struct operator_link *link)
 {
     struct cli_operator *operator_state = MEM_NEW(struct cli_operator);
 
@@ -425,7 +422,7 @@ static void switch_to_socket(struct cli *cli, int flags,
                                             .client = cli->client,
                                             .root_client = cli->root_client,
                                             .barriers = cli->barriers};
-    cli->operator_options = choose_transport(cli, flags, &operator_state->link);
+    cli->operator_options = choose_transport(cli, &operator_state->link);
     cli->operator_state = operator_state;
     cli->operator_link = &operator_state->link;
     cli->hosts = operator_state->link.address;
@@ -460,12 +457,12 @@ int cli_operator_begin(struct cli *cli, int flags, int wait_ms)
         }
         status = wait_for_socket(cli, wait_ms, &link);
         if (status == CLI_OK) {
-            switch_to_socket(cli, flags, &link);
+            switch_to_socket(cli, &link);
         }
     } else if (automatic && !has_credentials(cli) &&
                open_automatic_socket(
                    cli, flags, wait_ms > 0 || cli->timeout_given, &link)) {
-        switch_to_socket(cli, flags, &link);
+        switch_to_socket(cli, &link);
     }
     return status;
 }

@@ -400,9 +400,10 @@ def test_an_ensemble_with_required_sasl() -> None:
 
 def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
     def switching(ensemble: Any, member: Member) -> str:
+        # Server 1 accepts both protocols, and server 2 accepts only TLS.
         return '' if member.id == 3 else tls_dir(ensemble, member) + \
-            'client.portUnification=true\nsslQuorum=false\n' \
-            'portUnification=true\n'
+            'sslQuorum=false\nportUnification=true\n' + \
+            ('client.portUnification=true\n' if member.id == 1 else '')
 
     with Machines(switching) as ensemble:
         for member in ensemble.servers:

@@ -403,8 +403,7 @@ const struct cli_command cli_admin_commands[] = {
      .example = "quota delete /app"},
     {"status", "[--wait DURATION]",
      "Show the role, lag, free disk space and health of each server.",
-     status_options, 0, 0, status_show,
-     CLI_ADMIN | CLI_INSPECTS | CLI_WORDS_ONLY,
+     status_options, 0, 0, status_show, CLI_ADMIN | CLI_INSPECTS,
      .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or\ndoes not reply, and 7 if the ensemble is "
@@ -426,8 +425,7 @@ const struct cli_command cli_admin_commands[] = {
               "such as server.5=host:2888:3888:participant;2181.\n"},
     {"word", "WORD",
      "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
-     run_four_letter_command, CLI_ADMIN | CLI_WORDS_ONLY,
-     .example = "word mntr"},
+     run_four_letter_command, CLI_ADMIN, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,

@@ -463,8 +463,7 @@ static int query_until_healthy(struct cli *cli, int64_t until_ms,
             return cli_signal_exit_status(cli, cli->signal);
         }
         /* A server that was not running may have created its socket by now. */
-        status = cli_operator_begin(cli, CLI_ADMIN | CLI_WORDS_ONLY,
-                                    RETRY_INTERVAL_MS);
+        status = cli_operator_begin(cli, CLI_ADMIN, RETRY_INTERVAL_MS);
         if (status != CLI_OK) {
             return status;
         }
