@@ -133,6 +133,8 @@ struct replica_members {
     /* The protocol version of the last link to each server, by server ID, or 0
      * if there has been none. */
     uint8_t last_versions[SERVER_ID_MAX + 1];
+    /* The highest ID of a voter in any record that this process has seen. */
+    uint64_t voter_id_max;
     /* True if any server with an older protocol version has connected since
      * startup. */
     bool any_older;

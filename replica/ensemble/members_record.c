@@ -2,6 +2,7 @@
  * after a restart zab reads only the log that follows the checkpoint. */
 #include "base/err.h"
 #include "proto/members.h"
+#include "proto/server_id.h"
 #include "replica/replica_internal.h"
 
 void members_update_standalone(struct replica *r)
@@ -18,6 +19,17 @@ void members_update_standalone(struct replica *r)
     } else if (members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->standalone = !members_are_joint(&members) &&
                         members_are_standalone(r, members.now.count);
+    }
+}
+
+static void remember_voters(struct replica *r, const struct member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        uint64_t number = server_number(list->items[i].id);
+
+        if (list->items[i].weight > 0 && number > r->members.voter_id_max) {
+            r->members.voter_id_max = number;
+        }
     }
 }
 
@@ -42,6 +54,8 @@ void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
     r->members.removed = false;
     if (payload != NULL &&
         members_decode(blob_bytes(payload), r->arena, &members) == 0) {
+        remember_voters(r, &members.old);
+        remember_voters(r, &members.now);
         r->members.joint = members_are_joint(&members);
         r->members.static_voters = members_hash_voters(&members.now);
         members_update_standalone(r);

@@ -11,11 +11,13 @@
 /* Returns the settings for corrald --join in one page. */
 static enum zk_code settings_report(struct replica *r, struct report_page *page)
 {
-    if (r->config.shared_settings.len > page->bytes_max) {
-        return ZK_MARSHALLING_ERROR;
-    }
+    size_t start = page->lines->len;
+
+    buf_printf(page->lines, "voterIdMax=%llu\n",
+               (unsigned long long)r->members.voter_id_max);
     buf_append(page->lines, r->config.shared_settings);
-    return ZK_OK;
+    return page->lines->len - start > page->bytes_max ? ZK_MARSHALLING_ERROR
+                                                      : ZK_OK;
 }
 
 /* The available reports. The first entry that matches a request's opcode and

@@ -493,7 +493,7 @@ static void check_peer_certificate(const struct config_tls *tls,
         buf_printf(why,
                    "tlsDir: %s: the certificate is not valid for %s, the host "
                    "in the server.%" PRIu64
-                   " line (use this server's directory, or issue a "
+                   " line (check myid, use this server's directory, or issue a "
                    "certificate with: corral cert server %s)",
                    tls->dir_keys.file, line->host, server_number(line->id),
                    line->host);

@@ -27,16 +27,22 @@ enum { ID_MAX = 254, BACKLOG = 64, HOST_SIZE = 256 };
 void join_address_choose_id(struct join *join)
 {
     const struct member_list *members = &join->ensemble.members;
-    uint64_t id = 1;
+    const char *former =
+        config_settings_get(&join->ensemble.settings, "voterIdMax");
+    uint64_t highest = 0, id;
 
-    /* Prefer the ID after the highest one to a gap, because a removed server
-     * may still run. If that ID belonged to such a server, the members stay
-     * connected to it, and join_address_await_peer() fails. */
+    /* Avoid the IDs of removed servers, whose machines may come back and
+     * compete with this server. */
+    if (former == NULL ||
+        !parse_uint(slice_from_text(former), 10, ID_MAX, &highest)) {
+        highest = 0;
+    }
     for (size_t i = 0; i < members->count; i++) {
-        if (members->items[i].id <= ID_MAX) {
-            id = members->items[i].id % ID_MAX + 1;
+        if (members->items[i].id <= ID_MAX && members->items[i].id > highest) {
+            highest = members->items[i].id;
         }
     }
+    id = highest % ID_MAX + 1;
     while (members_find(members, id) != NULL) {
         id++;
     }

@@ -19,7 +19,7 @@
 /* Returns true for the keys with which the member describes itself. */
 static bool describes_member(const char *key)
 {
-    return text_has_word("myid clientPort clientPortAddress", key) ||
+    return text_has_word("myid voterIdMax clientPort clientPortAddress", key) ||
            text_starts_with(key, "server.");
 }
 

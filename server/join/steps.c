@@ -79,9 +79,12 @@ static bool check_address_is_new(struct join *join)
 
     if (self != NULL && (!join->files.unfinished || self->weight > 0)) {
         return join_fail(
-            "server %" PRIu64 " already has the address %.*s. To add another "
-            "server, specify its address with --advertise. To join in place of "
-            "that server, first run 'corral server remove %" PRIu64 "'",
+            "server %" PRIu64
+            " already has the address %.*s. With TLS, the address comes from "
+            "the certificate, so check that this machine has the right "
+            "certificate, or specify the address with --advertise. Only if "
+            "this machine replaces that server, first run 'corral server "
+            "remove %" PRIu64 "'",
             server_number(self->id), (int)self->address.len,
             (const char *)self->address.ptr, server_number(self->id));
     }
@@ -192,8 +195,9 @@ static bool start_member(struct join *join)
                          join->files.config, join->files.my_id);
     }
     join_say("ignoring --join, because %s already configures a member of an "
-             "ensemble",
-             join->files.config);
+             "ensemble. If the server was removed, move the contents of %s "
+             "elsewhere to join again",
+             join->files.config, join->files.data_dir);
     if (!join->service.used) {
         return start_server(join);
     }

@@ -410,10 +410,18 @@ def test_resumed_join_is_rolled_back(directory: str) -> None:
         assert not (new.data / 'myid').exists()
 
 
+def test_the_id_of_a_removed_server_is_not_reused(_: str) -> None:
+    with ensemble(servers=3).running() as e:
+        e.servers[0].corral('server', 'remove', '3')
+        equal(Joiner(e).start().wait_voter(), 4)
+
+
 def test_removed_server_with_the_same_id_is_named(_: str) -> None:
     named_tests.require_long()
     with ensemble(IMPATIENT, 3).running() as e:
         e.servers[0].corral('server', 'remove', '3')
+        e.servers[0].stop()  # A restart can make a server forget the ID.
+        e.servers[0].start().wait_serving()
         new = Joiner(e)
         new.fails('no removed server 3 is still running')
         equal(new.voters(), 2)

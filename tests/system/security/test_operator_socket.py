@@ -409,7 +409,7 @@ def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
         for member in ensemble.servers:
             member.start()
         says(0, '3 of 3 voters', 'status', '--wait', '30s')
-        says(1, '127.0.0.3:2181: no answer: TLS', 'sessions')
+        says(1, r'127.0.0.3:2181: cannot reach any server \(TLS', 'sessions')
 
 
 def test_a_server_removes_itself() -> None:

@@ -200,7 +200,8 @@ static void print_outage(const struct cli *cli, const struct servers *servers)
                            ? "Unavailable: no server is serving clients."
                            : "Unavailable: no server replied. If the ensemble "
                              "has other servers, specify one with -s "
-                             "HOST:PORT.");
+                             "HOST:PORT. For a server on another port of this "
+                             "machine, add --operator.");
     } else if (answers == servers->count) {
         (void)snprintf(line, sizeof(line),
                        "Unavailable: no server is serving clients. The HEALTH "
