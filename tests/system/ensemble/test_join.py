@@ -418,10 +418,9 @@ def test_the_id_of_a_removed_server_is_not_reused(_: str) -> None:
 
 def test_removed_server_with_the_same_id_is_named(_: str) -> None:
     named_tests.require_long()
-    with ensemble(IMPATIENT, 3).running() as e:
+    # The ID of an observer is reused, because failed joins add observers.
+    with Ensemble(servers=2, observers=1, config=IMPATIENT).running() as e:
         e.servers[0].corral('server', 'remove', '3')
-        e.servers[0].stop()  # A restart can make a server forget the ID.
-        e.servers[0].start().wait_serving()
         new = Joiner(e)
         new.fails('no removed server 3 is still running')
         equal(new.voters(), 2)
