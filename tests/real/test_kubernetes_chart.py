@@ -166,9 +166,7 @@ def test_pods_that_are_deleted_together_stop_one_at_a_time() -> None:
 
 
 def test_update_waits_for_dns_even_without_min_ready_seconds() -> None:
-    """Before Kubernetes 1.34, only the preStop hook protects the manifest."""
-    assert 'initialDelaySeconds: 30' in run(
-        'helm', 'template', 'corral', CHART, '--kube-version=1.33.0')
+    """Before Kubernetes 1.34, only the preStop hook protects an update."""
     with installation() as corral:
         install(corral, '--set=minReadySeconds=0')
         with contextlib.closing(Session(corral.service)) as session:
@@ -186,6 +184,26 @@ def test_pod_waits_only_for_the_configured_time() -> None:
         corral.wait_for_log(2, 'is waiting up to 10 s')
         # Kubernetes would kill the pod after 55 seconds.
         corral.kubectl('delete', 'pod', '--timeout=40s', 'corral-2')
+
+
+def test_pod_keeps_waiting_while_an_unready_pod_terminates() -> None:
+    with installation() as corral:
+        install(corral)
+        # With another password and no data, corral-0 runs but cannot join.
+        corral.kubectl('create', 'secret', 'generic', 'other',
+                       '--from-literal=password=other')
+        corral.kubectl('patch', 'statefulset', 'corral', '--patch',
+                       '{"spec": {"updateStrategy": {"type": "OnDelete", '
+                       '"rollingUpdate": null}}}')
+        corral.helm('upgrade', 'corral', CHART, '--force-conflicts',
+                    '--set=secret=other')
+        corral.delete_volumes(0)
+        corral.wait_for_log(0, 'the servers use different shared secrets')
+        corral.kubectl('delete', 'pod', '--wait=false', 'corral-2')
+        corral.wait_for_log(2, 'is waiting up to 300 s')
+        corral.kubectl('delete', 'pod', '--timeout=60s', 'corral-0')
+        corral.wait_for_log(0, 'the servers use different shared secrets')
+        corral.exec(1, 'corral', 'create', '/still-available')
 
 
 def test_stopping_all_pods_does_not_wait_for_a_pod_that_is_down() -> None:

@@ -67,12 +67,12 @@ record_bootstrap_state() {
         --data "{\"data\":{$wanted}}" >/dev/null
 }
 
-# Prints "POD terminating" or "POD ready" for each pod in one of these states. The
+# Prints "POD terminating" or "POD ready" for each pod that is serving. The
 # endpoints reveal the states without the permission to read other pods.
 pod_states() {
     slices=$(api apis/discovery.k8s.io/v1 endpointslices --get --data \
         "labelSelector=kubernetes.io/service-name=${SERVICE%%.*}") || return
     echo "$slices" | grep -o '"conditions":{[^}]*},"hostname":"[^"]*' | sed -n \
-        -e 's/.*"terminating":true.*"\(.*\)/\1 terminating/p' \
+        -e 's/.*"serving":true,"terminating":true.*"\(.*\)/\1 terminating/p' \
         -e 's/.*"serving":true.*"\(.*\)/\1 ready/p'
 }

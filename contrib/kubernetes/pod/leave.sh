@@ -47,15 +47,18 @@ is_shutting_down() {
 # waiting is pointless: all ready pods are terminating, the StatefulSet is gone, or
 # the ensemble never tolerates a failure.
 is_needed_for_quorum() {
-    # A rollback to an older chart revokes the permission to read the states.
-    if states=$(pod_states); then
+    # After an error, the last states apply. A rollback to an older chart,
+    # however, revokes the permission to read the states for good.
+    if latest=$(pod_states); then
+        states=$latest
         echo "$states" | grep -v "^$pod " | grep -q ' ready$' || return
-    elif is_shutting_down; then
-        return 1
+    else
+        [ $? != "$api_denied" ] || states=
+        ! is_shutting_down || return
     fi
     voters=$(members | grep -cv :observer)
     [ "$voters" -ge 3 ] &&
-        [ $(($(count_remaining_voters "$states") * 2)) -le "$voters" ] &&
+        [ $(($(count_remaining_voters "${states-}") * 2)) -le "$voters" ] &&
         is_active_voter
 }
 

@@ -1,7 +1,6 @@
 {{- $name := include "corral.name" . }}
 {{- $values := merge dict .Values }}
 {{- $quorumWait := dig "quorumWaitSeconds" 300 $values | int64 }}
-{{- $minReady := dig "minReadySeconds" 30 $values | int64 }}
 {{- /*
 Certificates that config names may be valid only for the pods' short names, so
 such an installation gets full names only on request, or if it has them already.
@@ -23,7 +22,7 @@ spec:
   # still replace one pod at a time.
   podManagementPolicy: Parallel
   # An update waits until DNS caches have the new address of a replaced pod.
-  minReadySeconds: {{ $minReady }}
+  minReadySeconds: {{ dig "minReadySeconds" 30 $values | int64 }}
   selector:
     matchLabels:
       {{- include "corral.labels" . | nindent 6 }}
@@ -157,10 +156,6 @@ spec:
               port: http
             periodSeconds: 2
             timeoutSeconds: 2
-            {{- if semverCompare "<1.34-0" .Capabilities.KubeVersion.Version }}
-            # Before Kubernetes 1.34, a Parallel StatefulSet ignores minReadySeconds.
-            initialDelaySeconds: {{ $minReady }}
-            {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
