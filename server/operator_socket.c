@@ -227,9 +227,10 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
     const char *line = (const char *)operator_socket->credentials.data;
     const char *colon = line == NULL ? NULL : strchr(line, ':');
     char *address = format_own_address(config, plain);
-    char *tls_address = format_own_address(
-        config,
-        secure->number == 0 && config->client_port_unified ? plain : secure);
+    /* During a switch to tlsDir, other servers may have no secure port yet. */
+    bool is_unified = config->client_port_unified && plain->number != 0 &&
+                      (secure->number == 0 || config->tls_dir != NULL);
+    char *tls_address = format_own_address(config, is_unified ? plain : secure);
     char *loopback = text_printf("127.0.0.1:%u", first->number);
     char *network = text_printf("%" PRIu64, unix_socket_network_id());
     char *ca = make_absolute(config_tls_trust_store(tls, false)->file);

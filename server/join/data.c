@@ -47,7 +47,10 @@ static bool query_service(const struct config_settings *local,
     if (glob(OPERATOR_SOCKET_SYSTEM_DIR "/*" OPERATOR_SOCKET_SUFFIX, 0, NULL,
              &sockets) == 0) {
         uid_t uid;
-        int fd = unix_socket_connect(sockets.gl_pathv[0], &uid);
+        /* Another server of the same user may have a socket there too. */
+        int fd = sockets.gl_pathc == 1
+                     ? unix_socket_connect(sockets.gl_pathv[0], &uid)
+                     : -1;
 
         answered = fd >= 0 && four_letter_send_on_socket(fd, "srvr", QUERY_MS,
                                                          answer, &why) == 0;

@@ -403,7 +403,8 @@ def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
         # Server 1 accepts both protocols, and server 2 accepts only TLS.
         return '' if member.id == 3 else tls_dir(ensemble, member) + \
             'sslQuorum=false\nportUnification=true\n' + \
-            ('client.portUnification=true\n' if member.id == 1 else '')
+            ('client.portUnification=true\nsecureClientPort=2281\n'
+             'secureClientPortAddress=127.0.0.1\n' if member.id == 1 else '')
 
     with Machines(switching) as ensemble:
         for member in ensemble.servers:
