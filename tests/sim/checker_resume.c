@@ -42,6 +42,17 @@ void watches_save_progress(struct client *client)
     }
 }
 
+static bool creates_znode(const struct model_txn *txn, struct slice path)
+{
+    for (size_t i = 0; i < txn->events_count; i++) {
+        if (txn->events[i].type == ZK_EVENT_CREATED &&
+            slice_equal(txn->events[i].node->path, path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Restores a one-shot watch. The server has handled setWatches in one of the
  * states from the client's position to the latest commit. */
 static void restore_one_shot(const struct clients *clients,
@@ -76,6 +87,9 @@ static void restore_one_shot(const struct clients *clients,
         if (txn == NULL) {
             break;
         }
+        /* A znode can also come and go within one multi. */
+        certain &=
+            client->resume.exact || !absent || !creates_znode(txn, watch->path);
         view.zxid = txn->zxid;
     }
     *(certain ? &watch->set : &watch->possible) |= kind;
