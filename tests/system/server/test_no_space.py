@@ -94,7 +94,7 @@ def test_writes_are_rejected_when_any_voter_reaches_its_tree_memory_limit(
 ) -> None:
     """Also checks that the client's own server selects the error code."""
     with Ensemble() as ensemble:
-        ensemble.start()
+        ensemble.start().wait_serving()
         leader = ensemble.leader()
         small, other = ensemble.followers()
         small.stop()
