@@ -3,6 +3,7 @@ EXTRA_DIST += \
 	tests/runner/job.py \
 	tests/runner/jobs.py \
 	tests/runner/main.py \
+	tests/runner/progress.py \
 	tests/runner/schedule.py \
 	tests/runner/selection.py \
 	tests/runner/sources.py \

@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import functools
 import hashlib
 import os
 import re
@@ -13,15 +14,17 @@ import signal
 import subprocess
 import sys
 import time
-from typing import List, Tuple
+from typing import List, Optional, Tuple
 
-from job import OUT, ROOT, TIMINGS, Job, read_timings, write_timings
+from job import OUT, ROOT, TIMINGS, Job, Timing, read_timings, write_timings
 from jobs import QUICK, Table
+from progress import Progress, ProgressError
 from schedule import Pool
 from selection import SelectionError, select
 
 LOGS = os.path.join(OUT, 'logs')
 MEASURED = os.path.join(LOGS, 'seconds')
+PASSED = os.path.join(OUT, 'passed')
 MAX_SEED = 2 ** 28
 # More parallel servers than this number of cores allows would exhaust memory.
 MAX_CORES = 8
@@ -57,6 +60,9 @@ def parse_arguments(arguments: List[str]) -> argparse.Namespace:
                       'end-to-end tests, in addition to any NAME')
     size.add_argument('--long', action='store_true',
                       help='run the full campaigns with a fresh seed (hours)')
+    parser.add_argument('--resume', action='store_true',
+                        help='with --long, record the jobs that pass in '
+                        'build-tests/passed, and omit those already recorded')
     parser.add_argument('--seed', type=seed_number, metavar='N',
                         default=os.environ.get('CORRAL_TEST_SEED') or None,
                         help='use this seed (default: $CORRAL_TEST_SEED, or '
@@ -67,7 +73,10 @@ def parse_arguments(arguments: List[str]) -> argparse.Namespace:
                         help='copy the timings of the last run to '
                         'tests/seconds, and exit')
     parser.add_argument('--part', metavar='N', help='accepted and ignored')
-    return parser.parse_intermixed_args(arguments)
+    options = parser.parse_intermixed_args(arguments)
+    if options.resume and not options.long:
+        parser.error('--resume requires --long')
+    return options
 
 
 def revision(root: str) -> str:
@@ -102,14 +111,23 @@ def update_timings() -> None:
                             if name in names or name.startswith('build-')})
 
 
-def run(jobs: List[Job], options: argparse.Namespace, seed: int) -> int:
-    shutil.rmtree(LOGS, ignore_errors=True)
-    os.makedirs(LOGS)
+def run(jobs: List[Job], options: argparse.Namespace, seed: int,
+        progress: Optional[Progress], earlier: List[str]) -> int:
+    """Runs the jobs. The jobs in `earlier` passed in an earlier run."""
+    if not progress:
+        shutil.rmtree(LOGS, ignore_errors=True)
+    os.makedirs(LOGS, exist_ok=True)
+    for job in jobs:
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(os.path.join(LOGS, job.name))
     print('running %d jobs; the logs are in %s' % (len(jobs), LOGS),
           flush=True)
     started = time.monotonic()
     cores = min(len(os.sched_getaffinity(0)), MAX_CORES)
     pool = Pool(jobs, LOGS, cores, options.long)
+    if progress:
+        pool.passed.update(dict.fromkeys(earlier, Timing(0, 0)))
+        pool.on_pass = functools.partial(progress.record, seed=seed)
     # Jobs have their own process groups, so the pool has to stop them.
     for number in signal.SIGTERM, signal.SIGHUP:
         if signal.getsignal(number) != signal.SIG_IGN:
@@ -126,8 +144,11 @@ def run(jobs: List[Job], options: argparse.Namespace, seed: int) -> int:
         exact = all('::' not in name and not name.startswith('build-')
                     for name in pool.failed)
         print('to repeat:', shlex.join(
-            ['./runtests', *(['--long'] if options.long else []), '--seed',
-             str(seed), *(pool.failed if exact else options.names)]))
+            ['./runtests', *(['--long'] if options.long else []),
+             *(['--resume'] if progress else []), '--seed', str(seed),
+             *(pool.failed if exact else options.names)]))
+    for line in progress.describe(earlier) if progress else []:
+        print(line)
     print('total: %d s' % (time.monotonic() - started))
     print(pool.summary())
     return 0 if pool.succeeded() else 1
@@ -142,13 +163,20 @@ def main(arguments: List[str]) -> int:
         options.names += QUICK
     seed, origin = choose_seed(options, ROOT)
     try:
+        progress = Progress(PASSED, revision(ROOT)) if options.resume else None
+        if progress and progress.seed and options.seed is None:
+            seed, origin = progress.seed, 'resumed'
         jobs = select(Table(seed, options.long), options.names)
-    except SelectionError as error:
+    except (ProgressError, SelectionError) as error:
         print('runtests: %s' % error, file=sys.stderr)
         return 2
     print('seed %d (%s)' % (seed, origin))
+    earlier: List[str] = []
+    if progress:
+        earlier = [job.name for job in jobs if job.name in progress.passed]
+        jobs = progress.remaining(jobs)
     if not options.list:
-        return run(jobs, options, seed)
+        return run(jobs, options, seed, progress, earlier)
     for job in jobs:
         print('%-10s %-38s %s' % (job.stage, job.name, job.shell_command()))
     return 0

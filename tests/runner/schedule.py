@@ -10,7 +10,7 @@ import dataclasses
 import os
 import signal
 import time
-from typing import Dict, List, Set
+from typing import Callable, Dict, List, Set
 
 from execution import SKIPPED, Execution, Result
 from job import Job, Timing
@@ -70,6 +70,7 @@ class Pool:
         self.failed: List[str] = []
         self.skipped: List[str] = []
         self.retried: List[str] = []
+        self.on_pass: Callable[[Job], None] = lambda job: None
 
     def start_jobs(self) -> None:
         done: Set[str] = {*self.passed, *self.skipped}
@@ -92,6 +93,7 @@ class Pool:
         if result.status == 0:
             verdict = 'ok'
             self.passed[job.name] = result.timing
+            self.on_pass(job)
         elif result.status == SKIPPED:
             verdict, detail = 'skip', lines[-1]
             self.skipped.append(job.name)

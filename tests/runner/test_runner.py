@@ -339,5 +339,58 @@ class PoolTest(unittest.TestCase):
         self.assertEqual((pool.failed, pool.retried), (['job'], []))
 
 
+class ResumeTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.out = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch.dict(os.environ, OUT=self.out))
+        os.environ.pop('CORRAL_TEST_SEED', None)
+        self.enterContext(mock.patch.multiple(
+            main, LOGS=self.out + '/logs', PASSED=self.out + '/passed',
+            select=self.select))
+        # The runner installs signal handlers, which must not outlive the test.
+        self.enterContext(mock.patch.object(main.signal, 'signal'))
+
+    def select(self, table: jobs.Table, names: List[str]) -> List[Job]:
+        def job(name: str, **fields: Any) -> Job:
+            return shell_job(
+                name, 'echo %s %d | tee -a "$OUT/runs"; test ! -e "$OUT/%s"' %
+                (name, table.seed, name), **fields)
+
+        return [job('build-a'), job('build-b'), job('a', needs=['build-a']),
+                job('b', needs=['build-b', 'a'])]
+
+    def resume(self) -> List[str]:
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            self.status = main.main(['--long', '--resume'])
+        return output.getvalue().splitlines()
+
+    def read(self, name: str) -> List[str]:
+        with open(os.path.join(self.out, name)) as file:
+            return file.read().split()
+
+    def test_only_unfinished_jobs_and_their_builds_run_again(self) -> None:
+        os.mkdir(self.out + '/b')
+        self.assertEqual(self.resume()[-1], '3 passed, 1 failed')
+        self.assertEqual(self.status, 1)
+        seed = self.read('runs')[1]
+        os.rmdir(self.out + '/b')
+        os.remove(self.out + '/runs')
+
+        output = self.resume()
+        self.assertEqual(self.read('runs'), ['build-b', seed, 'b', seed])
+        self.assertIn('1 passed earlier at ' + main.revision(ROOT), output)
+        self.assertEqual((output[-1], self.status), ('3 passed, 0 failed', 0))
+        self.assertEqual(self.read('logs/a'), ['a', seed])
+        self.assertEqual(self.read('logs/b'), ['b', seed])
+
+    def test_a_malformed_record_is_refused(self) -> None:
+        with open(self.out + '/passed', 'w') as file:
+            file.write('a 7 commit 1234\n\nb\n')
+        with contextlib.redirect_stderr(io.StringIO()) as output:
+            self.resume()
+        self.assertEqual(self.status, 2)
+        self.assertIn('line 3 of', output.getvalue())
+
+
 if __name__ == '__main__':
     unittest.main()
