@@ -28,7 +28,7 @@ EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	contrib/test-suites/java \
 	contrib/test-suites/TestingServer.java \
 	scripts/README scripts/common.sh scripts/ensemble.sh scripts/packages \
-	scripts/c_docs.py \
+	scripts/c_docs.py scripts/c_source.py scripts/server_docs.py \
 	scripts/cli_docs.py \
 	scripts/screenshots.py \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \

@@ -1,6 +1,6 @@
 /* Builds the table of all configuration keys, and searches it. The supported
- * keys come from proto/config_keys.def, and the other keys of ZooKeeper are
- * listed here. */
+ * keys come from proto/config_keys.def, and the other keys of ZooKeeper from
+ * unsupported_keys.def. */
 #include <ctype.h>
 
 #include "base/array_size.h"
@@ -13,6 +13,13 @@
 #define RANGE(kind, least, most, unit) \
     .type = (kind), .min = (least), .max = (most), .scale = (unit)
 #define TYPE_INT(least, most) RANGE(CONFIG_INT, least, most, 1)
+/* These types are integers whose unit appears in the manual. */
+#define TYPE_MS TYPE_INT
+#define TYPE_TICKS TYPE_INT
+#define TYPE_SECONDS TYPE_INT
+#define TYPE_DAYS TYPE_INT
+#define TYPE_PORT TYPE_INT(0, 65535)
+/* A number of bytes. */
 #define TYPE_SIZE(least, most) RANGE(CONFIG_SIZE, least, most, 1)
 #define TYPE_LIMIT(most) RANGE(CONFIG_LIMIT, INT32_MIN, most, 1)
 /* A number of KiB, stored in bytes. */
@@ -34,6 +41,8 @@
 #define TYPE_SERVER_LINE .type = CONFIG_SERVER
 #define TYPE_VOTES .type = CONFIG_VOTES
 #define TYPE_SOURCE .type = CONFIG_SOURCE
+/* A key that does not exist in ZooKeeper. */
+#define TYPE_CORRAL(kind) TYPE_##kind
 /* A value that is never printed. */
 #define TYPE_SECRET(kind) TYPE_##kind, .secret = true
 /* A number for which the nearest value in the range is a safe substitute. */
@@ -55,218 +64,69 @@
 #define REPLICA_TEXT(field) MEMBER(field)
 #define NO_MEMBER .stored = false
 
+/* Converts the rows of unsupported_keys.def into elements of keys[]. */
+#define GROUP(description)
 /* Defines a key that is accepted but irrelevant to Corral. */
-#define IGNORED(text, kind)                                      \
-    {                                                            \
-        .name = (text), .class = CONFIG_IGNORED, .type = (kind), \
-        .min = INT64_MIN, .max = INT64_MAX                       \
-    }
-#define IGNORED_RANGE(text, least, most)                             \
-    {                                                                \
-        .name = (text), .class = CONFIG_IGNORED, .type = CONFIG_INT, \
-        .min = (least), .max = (most)                                \
-    }
+#define IGNORED(text, kind)   \
+    {.name = (text),          \
+     .class = CONFIG_IGNORED, \
+     .type = (kind),          \
+     .min = INT64_MIN,        \
+     .max = INT64_MAX},
+#define IGNORED_RANGE(text, least, most) \
+    {.name = (text),                     \
+     .class = CONFIG_IGNORED,            \
+     .type = CONFIG_INT,                 \
+     .min = (least),                     \
+     .max = (most)},
 /* Defines a key that is not implemented yet. Any value other than the argument
  * `off` causes a warning. */
-#define NOT_YET(text, kind, off)                                 \
-    {                                                            \
-        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), \
-        .min = INT64_MIN, .max = INT64_MAX, .harmless = (off)    \
-    }
+#define NOT_YET(text, kind, off) \
+    {.name = (text),             \
+     .class = CONFIG_NOT_YET,    \
+     .type = (kind),             \
+     .min = INT64_MIN,           \
+     .max = INT64_MAX,           \
+     .harmless = (off)},
 /* Works like NOT_YET, and adds the advice in `why` to the warning. */
-#define NOT_YET_BUT(text, kind, off, why)                        \
-    {                                                            \
-        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), \
-        .min = INT64_MIN, .max = INT64_MAX, .harmless = (off),   \
-        .instead = ": " why                                      \
-    }
+#define NOT_YET_BUT(text, kind, off, why) \
+    {.name = (text),                      \
+     .class = CONFIG_NOT_YET,             \
+     .type = (kind),                      \
+     .min = INT64_MIN,                    \
+     .max = INT64_MAX,                    \
+     .harmless = (off),                   \
+     .instead = ": " why},
 /* Defines an unsupported key that affects security, durability or quorums. Any
  * value other than the argument `off` prevents startup. */
-#define REFUSED(text, kind, off)                                            \
-    {                                                                       \
-        .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \
-        .max = INT64_MAX, .harmless = (off)                                 \
-    }
-/* Works like REFUSED, for the keys that configure SASL between servers. */
-#define REFUSED_AUTH(text, kind, off)                                       \
-    {                                                                       \
-        .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \
-        .max = INT64_MAX, .harmless = (off),                                \
-        .instead =                                                          \
-            ": use quorumSecretFile or sslQuorum to authenticate servers"   \
-    }
-
+#define REFUSED(text, kind, off) \
+    {.name = (text),             \
+     .class = CONFIG_REFUSED,    \
+     .type = (kind),             \
+     .min = -1,                  \
+     .max = INT64_MAX,           \
+     .harmless = (off)},
+/* Works like REFUSED, and adds the advice in `why` to the error. */
+#define REFUSED_BUT(text, kind, off, why) \
+    {.name = (text),                      \
+     .class = CONFIG_REFUSED,             \
+     .type = (kind),                      \
+     .harmless = (off),                   \
+     .instead = ": " why},
+/* Defines one of the keys that configure SASL between servers. */
+#define REFUSED_AUTH(text, kind, off) \
+    REFUSED_BUT(text, kind, off,      \
+                "use quorumSecretFile or sslQuorum to authenticate servers")
 /* These two macros define a key under both ssl. and ssl.quorum. */
 #define TLS_IGNORED(text) \
-    IGNORED("ssl." text, CONFIG_TEXT), IGNORED("ssl.quorum." text, CONFIG_TEXT)
-#define TLS_REFUSED(text, kind, off, why)                                    \
-    {.name = "ssl." text,                                                    \
-     .class = CONFIG_REFUSED,                                                \
-     .type = (kind),                                                         \
-     .harmless = (off),                                                      \
-     .instead = ": " why},                                                   \
-    {                                                                        \
-        .name = "ssl.quorum." text, .class = CONFIG_REFUSED, .type = (kind), \
-        .harmless = (off), .instead = ": " why                               \
-    }
+    IGNORED("ssl." text, CONFIG_TEXT) IGNORED("ssl.quorum." text, CONFIG_TEXT)
+#define TLS_REFUSED(text, kind, off, why)    \
+    REFUSED_BUT("ssl." text, kind, off, why) \
+    REFUSED_BUT("ssl.quorum." text, kind, off, why)
 
 static const struct config_key keys[] = {
 #include "proto/config_keys.def"
-
-    /* Basic and cluster keys. */
-    NOT_YET("connectToLearnerMasterLimit", CONFIG_INT, NULL),
-    IGNORED_RANGE("electionAlg", 3, 3),
-    NOT_YET("syncEnabled", CONFIG_BOOL, "true"),
-    IGNORED("cnxTimeout", CONFIG_INT),
-    IGNORED("quorumCnxnTimeoutMs", CONFIG_INT),
-    IGNORED("leader.maxTimeToWaitForEpoch", CONFIG_INT),
-    IGNORED("tcpKeepAlive", CONFIG_BOOL),
-    NOT_YET("multiAddress.enabled", CONFIG_BOOL, "false"),
-    NOT_YET("multiAddress.reachabilityCheckEnabled", CONFIG_BOOL, "true"),
-    NOT_YET("multiAddress.reachabilityCheckTimeoutMs", CONFIG_INT, NULL),
-    IGNORED("autopurge.snapRetainCount", CONFIG_INT),
-    IGNORED("autopurge.purgeInterval", CONFIG_DURATION),
-    IGNORED("fastleader.minNotificationInterval", CONFIG_INT),
-    IGNORED("fastleader.maxNotificationInterval", CONFIG_INT),
-    IGNORED("observer.reconnectDelayMs", CONFIG_INT),
-    IGNORED("leaderConnectDelayDuringRetryMs", CONFIG_INT),
-    IGNORED("leader.nodelay", CONFIG_BOOL),
-    IGNORED("follower.nodelay", CONFIG_BOOL),
-    IGNORED("observer.election.DelayMs", CONFIG_INT),
-    IGNORED("observerMaster.sizeLimit", CONFIG_INT),
-    IGNORED("jmx.log4j.disable", CONFIG_BOOL),
-    IGNORED("jmx.log4j.mbean", CONFIG_TEXT),
-    IGNORED("jvm.pause.monitor", CONFIG_BOOL),
-    IGNORED("jvm.pause.warn-threshold.ms", CONFIG_INT),
-    IGNORED("jvm.pause.info-threshold.ms", CONFIG_INT),
-    IGNORED("jvm.pause.sleep.time.ms", CONFIG_INT),
-    NOT_YET_BUT("metricsProvider.httpsPort", CONFIG_INT, "0",
-                "this port is not opened; /metrics is available on "
-                "metricsProvider.httpPort, and over TLS on admin.serverPort "
-                "with admin.portUnification=true"),
-    IGNORED("metricsProvider.exportJvmInfo", CONFIG_BOOL),
-    NOT_YET("metricsProvider.*", CONFIG_TEXT, NULL),
-
-    /* Storage and performance. */
-    IGNORED("snapCount", CONFIG_INT),
-    IGNORED("snapSizeLimitInKb", CONFIG_INT),
-    IGNORED("txnLogSizeLimitInKb", CONFIG_INT),
-    NOT_YET("commitLogCount", CONFIG_INT, NULL),
-    NOT_YET("snapshotSizeFactor", CONFIG_FLOAT, NULL),
-    NOT_YET("forceSnapshotSync", CONFIG_BOOL, "false"),
-    IGNORED("flushDelay", CONFIG_INT),
-    IGNORED("maxWriteQueuePollTime", CONFIG_INT),
-    IGNORED("maxBatchSize", CONFIG_INT),
-    IGNORED("snapshot.compression.method", CONFIG_TEXT),
-    IGNORED("snapshot.trust.empty", CONFIG_BOOL),
-    IGNORED("serializeLastProcessedZxid.enabled", CONFIG_BOOL),
-    IGNORED("closeSessionTxn.enabled", CONFIG_BOOL),
-    IGNORED("digest.enabled", CONFIG_BOOL),
-    IGNORED("maxResponseCacheSize", CONFIG_INT),
-    IGNORED("maxGetChildrenResponseCacheSize", CONFIG_INT),
-    IGNORED("jute.maxbuffer.extrasize", CONFIG_INT),
-    IGNORED("nio.numSelectorThreads", CONFIG_INT),
-    IGNORED("nio.numWorkerThreads", CONFIG_INT),
-    IGNORED("nio.directBufferBytes", CONFIG_INT),
-    IGNORED("nio.shutdownTimeout", CONFIG_INT),
-    IGNORED("commitProcessor.numWorkerThreads", CONFIG_INT),
-    IGNORED("commitProcessor.maxReadBatchSize", CONFIG_INT),
-    IGNORED("commitProcessor.maxCommitBatchSize", CONFIG_INT),
-    IGNORED("commitProcessor.shutdownTimeout", CONFIG_INT),
-    NOT_YET("leader.maxConcurrentSnapSyncs", CONFIG_INT, NULL),
-    NOT_YET("leader.maxConcurrentDiffSyncs", CONFIG_INT, NULL),
-    IGNORED("leader.closeSocketAsync", CONFIG_BOOL),
-    IGNORED("leader.ackLoggingFrequency", CONFIG_INT),
-    IGNORED("learner.closeSocketAsync", CONFIG_BOOL),
-    IGNORED("learner.asyncSending", CONFIG_BOOL),
-    IGNORED("forward_learner_requests_to_commit_processor_disabled",
-            CONFIG_BOOL),
-    IGNORED("follower.skipLearnerRequestToNextProcessor", CONFIG_BOOL),
-    IGNORED("serverCnxnFactory", CONFIG_TEXT),
-    IGNORED("watchManagerName", CONFIG_TEXT),
-    IGNORED("watcherCleanThreadsNum", CONFIG_INT),
-    IGNORED("watcherCleanThreshold", CONFIG_INT),
-    IGNORED("watcherCleanIntervalInSeconds", CONFIG_INT),
-    IGNORED("maxInProcessingDeadWatchers", CONFIG_INT),
-    IGNORED("bitHashCacheSize", CONFIG_INT),
-    IGNORED("intBufferStartingSizeBytes", CONFIG_INT),
-    IGNORED("messageTracker.BufferSize", CONFIG_INT),
-    IGNORED("messageTracker.Enabled", CONFIG_BOOL),
-
-    /* Behaviour and limits. */
-    IGNORED("emulate353TTLNodes", CONFIG_BOOL),
-    NOT_YET("request_throttle_max_requests", CONFIG_INT, "0"),
-    NOT_YET("request_throttle_stall_time", CONFIG_INT, NULL),
-    NOT_YET("request_throttle_drop_stale", CONFIG_BOOL, "true"),
-    NOT_YET("request_stale_latency_check", CONFIG_BOOL, "false"),
-    NOT_YET("request_stale_connection_check", CONFIG_BOOL, "true"),
-    IGNORED("request_throttler.shutdownTimeout", CONFIG_INT),
-    NOT_YET("throttled_op_wait_time", CONFIG_INT, "0"),
-    NOT_YET("connection_throttle_tokens", CONFIG_INT, "0"),
-    NOT_YET("connection_throttle_fill_time", CONFIG_INT, NULL),
-    NOT_YET("connection_throttle_fill_count", CONFIG_INT, NULL),
-    NOT_YET("connection_throttle_freeze_time", CONFIG_INT, "-1"),
-    NOT_YET("connection_throttle_drop_increase", CONFIG_FLOAT, NULL),
-    NOT_YET("connection_throttle_drop_decrease", CONFIG_FLOAT, NULL),
-    NOT_YET("connection_throttle_decrease_ratio", CONFIG_FLOAT, "0"),
-    NOT_YET("connection_throttle_weight_enabled", CONFIG_BOOL, "false"),
-    NOT_YET("connection_throttle_global_session_weight", CONFIG_INT, NULL),
-    NOT_YET("connection_throttle_renew_session_weight", CONFIG_INT, NULL),
-    NOT_YET("connection_throttle_local_session_weight", CONFIG_INT, NULL),
-    NOT_YET("largeRequestMaxBytes", CONFIG_INT, NULL),
-    NOT_YET("largeRequestThreshold", CONFIG_INT, "-1"),
-    IGNORED("netty.advancedFlowControl.enabled", CONFIG_BOOL),
-    IGNORED("netty.server.earlyDropSecureConnectionHandshakes", CONFIG_BOOL),
-    IGNORED("enableEagerACLCheck", CONFIG_BOOL),
-    IGNORED("audit.impl.class", CONFIG_TEXT),
-    NOT_YET("pathStats.*", CONFIG_TEXT, NULL),
-
-    /* Security. */
-    REFUSED("DigestAuthenticationProvider.digestAlg", CONFIG_TEXT,
-            "SHA1 SHA-1 SHA"),
-    NOT_YET("IPAuthenticationProvider.usexforwardedfor", CONFIG_BOOL, "false"),
-    REFUSED("ssl.authProvider", CONFIG_TEXT, "x509"),
-    REFUSED("X509ZNodeGroupAclProvider.*", CONFIG_TEXT, NULL),
-    IGNORED("requireClientAuthScheme", CONFIG_TEXT),
-    NOT_YET("letAnySaslUserDoX", CONFIG_TEXT, NULL),
-    IGNORED("sasl.*", CONFIG_TEXT),
-    IGNORED("requireKerberosConfig", CONFIG_BOOL),
-    IGNORED("kinit", CONFIG_TEXT),
-    IGNORED("clientCnxnSocket", CONFIG_TEXT),
-    IGNORED("client.secure", CONFIG_BOOL),
-    IGNORED("request.timeout", CONFIG_INT),
-    IGNORED("disableAutoWatchReset", CONFIG_BOOL),
-    IGNORED("jaasLoginRenew", CONFIG_INT),
-    IGNORED("kerberos.canonicalizeHostNames", CONFIG_BOOL),
-    IGNORED("sslQuorumReloadCertFiles", CONFIG_BOOL),
-    IGNORED("client.certReload", CONFIG_BOOL),
-    TLS_IGNORED("keyStore.type"),
-    TLS_IGNORED("trustStore.type"),
-    TLS_IGNORED("client.keyStore.type"),
-    TLS_IGNORED("server.trustStore.type"),
-    TLS_REFUSED("context.supplier.class", CONFIG_TEXT, NULL,
-                "Java classes cannot be loaded"),
-    TLS_REFUSED(
-        "allowReverseDnsLookup", CONFIG_BOOL, "false",
-        "reverse DNS lookups can be spoofed by whoever controls the address"),
-    TLS_REFUSED("ocsp", CONFIG_BOOL, "false",
-                "use crlFile to check for revoked certificates"),
-    TLS_IGNORED("sslProvider"),
-    IGNORED("fips-mode", CONFIG_BOOL),
-    REFUSED_AUTH("quorum.auth.enableSasl", CONFIG_BOOL, "false"),
-    REFUSED_AUTH("quorum.auth.serverRequireSasl", CONFIG_BOOL, "false"),
-    REFUSED_AUTH("quorum.auth.learnerRequireSasl", CONFIG_BOOL, "false"),
-    /* ZooKeeper uses these three keys only with quorum.auth.enableSasl. */
-    IGNORED("quorum.auth.kerberos.servicePrincipal", CONFIG_TEXT),
-    IGNORED("quorum.auth.learner.saslLoginContext", CONFIG_TEXT),
-    IGNORED("quorum.auth.server.saslLoginContext", CONFIG_TEXT),
-    IGNORED("quorum.cnxn.threads.size", CONFIG_INT),
-
-    /* The HTTP admin server. */
-    IGNORED("admin.httpVersion", CONFIG_INT),
-    NOT_YET("admin.rateLimiterIntervalInMS", CONFIG_INT, NULL),
-    NOT_YET("admin.snapshot.enabled", CONFIG_BOOL, "false"),
-    NOT_YET("admin.restore.enabled", CONFIG_BOOL, "false"),
+#include "server/config/unsupported_keys.def"
 };
 
 #define KEYS_COUNT ARRAY_SIZE(keys)

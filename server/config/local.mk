@@ -20,5 +20,6 @@ server_config_sources = \
 	server/config/text.c \
 	server/config/tls.c server/config/tls.h \
 	server/config/tls_dir.c \
+	server/config/unsupported_keys.def \
 	server/config/value.c
-EXTRA_DIST += server/config/README
+EXTRA_DIST += server/config/README server/config/configuration.md.in

@@ -382,7 +382,8 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
          for top in ('', '/commands')])
     parameters = set(re.findall(r'[a-z_]+', ' '.join(re.findall(
         '`[^`]*`', read(source, 'docs/reference/http-api.md')))))
-    keys = literals(read(source, 'server/**/*.c'), r'[A-Za-z0-9][\w.]+')
+    keys = literals(read(source, 'server/**/*.c', 'server/config/*.def',
+                         'proto/config_keys.def'), r'[A-Za-z0-9][\w.]+')
     return {
         'command': commands, 'option': options,
         'route': [*routes, *('%s?%s' % (route, name) for name in parameters

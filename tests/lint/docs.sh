@@ -1,8 +1,9 @@
 #!/bin/sh
-# Checks that the documentation covers every configuration key (in the right
-# section of docs/reference/configuration.md), operation (docs/reference/compatibility.md), four-letter
-# command (docs/reference/admin-commands.md), alert and wait reason (docs/reference/messages.md). Also
-# checks that the files and functions named in the developer documentation exist.
+# Checks that the documentation covers every operation
+# (docs/reference/compatibility.md), four-letter command
+# (docs/reference/admin-commands.md), alert and wait reason
+# (docs/reference/messages.md). Also checks that the files and functions named
+# in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
 # shellcheck disable=SC2016 # the backquotes are Markdown
 cd "${1:-${srcdir:-.}}" || exit 99
@@ -11,41 +12,6 @@ complain() {
     echo "$*"
     failed=1
 }
-
-# Extract "CLASS NAME" from each row of the key tables. The manual lists only
-# ssl.X for a pair of ssl.X and ssl.quorum.X. A row can wrap after its opening
-# parenthesis.
-keys=$(sed -n \
-    -e '/^    [A-Z_]*($/{N;s/\n *//;}' \
-    -e '/^KEY("ssl\.quorum\./d' \
-    -e 's/^KEY("\([^"]*\)",.*/works \1/p' \
-    -e 's/^TLS_KEY("\([^"]*\)",.*/works ssl.\1/p' \
-    -e 's/^    TLS_IGNORED("\([^"]*\)"[,)].*/ignored ssl.\1/p' \
-    -e 's/^    TLS_REFUSED("\([^"]*\)"[,)].*/refused ssl.\1/p' \
-    -e 's/^    IGNORED[A-Z_]*("\([^"]*\)"[,)].*/ignored \1/p' \
-    -e 's/^    NOT_YET[A-Z_]*("\([^"]*\)"[,)].*/no-effect-yet \1/p' \
-    -e 's/^    REFUSED[A-Z_]*("\([^"]*\)"[,)].*/refused \1/p' \
-    proto/config_keys.def server/config/keys.c)
-[ "$(echo "$keys" | wc -l)" -gt 200 ] || complain 'key tables: not read'
-# Each supported key has its own table row. Other keys are listed in the first
-# column of the table under the heading for their class.
-documented=$(awk -F'|' '
-    /^## /  { class = "works" }
-    /^### / { class = $0 == "### Ignored keys" ? "ignored" : \
-              $0 == "### Unimplemented keys" ? "no-effect-yet" : \
-              $0 == "### Rejected keys" ? "refused" : "works" }
-    /^\| `/ {
-        count = split($2, parts, "`")
-        for (i = 2; i < count; i += 2) print class, parts[i]
-    }' docs/reference/configuration.md)
-echo "$keys" | while read -r key; do
-    echo "$documented" | grep -qxF -e "$key" ||
-        echo "docs/reference/configuration.md: missing: $key"
-done | grep . && failed=1
-echo "$documented" | while read -r key; do
-    echo "$keys" | grep -qxF -e "$key" ||
-        echo "docs/reference/configuration.md: not in the key tables: $key"
-done | grep . && failed=1
 
 ops=$(sed -n 's/^OP([A-Z0-9_]*, -*[0-9]*, "\([A-Za-z0-9]*\)", .*/\1/p' \
     proto/client_ops.def)

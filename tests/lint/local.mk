@@ -31,6 +31,7 @@ lint-sources:
 	$(srcdir)/tests/lint/openapi.py $(srcdir)
 	$(srcdir)/tests/lint/headers.py $(srcdir)
 	$(srcdir)/scripts/c_docs.py --check $(srcdir)
+	$(srcdir)/scripts/server_docs.py --check $(srcdir)
 	$(srcdir)/tests/lint/order.py $(srcdir)
 	$(srcdir)/tests/lint/purity.sh $(builddir)
 	$(srcdir)/tests/lint/circles.py $(srcdir) $(builddir)

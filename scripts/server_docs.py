@@ -1,0 +1,195 @@
+#!/usr/bin/env python3
+"""Generates the references of configuration keys, metrics and messages.
+
+Usage: server_docs.py [--check] [SOURCE_DIR]
+
+With --check, the script writes nothing and fails if a page is out of date. It
+always fails if a definition has no description or appears on no page.
+
+Each page has a template, which PAGES lists. A template is Markdown with two
+kinds of directives, each of which is a paragraph:
+
+    @# TEXT           a comment
+    @KIND PATTERN...  inserts the entries of that kind whose names match the
+                      shell patterns and that have not been inserted yet"""
+import argparse
+import fnmatch
+import re
+import sys
+import textwrap
+from pathlib import Path
+from typing import Callable, Dict, Iterator, List, Tuple
+
+sys.dont_write_bytecode = True  # the sources may be read-only
+from c_source import Call, calls, integer, string, unwrap  # noqa: E402
+
+# Maps the name of each definition to its Markdown.
+Entries = Dict[str, str]
+
+UNITS = {'INT': 'Integer', 'LIMIT': 'Integer', 'MS': 'Milliseconds',
+         'TICKS': 'Ticks', 'SECONDS': 'Seconds', 'DAYS': 'Days', 'KIB': 'KiB',
+         'SIZE': 'Size'}
+TYPES = {'BOOL': 'Boolean', 'YES_NO': '`yes` or `no`', 'PORT': 'Port',
+         'PATH': 'Path', 'HOST': 'Address', 'TEXT': 'Text', 'LINES': 'Text',
+         'PASSWORD': 'Text', 'DIGEST': 'Text', 'PROVIDER': 'Text',
+         'SERVER_LINE': 'Text', 'SOURCE': 'Text', 'VOTES': 'Text',
+         'WORDS': 'List', 'IDS': 'List', 'FEATURES': 'List'}
+MODIFIERS = 'CORRAL', 'SECRET', 'CLAMPED', 'OPTIONAL', 'OR_ZERO'
+
+
+def described(name: str, text: str) -> str:
+    if not text.strip():
+        raise ValueError('%s has no description' % name)
+    return text
+
+
+def fill(text: str, first: str = '', rest: str = '') -> str:
+    """Wraps a paragraph without breaking code spans and links."""
+    text = re.sub(r'\[[^]]*\]\(|`[^`]*`',
+                  lambda match: match[0].replace(' ', '\0'), text)
+    return textwrap.fill(text, 100, initial_indent=first,
+                         subsequent_indent=rest, break_long_words=False,
+                         break_on_hyphens=False).replace('\0', ' ')
+
+
+# ---- Configuration keys ----
+
+def size(value: int) -> str:
+    for shift, suffix in (30, 'G'), (20, 'M'), (10, 'k'):
+        if value > 0 and value % (1 << shift) == 0:
+            return '%d%s' % (value >> shift, suffix)
+    return str(value)
+
+
+def value_type(kind: str, arguments: List[str]) -> str:
+    if kind == 'CHOICE':
+        *others, last = ('`%s`' % string(choice) for choice in arguments)
+        return '%s or %s' % (', '.join(others), last)
+    if kind not in UNITS:
+        return TYPES[kind]
+    least, most = [0, *map(integer, arguments)][-2:]
+    show = size if kind == 'SIZE' else str
+    if most != integer('INT32_MAX'):
+        return '%s, %s to %s' % (UNITS[kind], show(least), show(most))
+    return UNITS[kind] + (', at least %s' % show(least) if least > 0 else '')
+
+
+def default(column: str) -> str:
+    if not column.startswith('UNSET('):
+        return 'Default: `%s`' % string(column)
+    text = string(unwrap(column)[1][0])
+    return text if text == '' or text.startswith('Required') else \
+        'Default: ' + text
+
+
+def key_entry(name: str, row: Call) -> str:
+    _, _, column, initial, description = row.arguments
+    kind, arguments = unwrap(column)
+    modifiers = []
+    while kind in MODIFIERS:
+        modifiers.append(kind)
+        kind, arguments = unwrap(arguments[0])
+    facts = [value_type(kind, arguments), default(initial)]
+    if 'SECRET' in modifiers or kind == 'PASSWORD':
+        facts.append('Secret')
+    if 'CORRAL' in modifiers:
+        facts.append('Corral only')
+    return '### %s\n\n%s\n\n%s\n' % (
+        name, fill('. '.join(filter(None, facts)) + '.'),
+        fill(described(name, string(description))))
+
+
+def key_name(row: Call) -> str:
+    prefix = 'ssl.' if row.name.startswith('TLS_') else ''
+    return prefix + string(row.arguments[0])
+
+
+def keys(root: Path) -> Entries:
+    return {key_name(row): key_entry(key_name(row), row) for row in
+            calls(root / 'proto/config_keys.def', r'^(?:TLS_)?KEY')}
+
+
+def unsupported_keys(root: Path) -> Entries:
+    """Returns a table row for each group of keys. The name of the entry starts
+    with the class of the keys, such as IGNORED."""
+    groups: Dict[Tuple[str, str], List[str]] = {}
+    reason = ''
+    for row in calls(root / 'server/config/unsupported_keys.def', r'^[A-Z_]+'):
+        if row.name == 'GROUP':
+            reason = string(row.arguments[0])
+            continue
+        kind = re.findall('IGNORED|NOT_YET|REFUSED', row.name)[0]
+        text = '`%s`' % key_name(row)
+        if kind != 'IGNORED' and row.arguments[2] != 'NULL':
+            text += ' (%s)' % string(row.arguments[2]).replace(' ', ', ')
+        groups.setdefault((kind, described(text, reason)), []).append(text)
+    return {kind + ' ' + reason: '| %s | %s |' % (', '.join(names), reason)
+            for (kind, reason), names in groups.items()}
+
+
+# ---- Pages ----
+
+PAGES: Dict[str, Tuple[str, List[Callable[[Path], Entries]]]] = {
+    'configuration.md': ('server/config/configuration.md.in',
+                         [keys, unsupported_keys]),
+}
+
+
+def select(entries: Entries, patterns: List[str]) -> Iterator[str]:
+    """Yields the entries that match the patterns, and removes them."""
+    for pattern in patterns:
+        names = fnmatch.filter(entries, pattern)
+        if not names:
+            raise ValueError('no definition matches %s' % pattern)
+        yield from map(entries.pop, names)
+
+
+def page(root: Path, name: str) -> str:
+    template, readers = PAGES[name]
+    entries = {reader.__name__: reader(root) for reader in readers}
+
+    def expand(match: 're.Match[str]') -> str:
+        kind, *patterns = match[1].split()
+        return '\n'.join(select(entries[kind], patterns)).rstrip('\n') + '\n'
+
+    text = re.sub(r'(?m)^@#.*\n+', '', (root / template).read_text('utf-8'))
+    text = re.sub(r'(?m)^@((?:.+\n)+)', expand, text)
+    for kind, unused in entries.items():
+        if unused:
+            raise ValueError('add %s to one of the @%s lists in %s' %
+                             (', '.join(unused), kind, template))
+    return '<!-- Generated by scripts/server_docs.py from %s. -->\n\n%s' % (
+        template, text)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('--check', action='store_true')
+    parser.add_argument('source_dir', nargs='?', type=Path,
+                        default=Path(__file__).parent.parent)
+    options = parser.parse_args()
+    directory = options.source_dir / 'docs/reference'
+    try:
+        pages = {name: page(options.source_dir, name) for name in PAGES}
+    except (OSError, KeyError, ValueError) as error:
+        print('server_docs: cannot generate the pages: %s' % error,
+              file=sys.stderr)
+        return 1
+    stale = [name for name, text in pages.items()
+             if not (directory / name).exists() or
+             (directory / name).read_text('utf-8') != text]
+    for name in stale:
+        if options.check:
+            print('docs/reference/%s is out of date; run '
+                  'scripts/server_docs.py' % name)
+        else:
+            (directory / name).write_text(pages[name], 'utf-8')
+            print('updated docs/reference/%s' % name)
+    if not stale:
+        print('server_docs: ok')
+    return 1 if stale and options.check else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
