@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
@@ -31,7 +32,7 @@ struct rate_limiter {
     uint64_t suppressed;
 };
 
-static enum log_level level_max = LOG_INFO;
+static _Atomic enum log_level level_max = LOG_INFO;
 static bool limited;
 static log_sink_fn *sink_fn;
 static void *sink_arg;
@@ -42,12 +43,17 @@ static struct rate_limiter limiters[LIMITERS_MAX];
 
 void log_set_level(enum log_level level)
 {
-    level_max = level;
+    atomic_store_explicit(&level_max, level, memory_order_relaxed);
+}
+
+enum log_level log_get_level(void)
+{
+    return atomic_load_explicit(&level_max, memory_order_relaxed);
 }
 
 bool log_enabled(enum log_level level)
 {
-    return level <= level_max;
+    return level <= log_get_level();
 }
 
 void log_enable_rate_limit(void)

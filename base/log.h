@@ -31,6 +31,7 @@ enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 typedef void log_sink_fn(void *arg, struct slice line);
 
 void log_set_level(enum log_level level);
+enum log_level log_get_level(void);
 bool log_enabled(enum log_level level);
 /* Enables rate limiting. The server calls this late during startup, so that no
  * configuration warning is suppressed. */

@@ -613,9 +613,20 @@ bool loop_budget_half_used(struct loop *loop)
            recently_resumed(loop);
 }
 
+static void reload_log_level(const struct config *config)
+{
+    int level = config_reread_log_level(config);
+
+    if (level >= 0 && level != (int)log_get_level()) {
+        log_set_level((enum log_level)level);
+        log_event(LOG_INFO, "reloaded", "what=logLevel");
+    }
+}
+
 void loop_reload(struct loop *loop)
 {
     service_status_reloading(&loop->service_status);
+    reload_log_level(loop->config);
     net_peer_reload(loop->peers);
     net_client_reload(loop->clients);
     sasl_reload(loop->sasl);

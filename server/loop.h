@@ -32,7 +32,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
  * the server now joins another ensemble. This happens after a migration from
  * ZooKeeper, and when a new ensemble has replaced the server's ensemble. */
 bool loop_should_restart(const struct loop *loop);
-/* Reloads the secrets and certificates. SIGHUP calls this function. */
+/* Reloads the log level, the secrets and the certificates after SIGHUP. */
 void loop_reload(struct loop *loop);
 /* Starts a graceful shutdown, which shutdown.h describes. A second
  * call stops the loop without waiting. SIGTERM calls this function. */

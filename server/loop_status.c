@@ -42,6 +42,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
     };
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_get_memory_usage(loop->clients, &view->client_memory);
+    view->disconnects = net_client_disconnects(loop->clients);
     history_thread_status(loop->history, &view->history);
     store_stats(disk_store(loop->disk), &view->store);
 }

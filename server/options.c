@@ -390,6 +390,7 @@ void options_apply(const struct options *options, struct config *config)
     }
     if (options->log_level >= 0) {
         config->log_level = options->log_level;
+        config->log_level_fixed = true;
     }
     config->bootstrap |= options->bootstrap;
 }

@@ -20,6 +20,15 @@ struct net_memory {
     uint64_t held, held_max, closed;
 };
 
+/* The number of client connections that were closed for each reason. */
+struct net_disconnects {
+    struct net_disconnect {
+        const char *reason;
+        uint64_t count;
+    } * rows;
+    size_t count, capacity;
+};
+
 /* The status of the links to one other server. */
 struct net_peer_info {
     uint64_t id;
@@ -52,6 +61,7 @@ struct loop_view {
     size_t clients;    /* number of client connections */
     bool clients_full; /* the client ports refuse new connections */
     struct net_memory client_memory;
+    const struct net_disconnects *disconnects;
     struct store_stats store;
     struct history_status history;
     uint64_t disk_free_bytes;

@@ -34,12 +34,13 @@ struct series {
 };
 
 #define METRIC_NAME_SIZE 80
+#define METRIC_LABELS_SIZE 160
 struct metrics_sample {
     const struct series *series;
     char name[METRIC_NAME_SIZE]; /* the Prometheus name */
     size_t order;
     char suffix[8]; /* "", "_sum" or "_count" */
-    char labels[48];
+    char labels[METRIC_LABELS_SIZE];
     double value;
 };
 

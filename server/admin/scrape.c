@@ -51,6 +51,22 @@ static void add_corral_metrics(const struct inspect_server *server,
     metric_labelled(to, METRIC_corral_role, role, 1);
 }
 
+/* The reasons are literals without quotes or backslashes, so they need no
+ * escaping. The precision keeps the closing quote. */
+static void add_disconnects(const struct net_disconnects *disconnects,
+                            struct metrics *to)
+{
+    for (size_t i = 0; i < disconnects->count; i++) {
+        char label[METRIC_LABELS_SIZE];
+
+        (void)snprintf(label, sizeof(label), "reason=\"%.*s\"",
+                       (int)(sizeof(label) - sizeof("reason=\"\"")),
+                       disconnects->rows[i].reason);
+        metric_labelled(to, METRIC_corral_client_disconnects_total, label,
+                        (double)disconnects->rows[i].count);
+    }
+}
+
 static void print_histograms(const struct admin_job *job,
                              const struct inspect_server *server,
                              struct buf *out)
@@ -83,6 +99,7 @@ bool admin_scrape(struct admin_job *job, struct buf *out)
     admin_inspect_server(job, &server);
     mntr_write_metrics(job, &server, &to);
     add_corral_metrics(&server, &to);
+    add_disconnects(job->view.disconnects, &to);
     add_process_metrics(&server, &to);
     metrics_print(&to, out);
     print_histograms(job, &server, out);

@@ -461,10 +461,27 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     }
 }
 
+/* The reasons are string literals, which limits the size of the table. */
+static void count_disconnect(struct net_client *net, const char *reason)
+{
+    struct net_disconnects *all = &net->disconnects;
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (strcmp(all->rows[i].reason, reason) == 0) {
+            all->rows[i].count++;
+            return;
+        }
+    }
+    all->rows =
+        mem_grow(all->rows, &all->capacity, all->count + 1, sizeof(*all->rows));
+    all->rows[all->count++] = (struct net_disconnect){reason, 1};
+}
+
 static void close_conn(struct net_client *net, struct client_conn *conn)
 {
     struct message last = {.type = SOCKET_FREE};
 
+    count_disconnect(net, conn->sock->why);
     notify_replica(net, conn, REPLICA_CLIENT_CLOSED);
     if (conn->subscription_bytes > 0) {
         (void)atomic_fetch_sub_explicit(

@@ -355,12 +355,17 @@ static void open_socket(struct client_socket *sock)
 
 void client_socket_close(struct client_socket *sock, const char *why)
 {
+    /* A client often closes its end first after the server has decided to close
+     * the connection. The server's reason is then the cause. */
+    if (why != NULL || sock->why == NULL) {
+        sock->why = why != NULL ? why : "closed by the client";
+    }
     if (log_enabled(LOG_DEBUG)) {
         char address[80];
 
         net_format_remote_address(&sock->from, address, sizeof(address));
         log_event(LOG_DEBUG, "client_gone", "address=%s reason=\"%s\"", address,
-                  why != NULL ? why : "closed by the client");
+                  sock->why);
     }
     release_socket_resources(sock);
     client_socket_notify(sock, CONN_CLOSED, (struct slice){NULL, 0});

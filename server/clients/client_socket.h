@@ -136,7 +136,8 @@ struct client_socket {
     /* Start of the current timeout: the time of the accept, of the last write,
      * or at which closing began. */
     int64_t since_ms;
-    const char *why; /* reason for closing, for the log */
+    /* The reason for closing. The loop thread reads it after CONN_CLOSED. */
+    const char *why;
     enum client_socket_protocol protocol;
     uint8_t repeated_polls; /* read events since it joined sockets->readable */
     bool is_operator : 1;   /* a client of the operator socket */

@@ -69,6 +69,7 @@ void net_client_close(struct net_client *net)
     buf_deinit(&net->text);
     mem_free(net->slots.conns);
     mem_free(net->slots.free);
+    mem_free(net->disconnects.rows);
     mem_free(net);
 }
 
@@ -121,6 +122,12 @@ void net_client_address(const struct net_client *net, uint64_t conn_id,
 size_t net_client_count(const struct net_client *net)
 {
     return net->count;
+}
+
+const struct net_disconnects *
+net_client_disconnects(const struct net_client *net)
+{
+    return &net->disconnects;
 }
 
 void net_client_get_memory_usage(const struct net_client *net,

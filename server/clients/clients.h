@@ -107,6 +107,8 @@ size_t net_client_count(const struct net_client *net);
 bool net_client_is_full(const struct net_client *net);
 void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory);
+const struct net_disconnects *
+net_client_disconnects(const struct net_client *net);
 /* Returns the number of days until the server's certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_client_certificate_days(const struct net_client *net);

@@ -144,6 +144,7 @@ struct net_client {
      * memory limit. */
     size_t closing_bytes;
     uint64_t closed_for_memory;
+    struct net_disconnects disconnects;
     struct buf text; /* output buffer for four-letter commands */
     struct random_bytes random;
 };

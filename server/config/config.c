@@ -567,6 +567,50 @@ int config_read(struct config *config, const char *file, const char *data_dir)
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }
 
+static void log_reload_error(void *arg, bool error, const char *text)
+{
+    struct buf message = {0};
+
+    (void)arg;
+    if (error) {
+        buf_printf(&message, "cannot reload logLevel: %s", text);
+        log_single_field(LOG_WARN, "config", "text", buf_text(&message));
+    }
+    buf_deinit(&message);
+}
+
+int config_reread_log_level(const struct config *config)
+{
+    struct config fresh;
+    struct config_parser parser = {
+        .config = &fresh, .name = config->file, .report = log_reload_error};
+    struct buf bytes = {0};
+    struct stat status;
+    int level;
+
+    /* A pipe has no contents the second time, and reading it could block. */
+    if (config->file == NULL || config->log_level_fixed ||
+        (stat(config->file, &status) == 0 && !S_ISREG(status.st_mode))) {
+        return -1;
+    }
+    set_defaults(&fresh);
+    if (text_file_read_raw(config->file, CONFIG_FILE_MAX, &bytes) != 0) {
+        config_error(&parser, 0, "%s", errno_text(errno));
+    } else if (config_entries_add(&parser, buf_bytes(&bytes))) {
+        for (size_t i = 0; i < parser.entries_count; i++) {
+            if (!parser.entries[i].overridden &&
+                strcmp(parser.entries[i].key, "logLevel") == 0) {
+                apply_entry(&parser, &parser.entries[i]);
+            }
+        }
+    }
+    level = parser.errors == 0 ? fresh.log_level : -1;
+    buf_wipe(&bytes);
+    parser_deinit(&parser);
+    config_deinit(&fresh);
+    return level;
+}
+
 int config_read_draft(struct config *config, const char *name,
                       struct slice text, const char *data_dir, uint64_t my_id)
 {

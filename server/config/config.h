@@ -57,6 +57,7 @@ struct config {
 
     char *file; /* path of zoo.cfg, or NULL if only defaults are used */
     bool client_port_given;
+    bool log_level_fixed; /* the command line overrides logLevel */
     /* True if this server's own server.N line had a wildcard host, such as
      * 0.0.0.0, before a membership change replaced the line. */
     bool own_was_any;
@@ -108,6 +109,10 @@ uint64_t config_max_znode_size(const struct config *config);
  * are logged. Returns ERR_INVALID if there were errors, or ERR_IO if the file
  * cannot be read. */
 int config_read(struct config *config, const char *file, const char *data_dir);
+/* Reads config->file again and returns its logLevel. Returns -1 if the current
+ * level must stay, because the command line set it or because the file is
+ * invalid. Errors are logged as warnings. */
+int config_reread_log_level(const struct config *config);
 /* Works like config_read() for a file that is not written yet. text is its
  * contents, and my_id replaces the file myid. Logs no warnings. */
 int config_read_draft(struct config *config, const char *name,

@@ -78,8 +78,8 @@ void signals_prepare(void)
     bus_error_install();
 }
 
-/* Handles SIGHUP by reopening the log files and reloading secrets and
- * certificates. */
+/* Handles SIGHUP by reopening the log files and reloading the settings that
+ * can change without a restart. */
 static void handle_sighup(struct signals *signals)
 {
     log_writer_reopen();
