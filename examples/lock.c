@@ -44,7 +44,7 @@ static int run_with_lock(struct corral *client, const char *path, int steps)
 {
     struct corral_claim_options options = {
         .kind = CORRAL_LOCK,
-        .data = "examples/lock", /* shown to operators by `corral line` */
+        .data = "examples/lock", /* shown to operators by `corral contenders` */
         .data_len = strlen("examples/lock"),
         .changed = on_lock_change,
     };

@@ -132,7 +132,7 @@ static const struct {
     [WAIT_LIST_ABSENT] = {"; absent voters: ", "; absent voters: ", ""},
     [WAIT_LIST_FOREIGN] = {"; servers with data from a different ensemble: ",
                            "; with data of another ensemble: ",
-                           " (see corrald --set-aside)"},
+                           " (see corrald --quarantine)"},
 };
 
 const char *wait_code_name(enum wait_code code)

@@ -128,9 +128,9 @@ def create_data(root: Cli, shop: KazooClient) -> None:
     shop.delete('/shop/campaigns', recursive=True)
     root('quota', 'set', '/shop', '-N', '1000')
     root('quota', 'set', '/search', '-B', '175000')
-    root('fence', 'set', '/billing',
+    root('subtree-acl', 'set', '/billing',
          'digest:billing:secret:cdrwa,ip:10.20.0.0/16:r')
-    root('fence', 'try', '/search', 'digest:search:secret:cdrwa')
+    root('subtree-acl', 'dry-run', '/search', 'digest:search:secret:cdrwa')
 
 
 def run_client(client: KazooClient, team: str, number: int,

@@ -312,7 +312,7 @@ static int open_store(const struct config *config, bool replaced,
         store_close(*store);
         return log_start_failure(
             "cannot mark the replaced data for quarantine; repair the disk, "
-            "and run 'corrald --set-aside' before starting the server");
+            "and run 'corrald --quarantine' before starting the server");
     }
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
@@ -373,7 +373,7 @@ static int check_not_reverted(const struct config *config,
     return log_start_failure(
         "dataDir has reverted to an older copy in which this server is a "
         "quorum by itself, but the dynamicConfigFile contains a later "
-        "membership with other voters; run 'corrald --set-aside' to "
+        "membership with other voters; run 'corrald --quarantine' to "
         "resynchronize from those voters, or 'corrald --new-ensemble' to "
         "continue from the older copy and lose all later writes");
 }

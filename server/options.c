@@ -70,7 +70,7 @@ static const char usage[] =
     "format\n"
     "      --downgrade          convert a stopped server's data for older "
     "releases\n"
-    "      --set-aside          quarantine a stopped server's data, so that "
+    "      --quarantine         quarantine a stopped server's data, so that "
     "the\n"
     "                           server resynchronizes from the ensemble on "
     "startup\n"
@@ -294,7 +294,8 @@ int options_parse(int argc, char **argv, struct options *options)
         {"min-zxid", required_argument, NULL, 'Z'},
         {"keep-sessions", no_argument, NULL, 'K'},
         {"no-lock-wait", no_argument, NULL, 'W'},
-        {"set-aside", no_argument, NULL, 'S'},
+        {"quarantine", no_argument, NULL, 'S'},
+        {"set-aside", no_argument, NULL, 'S'}, /* The name up to 0.4.0. */
         {"check-config", required_argument, NULL, 'c'},
         {"import", required_argument, NULL, 'i'},
         {"import-log", required_argument, NULL, 'L'},
@@ -341,7 +342,7 @@ int options_parse(int argc, char **argv, struct options *options)
         1) {
         return usage_error("these options are mutually exclusive",
                            "--import, --export, --downgrade, --new-ensemble, "
-                           "--set-aside, --ephemeral");
+                           "--quarantine, --ephemeral");
     }
     if (options->ephemeral && options->data_dir != NULL) {
         return usage_error("option cannot be used with --ephemeral",

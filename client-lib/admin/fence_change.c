@@ -125,7 +125,7 @@ static const char *explain_multi_error(const struct fence_update *update,
                    "'corral status')";
         case CORRAL_CONNECTION_LOSS:
             return "connection lost; the change may or may not have been "
-                   "applied (check with 'corral fence list')";
+                   "applied (check with 'corral subtree-acl list')";
         default:
             return fence_list_explain_error(result->code);
     }

@@ -230,7 +230,7 @@ static bool describe_missing_servers(const struct merge *merge, struct buf *out)
         buf_append_text(out, ". Run 'corral status' to check the servers.");
     } else if (missing > 0) {
         buf_append_text(out, " (ZooKeeper or an older Corral release). Run "
-                             "'corral word mntr' for basic metrics.");
+                             "'corral 4lw mntr' for basic metrics.");
     }
     return missing > 0;
 }
@@ -393,7 +393,7 @@ static bool describe_dominant_client(const struct merge *merge, struct buf *out)
         buf_printf(
             out,
             "%s sends %.0f%% of all requests. To count sessions by identity, "
-            "run: corral sessions --by who",
+            "run: corral sessions --by identity",
             identity->name,
             fraction_of_all_requests(merge, &merge->identities, identity) *
                 100);

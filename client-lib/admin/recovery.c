@@ -220,7 +220,7 @@ void recovery_describe_lock_wait(const struct servers *servers,
                    "restores are held back for about %" PRId64
                    " s more, until former lock holders have timed out.\nIf all "
                    "former holders have stopped, you can end the wait with "
-                   "'corral session end 0x%" PRIx64 "'.",
+                   "'corral session close 0x%" PRIx64 "'.",
                    state->lock_wait_ms / 1000 + 1, state->lock_wait_session);
     }
 }

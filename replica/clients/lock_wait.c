@@ -33,7 +33,7 @@ void lock_wait_tick(struct replica *r)
         replica_log(r, REPLICA_WARN, "lock_wait_started",
                     "session=0x%llx timeout_ms=%d reason=\"new locks and other "
                     "ephemeral znodes wait until former holders have timed "
-                    "out; to end the wait, run 'corral session end 0x%llx'\"",
+                    "out; to end the wait, run 'corral session close 0x%llx'\"",
                     id, session_timeout_ms(placeholder), id);
     } else if (placeholder == NULL && r->lock_wait_logged) {
         replica_log(r, REPLICA_INFO, "lock_wait_ended",

@@ -312,7 +312,7 @@ static void print_next_steps(const struct recovery_run *recovery)
             "\nFor the first %" PRId64 " s, new locks and other ephemeral "
             "znodes will wait, so that\nformer lock holders can time out. If "
             "all of them have stopped, end the wait with:\n"
-            "    corral session end 0x%" PRIx64 "\n",
+            "    corral session close 0x%" PRIx64 "\n",
             ((int64_t)recovery->result.lock_wait_ms + 999) / 1000,
             recovery->result.placeholder_id);
     }

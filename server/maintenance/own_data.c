@@ -29,7 +29,7 @@ int own_data_discard_if_empty(const struct store_options *options,
             LOG_WARN, "own_data",
             "reason=\"this server has data from before it was configured as "
             "part of an ensemble: if the ensemble already exists, run "
-            "'corrald --set-aside' to quarantine the data and resynchronize "
+            "'corrald --quarantine' to quarantine the data and resynchronize "
             "from the other servers; otherwise, run 'corrald --new-ensemble' "
             "to initialize the ensemble with this data\"");
         return 0;

@@ -30,7 +30,7 @@ bool own_data_has_other_identity(const struct config *config,
  * like own_data_discard_if_empty(), but leaves the store open. */
 int own_data_check_standalone(const struct config *config, struct store *store,
                               char *error, size_t error_size);
-/* Implements corrald --set-aside, which quarantines a stopped server's data so
+/* Implements corrald --quarantine, which quarantines a stopped server's data so
  * that the server resynchronizes from a snapshot at its next start. Returns the
  * process's exit status. */
 int own_data_quarantine(const struct config *config);

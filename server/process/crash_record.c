@@ -368,7 +368,7 @@ static void log_crash_loop(const struct crash_series *series)
     char *zxid = text_printf("0x%llx", (unsigned long long)series->zxid);
     char *recovery = text_printf(
         "%s If other servers are serving clients, stop this server, run "
-        "'corrald --set-aside ZOO_CFG' and start it again. If no server can "
+        "'corrald --quarantine ZOO_CFG' and start it again. If no server can "
         "apply the transaction, install a release that can, or stop all "
         "servers, move their data elsewhere, start them empty and run 'corral "
         "restore --min-zxid %s BACKUP'. See 'A server crashes repeatedly' in "

@@ -363,7 +363,7 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
     """Returns the names that are worth trying, for each kind."""
     code = read(source, '**/*.c')
     commands = build.command(literals(read(source, 'tools/**/*.c'),
-                                      r'[a-z]\w+(?: [a-z]+)?'))
+                                      r'[a-z4][\w-]+(?: [a-z-]+)?'))
     topics = ''.join(build.output('corral', 'help', topic)
                      for topic in ('options', 'tls', 'sasl'))
     options = [

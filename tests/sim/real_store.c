@@ -149,7 +149,7 @@ void real_store_destroy(struct real_store *real)
     }
 }
 
-/* Empties the directories as "corrald --set-aside" does. */
+/* Empties the directories as "corrald --quarantine" does. */
 static void move_data_aside(struct real_store *real)
 {
     char error[STORE_ERROR_SIZE] = "";

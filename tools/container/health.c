@@ -26,7 +26,7 @@ static bool probe_client_port(const char *host, uint16_t port)
     char *address = local_address(host, port);
     bool serving = program_succeeds((const char *[]){"corral", "--timeout",
                                                      "4s", "--servers", address,
-                                                     "word", "srvr", NULL});
+                                                     "4lw", "srvr", NULL});
 
     mem_free(address);
     return serving;

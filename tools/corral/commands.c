@@ -68,21 +68,27 @@ const struct cli_command *cli_command_find(const struct cli *cli,
     const struct cli_command *command;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (matches_command_name(command->name, words, count, used)) {
+        if (matches_command_name(command->name, words, count, used) ||
+            (command->old_name != NULL &&
+             matches_command_name(command->old_name, words, count, used))) {
             return command;
         }
     }
     return find_by_alias(cli, words[0], used);
 }
 
-/* Returns true if word is the first word of a two-word command, as "queue" is
- * for "queue put". */
-static bool is_in_command_group(const struct cli_command *command,
-                                const char *word)
+const char *cli_subcommand_name(const struct cli_command *command,
+                                const char *group)
 {
-    size_t len = strlen(word);
+    const char *const names[] = {command->name, command->old_name, NULL};
+    size_t len = strlen(group);
 
-    return strncmp(command->name, word, len) == 0 && command->name[len] == ' ';
+    for (const char *const *name = names; *name != NULL; name++) {
+        if (strncmp(*name, group, len) == 0 && (*name)[len] == ' ') {
+            return *name + len + 1;
+        }
+    }
+    return NULL;
 }
 
 bool cli_print_group_help(const struct cli *cli, const char *word,
@@ -92,7 +98,7 @@ bool cli_print_group_help(const struct cli *cli, const char *word,
     bool found = false;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_command_group(command, word) &&
+        if (cli_subcommand_name(command, word) != NULL &&
             cli_command_is_shown(cli, command)) {
             if ((found || follows_help) && !cli_wants_json(cli)) {
                 (void)putchar('\n');
@@ -146,7 +152,7 @@ int cli_report_unknown_command(struct cli *cli, char *const *words, int count)
         return CLI_OK;
     }
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_command_group(command, words[0]) &&
+        if (cli_subcommand_name(command, words[0]) != NULL &&
             (command->flags & CLI_HIDDEN) == 0) {
             size_t end = strlen(names);
 

@@ -18,22 +18,12 @@ static void add_commands(const struct cli *cli, const char *first,
     const struct cli_command *command;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        const char *name = command->name;
-        size_t len = strcspn(name, " ");
+        const char *name =
+            first == NULL ? command->name : cli_subcommand_name(command, first);
 
-        if (!cli_command_is_shown(cli, command)) {
-            continue;
-        }
-        if (first != NULL) {
-            if (strncmp(name, first, len) != 0 || first[len] != '\0' ||
-                name[len] == '\0') {
-                continue;
-            }
-            name += len + 1;
-            len = strlen(name);
-        }
-        if (text_starts_with(name, partial)) {
-            cli_paths_add(to, slice_make(name, len));
+        if (name != NULL && cli_command_is_shown(cli, command) &&
+            text_starts_with(name, partial)) {
+            cli_paths_add(to, slice_make(name, strcspn(name, " ")));
         }
     }
 }

@@ -11,7 +11,7 @@
 
 enum {
     WIDTH = 80,
-    SUMMARY_COLUMN = 18, /* Start of the descriptions in the command list. */
+    SUMMARY_COLUMN = 23, /* Start of the descriptions in the command list. */
     OPTION_COLUMN = 26,  /* Start of the descriptions of options. */
     STATUS_COLUMN = 9,
     USAGE_INDENT = 11

@@ -232,8 +232,8 @@ int cli_set_subtree_acl(struct cli *cli, struct corral *client,
     }
     (void)remove_system_paths(cli, path, REDACTIONS_PATH, &paths);
     if (remove_system_paths(cli, path, FENCES_PATH, &paths) && !cli->json) {
-        cli_notice(cli,
-                   "subtree ACLs were not changed (see corral fence list)");
+        cli_notice(
+            cli, "subtree ACLs were not changed (see corral subtree-acl list)");
     }
     cli_pipeline_init(&pipe, cli, "setacl");
     pipe.total = paths.count;

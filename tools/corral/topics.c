@@ -6,18 +6,19 @@ const struct cli_group cli_groups[] = {
     {"Reading and writing znodes",
      "create,get,set,delete,deleteall,exists,stat,multi,sync"},
     {"Browsing and watching", "ls,tree,count,find,du,ephemerals,watch"},
-    {"History and change feed", "log,diff,undo,revert,follow"},
+    {"History and change feed", "log,diff,undo,revert,subscribe"},
     {"Locks and leader election",
-     "lock,semaphore,elect,line,revoke,guard,proxy"},
+     "lock,semaphore,elect,contenders,revoke,guard,proxy"},
     {"Queues, barriers and groups",
      "queue put,queue take,queue count,barrier raise,barrier lift,"
      "barrier wait,barrier enter,barrier leave,member join,member list,"
      "member watch,partition,counter"},
     {"Access control and quotas",
-     "whoami,addauth,getacl,setacl,fence try,fence set,fence list,fence remove,"
+     "whoami,addauth,getacl,setacl,subtree-acl dry-run,subtree-acl "
+     "set,subtree-acl list,subtree-acl remove,"
      "quota set,quota list,quota delete"},
     {"Certificates", "cert init,cert server,cert client,cert renew,cert list"},
-    {"Monitoring", "status,top,usage,sessions,session end,word,web"},
+    {"Monitoring", "status,top,usage,sessions,session close,4lw,web"},
     {"Ensemble membership",
      "server list,server add,server remove,server promote,server demote,"
      "server replace,leader move,config,reconfig"},
@@ -55,7 +56,7 @@ static const char operator_text[] =
     "unless you specify servers, credentials or TLS settings in an option, the "
     "environment or the configuration file:\n"
     "\n"
-    "    status  top  usage  sessions  session  word  quota  fence\n"
+    "    status  top  usage  sessions  session  4lw  quota  subtree-acl\n"
     "    server  leader  reconfig  upgrade  backup  restore\n"
     "\n"
     "They use the socket of the server at " CLI_DEFAULT_HOSTS

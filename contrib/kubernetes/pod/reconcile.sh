@@ -11,11 +11,11 @@ admin() {
 # Prints the local server's role, or nothing if it does not serve clients. This
 # needs no session, and therefore causes no write.
 local_role() {
-    admin word srvr 2>/dev/null | sed -n 's/^Mode: //p'
+    admin 4lw srvr 2>/dev/null | sed -n 's/^Mode: //p'
 }
 
 local_health() { # FIELD
-    admin word hlth 2>/dev/null | awk -v field="$1" '$1 == field { print $2 }'
+    admin 4lw hlth 2>/dev/null | awk -v field="$1" '$1 == field { print $2 }'
 }
 
 is_running() { # ORDINAL

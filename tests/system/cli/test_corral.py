@@ -328,7 +328,7 @@ def test_invalid_options_are_named_in_errors() -> None:
                 ('create -t 0 /a', '--ttl expects a duration'),
                 ('lock --release-delay 25d /a', 'from 0ms to 24d: 25d'),
                 ('sessions --by x', 'expects one of address, server, who: x'),
-                ('sessions --who=', '--who must not be empty'),
+                ('sessions --identity=', '--identity must not be empty'),
                 ('lock -w -r /a', '--read cannot be used with --write')):
             code, out, err = cli.result(*line.split())
             equal((line, code, out), (line, 2, b''))
@@ -344,7 +344,7 @@ def test_help_and_man_page_have_all():
     with open(os.path.join(SOURCE, 'docs', 'man', 'corral.1')) as page:
         page = page.read().replace('\\-', '-').replace('\\ ', ' ')
     plain = re.sub(r'\\f[BIPR]|"', '', page)
-    commands = re.findall(r'^  ([a-z]+(?: [a-z]+)?) +[A-Z]',
+    commands = re.findall(r'^  ([\w-]+(?: [a-z-]+)?)  +[A-Z]',
                           usage.partition('Help topics:')[0], re.M)
     assert len(commands) > 35, commands
     for command in commands:

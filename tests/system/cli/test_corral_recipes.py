@@ -139,7 +139,7 @@ def test_line_says_who_holds_and_what_helps():
         code, out, err = cli.result(*operator, 'line', '/l')
         equal(out.decode().count('127.0.0.1'), 2)
         advice = re.findall(r"'corral ([^']*)'", err.decode())
-        equal(advice, ['revoke /l', 'session end ' + held['session']])
+        equal(advice, ['revoke /l', 'session close ' + held['session']])
         cli(*operator, *advice[1].split())
         assert waiter.line().startswith('held /l')
         holder.end()

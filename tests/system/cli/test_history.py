@@ -227,9 +227,9 @@ def test_invalid_arguments_produce_specific_error_messages() -> None:
                 ('diff / --at 1h --to 12:00CET', 'zone'),
                 ('log --since 2026-02-30', 'date or time does not exist'),
                 ('log --user=', 'empty'), ('log app', 'invalid path'),
-                ('log --forget', 'requires a valid absolute path'),
-                ('log --forget app', 'absolute'),
-                ('log --forget / --since 1h', 'used with --since'),
+                ('log --redact', 'requires a valid absolute path'),
+                ('log --redact app', 'absolute'),
+                ('log --redact / --since 1h', 'used with --since'),
                 ('undo 17', 'invalid zxid'), ('undo 0x0', 'zxid'),
                 ('revert /a --at 1h --at 2h', 'more than once'),
                 ('log --since 1h --since 2h', 'more than once'),
@@ -241,7 +241,7 @@ def test_invalid_arguments_produce_specific_error_messages() -> None:
             assert wanted in said(cli, *line.split(), status=2), line
         assert 'latest transaction' in said(cli, 'undo', '0x900000000',
                                             status=3)
-        assert 'follow: starting point is too old or unknown' in said(
+        assert 'subscribe: starting point is too old or unknown' in said(
             cli, 'follow', '--once', '--from', '0x900000000', status=UNKNOWN)
         assert 'no deletion' in said(cli, 'revert', '--deleted', '/', status=3)
         equal(cli('_complete', 'revert', '--d'), '--deleted\n--dry-run\n')

@@ -36,7 +36,7 @@ def test_the_generated_reference_is_current() -> None:
 def test_help_lists_every_command_within_80_columns() -> None:
     overview = cli('--help')
     commands, topics = (
-        re.findall(r'^  ([a-z-]+(?: [a-z]+)?)  +[A-Z]', part, re.M)
+        re.findall(r'^  ([\w-]+(?: [a-z-]+)?)  +[A-Z]', part, re.M)
         for part in overview.split('Help topics:'))
     equal(sorted(commands), sorted(row['command'] for row in cli.json('help')))
     assert {'tls', 'sasl', 'exit-status'} <= set(topics), topics

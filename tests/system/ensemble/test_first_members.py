@@ -62,7 +62,7 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
         for member in e.servers:
             others = ', '.join(str(m.id) for m in e.servers if m != member)
             member.wait_log('data from a different ensemble: %s (see corrald '
-                            '--set-aside)' % others)
+                            '--quarantine)' % others)
         for member in two, three:
             member.stop()
             said = shell(CORRALD, '--set-aside', member.config_path)

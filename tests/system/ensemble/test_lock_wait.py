@@ -115,8 +115,8 @@ def test_the_wait_survives_failures_until_the_operator_ends_it() -> None:
         leader = e.leader()
         one.start().wait_serving()
         session = lock_wait(leader)['session']
-        assert 'corral session end ' + session in text, text
-        assert 'corral session end ' + session in capture(
+        assert 'corral session close ' + session in text, text
+        assert 'corral session close ' + session in capture(
             [CORRAL, '-s', e.hosts, 'status']).stdout
         assert not zkwire.Conn(one.address).handshake(
             session=int(session, 16), password=bytes(16))

@@ -427,7 +427,7 @@ def test_an_import_sets_the_exported_subtree_acls() -> None:
         root('fence', 'set', '/shop', SHOP_ACL)
         root('fence', 'try', '/shop/cart', 'read')
         root('export', '/shop', file)
-        says(people.shop, 6, 'superuser.*--no-fences',
+        says(people.shop, 6, 'superuser.*--no-subtree-acls',
              'import', '--to', '/copy', file)
         root('get', '/copy', status=3)
         people.shop('import', '--no-acl', '--to', '/open', file)
@@ -457,7 +457,7 @@ def test_an_import_sets_the_exported_subtree_acls() -> None:
         root('fence', 'remove', '/copy')
         says(root, 4, 'exists without the exported subtree ACL',
              'import', '--skip-existing', '--to', '/copy', file)
-        root('import', '--skip-existing', '--no-fences', '--to', '/copy', file)
+        root('import', '--skip-existing', '--no-subtree-acls', '--to', '/copy', file)
         says(root, 4, 'already exists', 'import', '--to', '/', file)
         people.stranger('get', '/copy/cart')
         root('import', '--overwrite', '--to', '/copy', file)
@@ -478,12 +478,12 @@ def test_a_tenant_can_import_below_a_subtree_acl() -> None:
         shop('delete', '/shop/cart')
         says(shop, 0, 'only the superuser can check', '-q', 'import', file)
         equal(shop('get', '/shop/cart'), 'apples')
-        says(shop, 6, '--no-fences', 'import', '--to', '/out', file)
-        shop('import', '--no-fences', '--to', '/out', file)
+        says(shop, 6, '--no-subtree-acls', 'import', '--to', '/out', file)
+        shop('import', '--no-subtree-acls', '--to', '/out', file)
         equal(shop.json('getacl', '/out')[0]['acl'], [SHOP_ENTRY])
         equal(people.fences(), [('/shop', False)])
         root('export', '/shop', file)
-        says(shop, 6, '--no-fences', 'import', '--skip-existing', file)
+        says(shop, 6, '--no-subtree-acls', 'import', '--skip-existing', file)
 
 
 def test_an_imported_subtree_keeps_the_subtree_acl_of_its_original_ancestor(

@@ -90,7 +90,7 @@ def diagnoses(server: Any) -> List[Tuple[int, int, str]]:
     return [(int(zxid, 16), int(count), cause)
             for zxid, count, cause in re.findall(
                 r'level=error event=crash_loop zxid=(\w+) crashes=(\d+) '
-                r'cause=(\w+) .*--set-aside.*corral restore.*'
+                r'cause=(\w+) .*--quarantine.*corral restore.*'
                 r'troubleshooting.md"$', server.log_text(), re.M)]
 
 
@@ -296,7 +296,7 @@ def test_quarantine_recovers_a_crash_looping_follower() -> None:
                       version=-1)
         wait_for(lambda: not first.exists(), 'a purge', 60)
 
-        capture([CORRALD, '--set-aside', victim.config_path], 0)
+        capture([CORRALD, '--quarantine', victim.config_path], 0)
         check_recovered(victim)
         equal(len(diagnoses(victim)), 1)
 
@@ -309,7 +309,7 @@ def test_restore_recovers_a_crashing_follower_of_a_new_ensemble() -> None:
         backup = ensemble.directory + '/backup'
         ensemble.leader().corral('backup', backup)
         ensemble.leader().corral('restore', '--yes', backup)
-        capture([CORRALD, '--set-aside', victim.config_path], 0)
+        capture([CORRALD, '--quarantine', victim.config_path], 0)
         check_recovered(victim)
 
 

@@ -495,7 +495,7 @@ const struct cli_command cli_copy_commands[] = {
      CLI_CLIENT, .example = "export /app app.jsonl"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
-     "       [--no-fences] [--keep-numbers | --renumber] [FILE]",
+     "       [--no-subtree-acls] [--keep-numbers | --renumber] [FILE]",
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
      .example = "import --to /copy app.jsonl"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,

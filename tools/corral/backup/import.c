@@ -29,7 +29,7 @@ const struct cli_option cli_import_options[] = {
     {CLI_OPTION_NO_ACL, "no-acl",
      .help = "ignore exported ACLs and subtree ACLs; new znodes are\n"
              "open to everyone"},
-    CLI_ROW(OPTION_NO_FENCES, "no-fences",
+    CLI_ROW(OPTION_NO_FENCES, "no-subtree-acls",
             .help = "ignore exported subtree ACLs, but keep the znodes' ACLs"),
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
      .help = "preserve large sequence counters even on ZooKeeper or\n"

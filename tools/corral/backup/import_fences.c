@@ -42,7 +42,7 @@ static int refuse_with_remedy(const struct fence_plan *plan, int code,
                               const char *path, const char *why)
 {
     char *text = text_printf(
-        "%s; to import the znodes without subtree ACLs, use --no-fences",
+        "%s; to import the znodes without subtree ACLs, use --no-subtree-acls",
         why != NULL ? why : corral_code_text(code));
     int status = refuse(plan, code, path, text);
 
@@ -136,7 +136,7 @@ static int check_target(const struct fence_plan *plan,
         return refuse(
             plan, CORRAL_NODE_EXISTS, fence->target,
             "the path has a different subtree ACL (use --skip-existing "
-            "to keep it, or first change it with 'corral fence "
+            "to keep it, or first change it with 'corral subtree-acl "
             "set')");
     }
     if (import->overwrite || !is_in_use(plan, fence->target)) {
@@ -150,13 +150,14 @@ static int check_target(const struct fence_plan *plan,
                       "the znode already exists without the exported subtree "
                       "ACL (use --overwrite to apply the subtree ACL to all of "
                       "its descendants; or use --skip-existing, either after "
-                      "'corral fence set' or with --no-fences)");
+                      "'corral subtree-acl set' or with --no-subtree-acls)");
     }
-    import_warn(import,
-                text_printf("not setting the exported dry-run subtree "
-                            "ACL at %.512s, because the znode already "
-                            "exists (to set it, use 'corral fence try')",
-                            fence->target));
+    import_warn(
+        import,
+        text_printf("not setting the exported dry-run subtree "
+                    "ACL at %.512s, because the znode already "
+                    "exists (to set it, use 'corral subtree-acl dry-run')",
+                    fence->target));
     return CLI_OK;
 }
 
@@ -197,7 +198,7 @@ static int plan_fence(const struct fence_plan *plan,
                             "several subtree ACLs protected the exported "
                             "znodes, but the destination can have only one "
                             "(first give an ancestor of the destination this "
-                            "subtree ACL, with 'corral fence set')");
+                            "subtree ACL, with 'corral subtree-acl set')");
     }
     return check_target(plan, fence);
 }

@@ -490,11 +490,12 @@ static void warn_about_removed_fences(struct cli *cli,
 
         if (fence->kind == FENCE_ENFORCED &&
             fence_list_find(&now, fence->path, FENCE_ENFORCED) == NULL) {
-            cli_notice(cli,
-                       "the subtree ACL at %.512s was removed because it is "
-                       "not in the backup; use 'corral fence set' to protect "
-                       "the subtree again",
-                       fence->path);
+            cli_notice(
+                cli,
+                "the subtree ACL at %.512s was removed because it is "
+                "not in the backup; use 'corral subtree-acl set' to protect "
+                "the subtree again",
+                fence->path);
         }
     }
     fence_list_deinit(&now);

@@ -1,5 +1,5 @@
-/* Implements "corral fence set", "try", "list" and "remove". A fence is an ACL
- * that applies to a whole subtree, and a trial is a fence in dry-run mode. */
+/* Implements the "corral subtree-acl" commands. The code and the output call a
+ * subtree ACL a fence, and a subtree ACL in dry-run mode a trial. */
 #include "tools/corral/ensemble/fence.h"
 
 #include <inttypes.h>
@@ -17,7 +17,9 @@
 enum { OPTION_TRIAL = CLI_OPTION_LAST };
 
 static const struct cli_option remove_options[] = {
-    {OPTION_TRIAL, "trial", .help = "Remove only the dry-run ACL"}, {0}};
+    {OPTION_TRIAL, "dry-run-acl", .help = "Remove only the dry-run ACL",
+     .old_name = "trial"},
+    {0}};
 
 char *cli_prepend_chroot(const struct cli *cli, const char *path)
 {
@@ -101,8 +103,10 @@ static const char *describe_fence_change(const struct fence_change *change)
         case FENCE_ENFORCE:
             return "dry-run ACL is now enforced";
         case FENCE_TRY:
-            return "dry run started ('corral fence list' shows the requests "
-                   "that would be denied; 'corral fence set' without an ACL "
+            return "dry run started ('corral subtree-acl list' shows the "
+                   "requests "
+                   "that would be denied; 'corral subtree-acl set' without an "
+                   "ACL "
                    "enforces it)";
         case FENCE_REMOVE:
         case FENCE_REMOVE_TRIAL:
@@ -214,7 +218,8 @@ static void print_denied_requests(const struct cli *cli,
     }
 }
 
-/* Prints a fence with its ACL in the argument syntax of "corral fence set". */
+/* Prints a fence with its ACL in the argument syntax of "corral subtree-acl
+ * set". */
 static void print_fence(const struct cli *cli, const char *path,
                         const struct listed_fence *fence)
 {
@@ -281,7 +286,7 @@ static int print_fences_with_counts(struct cli *cli, struct fence_list *list)
         fence_list_add_denials(list, &reports);
         print_fences(cli, list);
         status = cli_check_reports(
-            cli, "fence list: cannot count denied requests", &reports);
+            cli, "subtree-acl list: cannot count denied requests", &reports);
         reports_deinit(&reports);
     }
     return status;
@@ -323,21 +328,25 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     "    ip:10.0.1.0/24:r  world:anyone:r\n"
 
 const struct cli_command cli_fence_commands[] = {
-    {"fence set", "PATH [ACL...]",
-     "Restrict access to a subtree with a subtree ACL (a fence).", NULL, 1, -1,
-     run_set, CLI_ADMIN, .example = "fence set /shop digest:shop:secret:cdrwa",
+    {"subtree-acl set", "PATH [ACL...]", "Restrict access to a whole subtree.",
+     NULL, 1, -1, run_set, CLI_ADMIN,
+     .example = "subtree-acl set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
-     "\nIf you omit the ACL, the path's dry-run ACL is enforced.\n"},
-    {"fence try", "PATH ACL...",
-     "Test a subtree ACL in dry-run mode, without denying requests.", NULL, 2,
-     -1, run_fence_dry_run, CLI_ADMIN,
-     .example = "fence try /shop ip:10.0.1.0/24:cdrwa", .notes = ACL_NOTES},
-    {"fence list", "[PATH]",
+     "\nIf you omit the ACL, the path's dry-run ACL is enforced.\n",
+     .old_name = "fence set"},
+    {"subtree-acl dry-run", "PATH ACL...",
+     "Test a subtree ACL without denying requests.", NULL, 2, -1,
+     run_fence_dry_run, CLI_ADMIN,
+     .example = "subtree-acl dry-run /shop ip:10.0.1.0/24:cdrwa",
+     .notes = ACL_NOTES, .old_name = "fence try"},
+    {"subtree-acl list", "[PATH]",
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
-     CLI_ADMIN | CLI_INSPECTS, .example = "fence list",
+     CLI_ADMIN | CLI_INSPECTS, .example = "subtree-acl list",
      .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
-              "listed.\n"},
-    {"fence remove", "[--trial] PATH",
+              "listed.\n",
+     .old_name = "fence list"},
+    {"subtree-acl remove", "[--dry-run-acl] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,
-     run_remove, CLI_ADMIN, .example = "fence remove /shop"},
+     run_remove, CLI_ADMIN, .example = "subtree-acl remove /shop",
+     .old_name = "fence remove"},
     {0}};

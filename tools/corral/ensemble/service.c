@@ -423,9 +423,9 @@ const struct cli_command cli_admin_commands[] = {
      0, 0, run_reconfig, CLI_ADMIN, .example = "reconfig --remove 3",
      .notes = "SERVERS is a comma-separated list in the format of zoo.cfg, "
               "such as server.5=host:2888:3888:participant;2181.\n"},
-    {"word", "WORD",
-     "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
-     run_four_letter_command, CLI_ADMIN, .example = "word mntr"},
+    {"4lw", "WORD", "Send a four-letter command, such as mntr, to each server.",
+     NULL, 1, 1, run_four_letter_command, CLI_ADMIN, .example = "4lw mntr",
+     .old_name = "word"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,

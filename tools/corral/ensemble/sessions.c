@@ -1,5 +1,5 @@
 /* Implements "corral sessions", which lists the sessions on all servers, and
- * "corral session end", which closes sessions. */
+ * "corral session close", which closes sessions. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,9 @@ enum column { EPHEMERALS, WATCHES, AGE, IDLE };
 static const char *const columns[] = {"ephemerals", "watches", "age", "idle",
                                       NULL};
 enum group_by { BY_ADDRESS, BY_SERVER, BY_WHO };
-static const char *const groups_by[] = {"address", "server", "who", NULL};
+static const char *const groups_by[] = {"address", "server", "identity", NULL};
+/* The JSON field that names a group, for each enum group_by. */
+static const char *const group_keys[] = {"address", "server", "who"};
 
 /* ---- filtering and sorting ----------------------------------------------- */
 
@@ -230,7 +232,7 @@ static void print_group(const struct cli *cli, const struct group *group,
     char line[1024];
 
     if (cli->json) {
-        struct json json = cli_json_begin(groups_by[by], group->name);
+        struct json json = cli_json_begin(group_keys[by], group->name);
 
         json_int(&json, "sessions", group->sessions);
         json_int(&json, "ephemerals", group->ephemerals);
@@ -311,8 +313,8 @@ static void print_summary(const struct cli *cli,
                chosen == 1 ? "" : "s", away,
                lines > shown
                    ? "; use -n 0 to show all, --by address to group them, or "
-                     "--address, --who or --ephemerals to filter them"
-               : chosen > 0 ? "; use 'session end ID' to close a session"
+                     "--address, --identity or --ephemerals to filter them"
+               : chosen > 0 ? "; use 'session close ID' to close a session"
                             : "");
 }
 
@@ -447,20 +449,21 @@ static int close_session(struct cli *cli, const char *id, int64_t number)
             }
             return CLI_OK;
         case CORRAL_NO_AUTH:
-            return cli_fail_needs_admin(cli, "session end");
+            return cli_fail_needs_admin(cli, "session close");
         case CORRAL_NO_NODE:
             return cli_error_about(cli, CLI_NO_NODE,
-                                   "session end: session not found", id);
+                                   "session close: session not found", id);
         case CORRAL_UNIMPLEMENTED:
-            return cli_error(cli, CLI_FAILED,
-                             "session end: not supported: at least one server "
-                             "runs ZooKeeper or an older Corral release");
+            return cli_error(
+                cli, CLI_FAILED,
+                "session close: not supported: at least one server "
+                "runs ZooKeeper or an older Corral release");
         default:
-            return cli_fail(cli, code, "session end", NULL);
+            return cli_fail(cli, code, "session close", NULL);
     }
 }
 
-static int run_session_end(struct cli *cli, const struct cli_args *args)
+static int run_session_close(struct cli *cli, const struct cli_args *args)
 {
     int64_t *ids;
     int status = parse_session_ids(cli, args, &ids);
@@ -481,27 +484,30 @@ static const struct cli_option sessions_options[] = {
              "--json)"},
     {OPTION_ADDRESS, "address", "ADDRESS", CLI_FILTER,
      .help = "Show only clients whose address starts with ADDRESS"},
-    {OPTION_WHO, "who", "NAME", CLI_FILTER,
-     .help = "Show only clients whose identities contain NAME"},
+    {OPTION_WHO, "identity", "NAME", CLI_FILTER,
+     .help = "Show only clients whose identities contain NAME",
+     .old_name = "who"},
     {OPTION_EPHEMERALS, "ephemerals", "COUNT", CLI_INT,
      .help = "Show only sessions with at least COUNT ephemeral znodes"},
     {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = columns,
      .help = "Sort by ephemerals, watches, age or idle, in\ndescending order "
              "(default: ephemerals)"},
     {OPTION_BY, "by", "WHAT", CLI_CHOICE, .choices = groups_by,
-     .help = "Group sessions by 'address', 'server' or 'who' (the client's "
-             "identity)"},
+     .help = "Group sessions by 'address', 'server' or 'identity'",
+     .old_choice = {"who", BY_WHO}},
     {0}};
 
 const struct cli_command cli_session_commands[] = {
     {"sessions",
-     "[-n COUNT] [--address ADDRESS] [--who NAME] [--ephemerals COUNT]\n"
-     "       [--sort ephemerals|watches|age|idle] [--by address|who|server] "
+     "[-n COUNT] [--address ADDRESS] [--identity NAME] [--ephemerals COUNT]\n"
+     "       [--sort ephemerals|watches|age|idle] [--by "
+     "address|identity|server] "
      "[ID]...",
      "List the client sessions on all servers.", sessions_options, 0, -1,
      run_sessions, CLI_ADMIN | CLI_INSPECTS,
      .example = "sessions --address 10.0.0.7"},
-    {"session end", "ID...",
+    {"session close", "ID...",
      "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
-     run_session_end, CLI_ADMIN, .example = "session end 0x100000000000001"},
+     run_session_close, CLI_ADMIN, .example = "session close 0x100000000000001",
+     .old_name = "session end"},
     {0}};

@@ -20,7 +20,7 @@ enum {
 
 /* The names of each enum usage_column for --sort and in JSON. */
 static const char *const sort_names[USAGE_COLUMNS + 1] = {
-    "nodes", "data", "reads", "writes", "connections", "watches"};
+    "znodes", "data", "reads", "writes", "connections", "watches"};
 static const char *const json_keys[USAGE_COLUMNS] = {
     "nodes",       "data_bytes", "reads_per_second", "writes_per_second",
     "connections", "watches"};
@@ -409,13 +409,14 @@ static const struct cli_option usage_options[] = {
      .help = "Maximum number of rows in each table, or 0 for all\n(default: "
              "20, or all with --json)"},
     {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = sort_names,
-     .help = "Sort by nodes, data, reads, writes, connections or\nwatches "
-             "(default: nodes)"},
+     .help = "Sort by znodes, data, reads, writes, connections or\nwatches "
+             "(default: znodes)",
+     .old_choice = {"nodes", USAGE_NODES}},
     {0}};
 
 const struct cli_command cli_usage_commands[] = {
     {"usage",
-     "[-n COUNT] [--sort nodes|data|reads|writes|connections|watches] [PATH]",
+     "[-n COUNT] [--sort znodes|data|reads|writes|connections|watches] [PATH]",
      "Show space usage and request rates by subtree and identity.",
      usage_options, 0, 1, run_usage, CLI_ADMIN | CLI_INSPECTS,
      .example = "usage --sort writes /teams"},

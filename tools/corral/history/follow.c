@@ -1,6 +1,6 @@
-/* Implements "corral follow", which subscribes to the change feed of a subtree
- * and prints each change. If the session expires, the subscription resumes in a
- * new session. */
+/* Implements "corral subscribe", which subscribes to the change feed of a
+ * subtree and prints each change. If the session expires, the subscription
+ * resumes in a new session. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -122,7 +122,7 @@ static int resume_subscription(struct subscription *subscription,
     cli_history_show_progress(subscription->cli, client);
     code = corral_follow_continue(client, ended, &subscription->follower);
     corral_follow_stop(ended);
-    return cli_fail(subscription->cli, code, "follow", subscription->path);
+    return cli_fail(subscription->cli, code, "subscribe", subscription->path);
 }
 
 /* Connects cli->client to the next untried server. Returns false if none is
@@ -170,7 +170,7 @@ static int report_feed_error(struct subscription *subscription,
     }
     (void)fflush(stdout);
     subscription->id[0] = '\0';
-    (void)snprintf(text, sizeof(text), "follow: %s%.*s%s",
+    (void)snprintf(text, sizeof(text), "subscribe: %s%.*s%s",
                    end->code == CORRAL_HISTORY_UNKNOWN
                        ? "starting point is too old or unknown: "
                        : "",
@@ -265,7 +265,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     status = cli_fail(cli,
                       corral_follow(client, subscription.path, &options,
                                     &subscription.follower),
-                      "follow", subscription.path);
+                      "subscribe", subscription.path);
     if (status != CLI_OK) {
         return status;
     }
@@ -284,7 +284,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_follow_commands[] = {
-    {"follow", "[--from CURSOR] [--state] [--once] [-n CHANGES] [PATH]",
+    {"subscribe", "[--from CURSOR] [--state] [--once] [-n CHANGES] [PATH]",
      "Stream every change to a subtree, with its data.", follow_options, 0, 1,
-     run_follow, .example = "follow --from 10m /app"},
+     run_follow, .example = "subscribe --from 10m /app", .old_name = "follow"},
     {0}};

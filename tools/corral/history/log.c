@@ -1,5 +1,5 @@
 /* Implements "corral log", which lists changes and their authors, "corral log
- * --forget", which redacts old values, and "corral diff", which compares two
+ * --redact", which redacts old values, and "corral diff", which compares two
  * points in time. */
 #include <inttypes.h>
 #include <string.h>
@@ -43,16 +43,17 @@ static const struct cli_option log_options[] = {
      .help = "show only changes by this user (administrators only)"},
     {OPTION_DELETED, "deleted",
      .help = "show only deletions of znodes that no longer exist"},
-    {OPTION_FORGET, "forget",
+    {OPTION_FORGET, "redact",
      .excludes = {'p', 'n', OPTION_SINCE, CLI_OPTION_AT, OPTION_USER,
                   OPTION_DELETED},
      .help = "permanently redact the earlier values of PATH from the\n"
-             "history of all servers"},
+             "history of all servers",
+     .old_name = "forget"},
     {'y', "yes",
-     .help = "with --forget, do not ask for confirmation on a terminal"},
+     .help = "with --redact, do not ask for confirmation on a terminal"},
     {0}};
 
-/* ---- log --forget -------------------------------------------------------- */
+/* ---- log --redact -------------------------------------------------------- */
 
 static void print_redaction_reports(const struct cli *cli,
                                     const struct reports *reports)
@@ -145,7 +146,7 @@ static int confirm_redaction(struct cli *cli, const struct cli_args *args)
                     args->words[0]);
     cli_warn(cli, warning);
     mem_free(warning);
-    return cli_ask_confirmation(cli, "log --forget");
+    return cli_ask_confirmation(cli, "log --redact");
 }
 
 static int run_log_forget(struct cli *cli, const struct cli_args *args)
@@ -160,7 +161,7 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
 
     if (!path_is_valid(slice_from_text(path))) {
         return cli_error_about(cli, CLI_USAGE,
-                               "log: --forget requires a valid absolute path, "
+                               "log: --redact requires a valid absolute path, "
                                "such as /app/password",
                                path);
     }
@@ -192,11 +193,11 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
     }
     status = reports_overall_code(&reports) == CORRAL_NO_AUTH
                  ? cli_fail_needs_admin_with(
-                       cli, "log --forget",
+                       cli, "log --redact",
                        request.recursive
                            ? "READ permission in every subtree ACL"
                            : "READ permission in any subtree ACL on the path")
-                 : cli_check_reports(cli, "log --forget", &reports);
+                 : cli_check_reports(cli, "log --redact", &reports);
     reports_deinit(&reports);
     return status;
 }
@@ -451,7 +452,7 @@ static int run_log(struct cli *cli, const struct cli_args *args)
         return run_log_forget(cli, args);
     }
     if (cli_has_opt(args, 'y')) {
-        return cli_error(cli, CLI_USAGE, "log: --yes requires --forget");
+        return cli_error(cli, CLI_USAGE, "log: --yes requires --redact");
     }
     status = read_log_options(cli, args, &log);
     if (status == CLI_OK) {
@@ -581,7 +582,7 @@ static int run_diff(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_log_commands[] = {
     {"log",
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
-     "       [PATH] | --forget [-y] [-R] PATH",
+     "       [PATH] | --redact [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
      run_log, .example = "--operator log -R --deleted /app",
      .notes = "Only administrators can see who made a change.\n"},

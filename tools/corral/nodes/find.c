@@ -63,8 +63,9 @@ static const struct cli_option du_options[] = {
     {'n', "lines", "N", CLI_INT,
      .help = "print the N largest entries, or all for 0 (default: 20, or all "
              "with --json)"},
-    {OPTION_NODES, "nodes",
-     .help = "list the znodes with the most data instead of subtrees"},
+    {OPTION_NODES, "znodes",
+     .help = "list the znodes with the most data instead of subtrees",
+     .old_name = "nodes"},
     {0}};
 
 /* Builds the request from the conditions on the command line, and connects. */
@@ -334,7 +335,7 @@ const struct cli_command cli_find_commands[] = {
     {"find", "[-l | -0] [-n N] [CONDITION...] [PATH]",
      "Find znodes by name, data, kind, owner, size or age.", find_options, 0, 1,
      run_find, .example = "find /app --name 'job-*' --larger 100k"},
-    {"du", "[-d DEPTH] [-n N] [--nodes] [CONDITION...] [PATH]",
+    {"du", "[-d DEPTH] [-n N] [--znodes] [CONDITION...] [PATH]",
      "Show the space usage of subtrees, largest first.", du_options, 0, 1,
      run_du, .example = "du /app"},
     {0}};

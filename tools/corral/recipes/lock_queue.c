@@ -1,6 +1,6 @@
-/* Implements "corral line", which lists the holders and waiters of a lock, and
- * "corral revoke". Also tells a user who is waiting for a lock who currently
- * holds it. */
+/* Implements "corral contenders", which lists the holders and waiters of a
+ * lock, and "corral revoke". Also tells a user who is waiting for a lock who
+ * currently holds it. */
 #include "tools/corral/recipes/lock_queue.h"
 
 #include <inttypes.h>
@@ -53,7 +53,7 @@ static int64_t owner_session_id(const struct corral_result *node)
     return node->stat == NULL ? 0 : node->stat->ephemeral_owner;
 }
 
-/* ---- corral line ---- */
+/* ---- corral contenders ---- */
 
 /* Fetches the sessions of all servers, and returns false on failure. If any
  * client addresses are unavailable, sets *why to a message for the user. */
@@ -142,7 +142,8 @@ static void print_release_hint(const struct cli *cli, const char *path,
     } else if (first->number != 0 && first->stat != NULL) {
         cli_notice(cli,
                    "if the holder hangs, 'corral revoke %s' requests a release "
-                   "and 'corral session end 0x%" PRIx64 "' closes its session",
+                   "and 'corral session close 0x%" PRIx64
+                   "' closes its session",
                    path, (uint64_t)owner_session_id(first));
     }
 }
@@ -153,7 +154,7 @@ int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
     struct corral_result *line = NULL;
     struct session_list list = {0};
     int status = cli_fail(cli, corral_claim_line_wait(cli->client, path, &line),
-                          "line", path);
+                          args->name, path);
 
     if (status == CLI_OK && line->parts_count > 0) {
         (void)fetch_sessions(cli, &list, &why);

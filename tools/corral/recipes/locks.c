@@ -29,7 +29,7 @@
         CLI_LAYOUT_OPTION(""),                                                 \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
                 .help = "store DATA in this client's znode, to identify the\n" \
-                        "client in the output of 'corral line'\n"              \
+                        "client in the output of 'corral contenders'\n"        \
                         "(default: USER@HOST pid PID PROGRAM)"),               \
         CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                             \
                 .help = "terminate the command when 'corral revoke' is run"),  \
@@ -479,8 +479,9 @@ const struct cli_command cli_claim_commands[] = {
     {"elect", CLAIM_USAGE, "Wait to be elected leader, then run a command.",
      elect_options, 1, 1, run_elect, CLI_RUNS,
      .example = "elect /leader -- ./serve"},
-    {"line", "PATH", "List the holders and waiters of a lock, in order.", NULL,
-     1, 1, cli_lock_queue_list, CLI_CLIENT, .example = "line /locks/deploy"},
+    {"contenders", "PATH", "List the holders and waiters of a lock, in order.",
+     NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT,
+     .example = "contenders /locks/deploy", .old_name = "line"},
     {"revoke", "PATH", "Ask the holder of a lock to release it.", NULL, 1, 1,
      cli_lock_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
     {0}};
