@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Callable, Dict, Iterator, List, Tuple
 
 sys.dont_write_bytecode = True  # the sources may be read-only
-from c_source import Call, calls, integer, string, unwrap  # noqa: E402
+from c_source import Call, calls, code, integer, string, unwrap  # noqa: E402
 
 # Maps the name of each definition to its Markdown.
 Entries = Dict[str, str]
@@ -43,13 +43,17 @@ def described(name: str, text: str) -> str:
     return text
 
 
-def fill(text: str, first: str = '', rest: str = '') -> str:
+def fill(text: str, indent: str = '') -> str:
     """Wraps a paragraph without breaking code spans and links."""
     text = re.sub(r'\[[^]]*\]\(|`[^`]*`',
                   lambda match: match[0].replace(' ', '\0'), text)
-    return textwrap.fill(text, 100, initial_indent=first,
-                         subsequent_indent=rest, break_long_words=False,
+    return textwrap.fill(text, 100, subsequent_indent=indent,
+                         break_long_words=False,
                          break_on_hyphens=False).replace('\0', ' ')
+
+
+def item(text: str) -> str:
+    return fill('- ' + text, '  ')
 
 
 # ---- Configuration keys ----
@@ -127,11 +131,55 @@ def unsupported_keys(root: Path) -> Entries:
             for (kind, reason), names in groups.items()}
 
 
+# ---- Metrics ----
+
+def metric_entry(names: List[str], kind: str, help_text: str) -> str:
+    """Formats the keys and other identifiers in the help text as code."""
+    text = re.sub(r'\b[a-z]+(?:[A-Z_][a-z]+)+\b|(?<=\(label )\w+|srst',
+                  r'`\g<0>`', described(names[0], help_text))
+    return item('%s (%s): %s.' % (
+        ', '.join('`%s`' % name for name in names), kind, text))
+
+
+def mntr_name(name: str, kind: str) -> str:
+    if kind == 'SUMMARY':
+        name = re.sub(r'^(corral_)?', r'\1*_', name)
+    return 'zk_' + name.replace('corral_peer_', 'corral_peer_ID_')
+
+
+def metrics(root: Path) -> Entries:
+    directory = root / 'server/admin'
+    prometheus_only = re.findall(r'METRIC_(\w+)', code(directory / 'scrape.c'))
+    for path in directory.glob('*.c'):
+        prometheus_only += re.findall(r'metric_labelled\(\w+,\s*METRIC_(\w+)',
+                                      code(path))
+    entries = {}
+    for row in calls(directory / 'metrics.def', r'^[A-Z_]+'):
+        name, *columns, help_text = row.arguments
+        kind = columns[0 if row.name == 'METRIC' else 1]
+        scraped = string(columns[0]) if 'RENAMED' in row.name else name
+        names = [] if name in prometheus_only else [mntr_name(name, kind)]
+        if kind != 'MNTR_ONLY' and names != ['zk_' + scraped]:
+            names.append(scraped)
+        entries[name] = metric_entry(
+            names, '`mntr` only' if kind == 'MNTR_ONLY' else kind.lower(),
+            string(help_text))
+    return entries
+
+
+def proxy_metrics(root: Path) -> Entries:
+    rows = [[string(column) for column in row.arguments[1:4]] for row in
+            calls(root / 'tools/corral/recipes/proxy.c', r'^ +add_metric')]
+    return {name: metric_entry([name], kind, text)
+            for name, kind, text in rows}
+
+
 # ---- Pages ----
 
 PAGES: Dict[str, Tuple[str, List[Callable[[Path], Entries]]]] = {
     'configuration.md': ('server/config/configuration.md.in',
                          [keys, unsupported_keys]),
+    'metrics.md': ('server/admin/metrics.md.in', [metrics, proxy_metrics]),
 }
 
 

@@ -20,4 +20,4 @@ server_admin_sources = \
 	server/admin/version.c \
 	server/admin/watches.c \
 	server/admin/web.c server/admin/web.h
-EXTRA_DIST += server/admin/README
+EXTRA_DIST += server/admin/README server/admin/metrics.md.in

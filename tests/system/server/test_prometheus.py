@@ -3,6 +3,7 @@ Each dashboard panel must have data, and alerts must fire only when a server is
 down. Without Debian's prometheus package, only the metric names are
 checked."""
 
+import fnmatch
 import json
 import os
 import re
@@ -15,6 +16,7 @@ from typing import Any, Dict, Iterator, List, Set
 from harness import SOURCE, named_tests
 from harness.certificates import Authority
 from harness.checks import wait_for
+from harness.corral_cli import Cli
 from harness.corral_server import ADMIN
 from harness.corral_web import ask
 from harness.ensemble import Ensemble
@@ -120,6 +122,36 @@ def test_every_metric_in_the_dashboard_and_alerts_is_exported() -> None:
              for name in names_in(expr)}
     assert len(names) > 20, names
     assert names <= served, names - served
+
+
+def test_the_reference_has_the_names_that_a_leader_reports() -> None:
+    with tempfile.TemporaryDirectory(prefix='prometheus-') as directory:
+        with Ensemble(3, config=ADMIN + 'client.portUnification=true\n'
+                      'ssl.clientAuth=none\nssl.keyStore.location=%s\n' %
+                      Authority(directory).issue('server')) as ensemble:
+            ensemble.start().wait_serving()
+            leader = ensemble.leader()
+            Cli(leader.hosts)('create', '/a')
+            Cli(leader.hosts)('quota', 'set', '/a', '-n', '9')
+            wait_for(lambda: 'zk_synced_followers\t2' in leader.word('mntr'),
+                     'both followers')
+            served = re.findall(r'(?m)^(zk_\w+)\t', leader.word('mntr'))
+            served += re.findall(r'# TYPE (\w+)',
+                                 ask(leader.http_port(), '/metrics').text)
+    with open(os.path.join(SOURCE, 'docs/reference/metrics.md')) as file:
+        page = file.read().split('### Proxy')[0]
+    patterns: List[str] = []
+    for names, kind in re.findall(r'(?m)^- (`.*?`)\s+\((\S+)', page):
+        listed = re.findall(r'`(.*?)`', names.replace('ID', '*'))
+        if len(listed) == 1 and kind != '`mntr`':
+            listed.append(listed[0].removeprefix('zk_'))
+        patterns += listed
+    missing = [name for name in served if not any(
+        fnmatch.fnmatchcase(name, pattern) for pattern in patterns)]
+    assert not missing, missing
+    unknown = [pattern for pattern in patterns
+               if not fnmatch.filter(served, pattern)]
+    assert not unknown, unknown
 
 
 def served_by_a_leader(config: str) -> str:
