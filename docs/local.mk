@@ -6,6 +6,7 @@ EXTRA_DIST += \
 	docs/guarantees.md \
 	docs/install.md \
 	docs/known-issues.md \
+	docs/releases.md \
 	docs/develop \
 	docs/images \
 	docs/installed-links.sed \
