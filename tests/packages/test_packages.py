@@ -33,6 +33,16 @@ def git(*command: str) -> str:
     return run('git', '-C', debian.SOURCE, *command).strip()
 
 
+def new_builder(release: str) -> Debian:
+    """Returns the system that builds the packages for a Debian release."""
+    builder = Debian(release, 'builder', keep=True)
+    builder.need('packages')
+    for shared in 'ccache', 'built':
+        builder.mount(os.path.join(debian.PLACE, release, shared),
+                      '/' + shared)
+    return builder
+
+
 def built(builder: Debian, name: str) -> str:
     """Builds the packages of a commit unless they are cached, and returns
     their directory. A later commit gets a higher version."""
@@ -213,11 +223,7 @@ def main() -> None:
     release = sys.argv[1]
     after = (sys.argv[3:] or ['HEAD'])[0]
     before = (sys.argv[2:] or [after + '~'])[0]
-    builder = Debian(release, 'builder', keep=True)
-    builder.need('packages')
-    for shared in 'ccache', 'built':
-        builder.mount(os.path.join(debian.PLACE, release, shared),
-                      '/' + shared)
+    builder = new_builder(release)
     old, new = built(builder, before), built(builder, after)
     builder.run('sh', '-c', 'lintian --fail-on error /built/%s/*.changes' %
                 os.path.basename(new))

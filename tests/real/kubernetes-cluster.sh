@@ -196,6 +196,8 @@ disable_cgroup = true
 disable_apparmor = true
 restrict_oom_score_adj = true # Lowering it requires CAP_SYS_RESOURCE.
 cni = {bin_dir = "$tools/usr/lib/cni", conf_dir = "$node/cni"}
+# A test can run a registry without TLS in the cluster's network.
+registry.mirrors."$hub:5000".endpoint = ["http://$hub:5000"]
 END
     # KubeletInUserNamespace lets the kubelet start without raising its limits.
     cat >"$node/kubelet.yaml" <<END

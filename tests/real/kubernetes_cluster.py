@@ -157,11 +157,13 @@ def skip(reason: str) -> NoReturn:
     sys.exit(77)
 
 
-def enter() -> None:
+def enter(with_image: bool = True) -> None:
     """Starts a cluster and runs this program again inside it. Returns only
-    there, after loading the image of the programs in $CORRAL_BUILD."""
+    there. If with_image is true, the nodes then have the image of the programs
+    in $CORRAL_BUILD."""
     if RUNNING:
-        load_current_image()
+        if with_image:
+            load_current_image()
         return
     if os.geteuid() != 0:
         skip('a Kubernetes cluster requires root')

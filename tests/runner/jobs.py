@@ -190,6 +190,9 @@ class Table:
         self.add('mutants-record', 'tests/mutants/test_record.py')
         self.add('bench-builds', 'tests/bench/test_builds.py')
         self.add('bench-report', 'tests/bench/test_report.py')
+        self.add('packaging',
+                 PYTHON + ' tests/packages/test_release_scripts.py',
+                 cases='script')
         self.add('runner', PYTHON + ' tests/runner/test_runner.py')
 
     def unit(self) -> None:

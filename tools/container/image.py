@@ -3,7 +3,7 @@
 It requires Debian but no container engine, and needs root privileges only to
 install missing packages.
 
-    tools/container/image.py [--build DIR] [--out FILE]
+    tools/container/image.py [--build DIR] [--out FILE] [--commit HASH]
     tools/container/image.py --build DIR --overlay DIR
 
 The image contains Corral's programs, busybox, bash, curl, nc, getent, the
@@ -271,9 +271,11 @@ def tree_of(build: str, made: int) -> Tree:
     return tree
 
 
-def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
+def configuration(tree: Tree, layer: bytes, version: str,
+                  commit: Optional[str]) -> Dict[str, Any]:
     """Returns the image configuration, which tells an engine how to run it."""
     second = 1000000000
+    revision = {'org.opencontainers.image.revision': commit} if commit else {}
     return {
         'architecture': output('dpkg', '--print-architecture').strip(),
         'os': 'linux',
@@ -293,7 +295,8 @@ def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
                 'StartPeriod': 60 * second, 'Retries': 3},
             'Labels': {'org.opencontainers.image.title': 'corral',
                        'org.opencontainers.image.version': version,
-                       'org.opencontainers.image.licenses': 'Apache-2.0'},
+                       'org.opencontainers.image.licenses': 'Apache-2.0',
+                       **revision},
         },
         'rootfs': {'type': 'layers', 'diff_ids': [
             'sha256:' + hashlib.sha256(layer).hexdigest()]},
@@ -301,11 +304,11 @@ def configuration(tree: Tree, layer: bytes, version: str) -> Dict[str, Any]:
     }
 
 
-def archive_of(tree: Tree, version: str) -> bytes:
+def archive_of(tree: Tree, version: str, commit: Optional[str]) -> bytes:
     """Uses the format of `docker save`. Podman would lose the health check in
     the OCI format, and may be unable to read a compressed archive."""
     layer = tree.tar()
-    config = json.dumps(configuration(tree, layer, version)).encode()
+    config = json.dumps(configuration(tree, layer, version, commit)).encode()
     name = hashlib.sha256(config).hexdigest() + '.json'
     archive = Tree(tree.made)
     archive.file('layer.tar', layer)
@@ -325,6 +328,8 @@ def main(arguments: Optional[List[str]] = None) -> None:
                         '(default: build them in ./build)')
     parser.add_argument('--out', metavar='FILE',
                         help='archive to write (default: corral-VERSION.tar)')
+    parser.add_argument('--commit', metavar='HASH',
+                        help='Git commit to record in a label of the image')
     parser.add_argument('--overlay', metavar='DIR',
                         help='write files for a base image, not an archive')
     options = parser.parse_args(arguments)
@@ -335,7 +340,7 @@ def main(arguments: Optional[List[str]] = None) -> None:
     if options.overlay:
         write_overlay(build, made, options.overlay)
         return
-    archive = archive_of(tree_of(build, made), version)
+    archive = archive_of(tree_of(build, made), version, options.commit)
     path = options.out or 'corral-%s.tar' % version
     with open(path, 'wb') as out:
         out.write(archive)

@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+"""Builds all artifacts of the current commit with a throwaway key, verifies
+them, and upgrades to them from the Debian packages of 0.4.0.
+
+Run as root: tests/real/test_release.py [TEST...]
+
+The builds use clones in build-tests/release-test, where the artifacts and the
+compiler caches remain afterward. Uncommitted changes are not tested."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Iterator
+
+import real_system  # This import makes the modules below available.
+import debian
+import release_keys
+import test_packages
+from harness import named_tests
+from harness.notify_socket import Manager
+from real_system import SOURCE, attempt, run
+
+sys.path.append(SOURCE + '/scripts/release')
+import verify_packages  # noqa: E402
+from artifacts import ARCHITECTURES, Release  # noqa: E402
+
+PLACE = Path(SOURCE, 'build-tests', 'release-test')
+VERIFY = SOURCE + '/scripts/release/verify.py'
+PUBLISHER = 'Publisher <publisher@corral.example>'
+PREVIOUS_VERSION, PREVIOUS_COMMIT = '0.4.0', 'd9761a1f'
+KEY: str = named_tests.UNSET
+
+
+def build(name: str, *artifacts: str) -> Release:
+    """Builds in a new clone. Each name has a separate compiler cache."""
+    clone, out = PLACE / name / 'corral', PLACE / name / 'out'
+    for directory in clone, out:
+        shutil.rmtree(directory, ignore_errors=True)
+    run('git', 'clone', '--quiet', SOURCE, str(clone))
+    subprocess.run([str(clone / 'scripts/release/build.py'), '--key',
+                    PUBLISHER, '--work', str(PLACE / name), str(out),
+                    *artifacts], check=True)
+    return Release.load(out)
+
+
+@named_tests.shared
+def complete_release() -> Iterator[Release]:
+    yield build('first')
+
+
+def test_every_artifact_installs_and_works() -> None:
+    subprocess.run([VERIFY, '--key', KEY, str(complete_release().directory)],
+                   check=True)
+
+
+def test_a_modified_artifact_or_a_wrong_key_stops_the_verification() -> None:
+    release = complete_release()
+    other = release_keys.new_key('Other <other@corral.example>')
+    result = attempt(VERIFY, '--key', other, str(release.directory))
+    assert (result.returncode, result.stdout) == (1, ''), result
+    assert 'no valid signature' in result.stderr, result
+    for path in release.files():
+        original = path.read_bytes()
+        try:
+            path.write_bytes(original + b'\n')
+            result = attempt(VERIFY, '--key', KEY, str(release.directory))
+        finally:
+            path.write_bytes(original)
+        assert (result.returncode, result.stdout) == (1, ''), result
+        assert 'checksum of %s is wrong' % path.name in result.stderr, result
+
+
+def test_static_builds_in_different_directories_are_identical() -> None:
+    first = complete_release()
+    second = build('second-directory',
+                   *('static-' + name for name in ARCHITECTURES))
+    for path in second.artifacts():
+        assert path.read_bytes() == \
+            (first.directory / path.name).read_bytes(), path.name
+
+
+def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
+    release = complete_release()
+    previous = test_packages.built(test_packages.new_builder('12'),
+                                   PREVIOUS_COMMIT)
+    for edit in True, False:
+        with verify_packages.booted() as machine:
+            machine.copy(list(Path(previous).glob('corral*.deb')), '/srv/old')
+            machine.copy(release.debs(), '/srv/new')
+            install = verify_packages.APT + 'install /srv/%s/corral*.deb'
+            machine.run(install % 'old')
+            machine.check_service(PREVIOUS_VERSION)
+            machine.upgrade(install % 'new', release.version, edit)
+            machine.purge()
+
+
+def test_the_debian_packages_also_serve_on_debian_13() -> None:
+    release = complete_release()
+    tree = debian.Debian('13', 'release')
+    test_packages.install(tree, str(release.directory), *(
+        path.name.split('_')[0] for path in release.debs()))
+    with test_packages.Network() as network, Manager() as manager, \
+            test_packages.Service(tree, network, manager) as service:
+        assert run(*network.chroot(tree.root, 'corral', 'lock', '/lock', '--',
+                                   'echo', 'held')) == 'held\n'
+        service.stop()
+
+
+def script_fixture() -> Iterator[None]:
+    global KEY
+    real_system.require('apt-get', 'debootstrap', 'micromamba')
+    if not Path('/etc/debian_version').read_text().startswith('12.'):
+        real_system.skip('releases are built on Debian 12')
+    if attempt('git', '-C', SOURCE, 'cat-file', '-e',
+               PREVIOUS_COMMIT).returncode != 0:
+        real_system.skip('the Git history lacks release ' + PREVIOUS_VERSION)
+    debian.own_mounts()
+    with release_keys.private_keyring():
+        KEY = release_keys.new_key(PUBLISHER, 'rsa3072')
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
