@@ -49,9 +49,8 @@ static const struct {
     int32_t code;
     const char *text;
 } codes[] = {
-#define X(name, value, text) {(value), (text)},
-    ZK_CODE_MAP(X)
-#undef X
+#define CODE(name, value, text) {(value), (text)},
+#include "proto/client_codes.def"
 };
 
 const struct client_op *client_op_find(int32_t op)

@@ -112,40 +112,9 @@ static inline bool client_op_creates(const struct client_op *op)
            op->request == ZK_RECORD_create_ttl_request;
 }
 
-#define ZK_CODE_MAP(X)                                                   \
-    X(ZK_OK, 0, "ok")                                                    \
-    X(ZK_SYSTEM_ERROR, -1, "system error")                               \
-    X(ZK_RUNTIME_INCONSISTENCY, -2, "runtime inconsistency")             \
-    X(ZK_DATA_INCONSISTENCY, -3, "data inconsistency")                   \
-    X(ZK_CONNECTION_LOSS, -4, "connection loss")                         \
-    X(ZK_MARSHALLING_ERROR, -5, "marshalling error")                     \
-    X(ZK_UNIMPLEMENTED, -6, "unimplemented")                             \
-    X(ZK_OPERATION_TIMEOUT, -7, "operation timeout")                     \
-    X(ZK_BAD_ARGUMENTS, -8, "bad arguments")                             \
-    X(ZK_NEW_CONFIG_NO_QUORUM, -13, "no quorum of new config")           \
-    X(ZK_RECONFIG_IN_PROGRESS, -14, "reconfig in progress")              \
-    X(ZK_NO_NODE, -101, "no node")                                       \
-    X(ZK_NO_AUTH, -102, "not authorized")                                \
-    X(ZK_BAD_VERSION, -103, "bad version")                               \
-    X(ZK_NO_CHILDREN_FOR_EPHEMERALS, -108, "no children for ephemerals") \
-    X(ZK_NODE_EXISTS, -110, "node exists")                               \
-    X(ZK_NOT_EMPTY, -111, "not empty")                                   \
-    X(ZK_SESSION_EXPIRED, -112, "session expired")                       \
-    X(ZK_INVALID_ACL, -114, "invalid acl")                               \
-    X(ZK_AUTH_FAILED, -115, "auth failed")                               \
-    X(ZK_SESSION_MOVED, -118, "session moved")                           \
-    X(ZK_NOT_READ_ONLY, -119, "not a read-only call")                    \
-    X(ZK_EPHEMERAL_ON_LOCAL_SESSION, -120, "ephemeral on local session") \
-    X(ZK_NO_WATCHER, -121, "no such watcher")                            \
-    X(ZK_RECONFIG_DISABLED, -123, "reconfig disabled")                   \
-    X(ZK_SESSION_CLOSED_REQUIRE_SASL, -124, "session requires sasl")     \
-    X(ZK_QUOTA_EXCEEDED, -125, "quota exceeded")                         \
-    X(ZK_THROTTLED_OP, -127, "throttled")
-
 enum zk_code {
-#define X(name, value, text) name = (value),
-    ZK_CODE_MAP(X)
-#undef X
+#define CODE(name, value, text) name = (value),
+#include "proto/client_codes.def"
 };
 
 /* Returns a description of an error code as a static string. */

@@ -4,6 +4,7 @@ proto_libproto_a_SOURCES = \
 	proto/address.c proto/address.h \
 	proto/backup.c proto/backup.h \
 	proto/client.c proto/client.h \
+	proto/client_codes.def \
 	proto/client_op.c proto/client_op.h proto/client_ops.def \
 	proto/client_records.def proto/client_records.h \
 	proto/cluster_id.h \
@@ -40,7 +41,7 @@ proto_libproto_a_SOURCES = \
 	proto/stored_value.c proto/stored_value.h \
 	proto/text.c proto/text.h \
 	proto/txn.c proto/txn.h \
-	proto/wait_reason.c proto/wait_reason.h \
+	proto/wait_reason.c proto/wait_reason.h proto/wait_reasons.def \
 	proto/zxid.h
 
 # The code that protoc-c generates is built as a separate library, so that the

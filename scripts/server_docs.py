@@ -174,12 +174,61 @@ def proxy_metrics(root: Path) -> Entries:
             for name, kind, text in rows}
 
 
+# ---- Messages ----
+
+def wait_reasons(root: Path) -> Entries:
+    entries = {}
+    for row in calls(root / 'proto/wait_reasons.def', r'^WAIT'):
+        name, message, _, _, advice = map(string, row.arguments[1:])
+        entries[name] = '### %s\n\n    %s\n\n%s\n' % (
+            name, fill(message, '    '), fill(described(name, advice)))
+    return entries
+
+
+def events(root: Path) -> Entries:
+    """The name of an entry starts with the event's group, such as CLIENT."""
+    entries, group = {}, ''
+    for row in calls(root / 'server/log/events.def', r'^GROUP|^EVENT'):
+        name, *columns = row.arguments
+        if row.name == 'GROUP':
+            group = name
+        else:
+            levels, text = map(string, columns)
+            entries[group + ' ' + name] = item(
+                '`%s` (%s): %s' % (name, levels, described(name, text)))
+    return entries
+
+
+def alerts(root: Path) -> Entries:
+    text = (root / 'contrib/prometheus/alerts.yml').read_text('utf-8')
+    entries = {}
+    for rule in text.split('- alert: ')[1:]:
+        name = rule.split()[0]
+        comment = ''.join(re.findall(r'# Advice:(.*\n(?: *#.*\n)*)', rule))
+        advice = ' '.join(re.sub(r'\n *#', ' ', comment).split())
+        entries[name] = item('`%s` (%s): %s' % (
+            name, ''.join(re.findall(r'severity: (\w+)', rule)),
+            described(name, advice)))
+    return entries
+
+
+def client_errors(root: Path) -> Entries:
+    entries = {}
+    for row in calls(root / 'proto/client_codes.def', r'^EXPLAINED'):
+        name, value, _, exception, text = row.arguments
+        entries[name] = item('`%s` (%s): %s' % (
+            string(exception), value, described(name, string(text))))
+    return entries
+
+
 # ---- Pages ----
 
 PAGES: Dict[str, Tuple[str, List[Callable[[Path], Entries]]]] = {
     'configuration.md': ('server/config/configuration.md.in',
                          [keys, unsupported_keys]),
     'metrics.md': ('server/admin/metrics.md.in', [metrics, proxy_metrics]),
+    'messages.md': ('server/log/messages.md.in',
+                    [wait_reasons, events, alerts, client_errors]),
 }
 
 

@@ -80,4 +80,5 @@ corrald_LDADD = $(server_libs)
 corrald_LDFLAGS = $(corral_ldflags) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.
 EXTRA_DIST += server/README docs/man/corrald.8
+EXTRA_DIST += server/log/events.def server/log/messages.md.in
 EXTRA_DIST += server/log/README server/maintenance/README server/process/README

@@ -391,10 +391,8 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
         'word': [word for word in words if len(word) == 4],
         'key': [prefix + key for key in keys
                 for prefix in ('', 'ssl.', 'ssl.quorum.')],
-        'event': {name for call in re.findall(
-            r'\b(?:LOG|REPLICA)_(?:ERROR|WARN|INFO|DEBUG),([^,;]*)', code)
-            for name in literals(call, r'\w+')} | set(re.findall(
-                r'event=(\w+)', read(source, 'docs/**/*.md'))),
+        'event': re.findall(r'(?m)^EVENT\((\w+)',
+                            read(source, 'server/log/events.def')),
         'constant': literals(code, r'corral_\w+') | set(re.findall(
             r'\b(?:cli_)?json_\w+\((?:[^,;"]*,\s*)?"(\w+)"', code)) | (
                 literals(code, r'[a-z]+_\w+') &

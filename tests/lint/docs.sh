@@ -1,9 +1,8 @@
 #!/bin/sh
 # Checks that the documentation covers every operation
-# (docs/reference/compatibility.md), four-letter command
-# (docs/reference/admin-commands.md), alert and wait reason
-# (docs/reference/messages.md). Also checks that the files and functions named
-# in the developer documentation exist.
+# (docs/reference/compatibility.md) and four-letter command
+# (docs/reference/admin-commands.md). Also checks that the files and functions
+# named in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
 # shellcheck disable=SC2016 # the backquotes are Markdown
 cd "${1:-${srcdir:-.}}" || exit 99
@@ -27,15 +26,6 @@ words=$(sed -n '/commands\[\]/,/};/p' server/admin/commands.c |
 for word in $words; do
     grep -q "^| \`$word\` | " docs/reference/admin-commands.md ||
         complain "docs/reference/admin-commands.md: no row of $word"
-done
-
-alerts=$(sed -n 's/.*alert: //p' contrib/prometheus/alerts.yml)
-reasons=$(tr -d ' \n' <proto/wait_reason.c |
-    grep -o '\[WAIT_CODE_[A-Z_]*\]={"[a-z_][a-z_]*' | sed 's/.*"//')
-[ "$(echo "$reasons" | wc -l)" -gt 20 ] || complain 'wait_reason.c: not read'
-for name in $alerts $reasons; do
-    grep -q "^| \`$name\` | " docs/reference/messages.md ||
-        complain "docs/reference/messages.md: no row of $name"
 done
 
 # Check that the functions and files named in the developer documentation exist.

@@ -7,6 +7,7 @@ dist_noinst_SCRIPTS = \
 	tests/lint/javascript.sh \
 	tests/lint/layers.sh \
 	tests/lint/links.py \
+	tests/lint/log_events.py \
 	tests/lint/openapi.py \
 	tests/lint/order.py \
 	tests/lint/purity.sh \
@@ -28,6 +29,7 @@ lint-sources:
 	$(srcdir)/tests/lint/tables.sh $(srcdir)
 	$(srcdir)/tests/lint/docs.sh $(srcdir)
 	$(srcdir)/tests/lint/links.py $(srcdir)
+	$(srcdir)/tests/lint/log_events.py $(srcdir)
 	$(srcdir)/tests/lint/openapi.py $(srcdir)
 	$(srcdir)/tests/lint/headers.py $(srcdir)
 	$(srcdir)/scripts/c_docs.py --check $(srcdir)

@@ -12,15 +12,10 @@ missing() {
     failed=1
 }
 
-# Prints the entries of an X-macro, one per line, joining continuation lines.
-entries() { # FILE START-OF-ENTRY
-    sed 's/\\$//' "$1" | tr -s ' \n' '  ' | grep -o "X($2[^)]*)"
-}
-
 ops=$(sed -n 's/^OP([A-Z_0-9]*, \(-*[0-9]*\), "\([^"]*\)".*/\1:\2/p' \
     proto/client_ops.def)
-codes=$(entries proto/client_op.h 'ZK_[A-Z_]*, ' |
-    sed 's/X(ZK_[A-Z_]*, \(-*[0-9]*\),.*/\1/')
+codes=$(sed -n 's/^[A-Z]*(ZK_[A-Z_]*, \(-*[0-9]*\),.*/\1/p' \
+    proto/client_codes.def)
 words=$(sed -n '/^static const char words/,/^};/p' proto/frame.c |
     grep -o '"[a-z]*"' | tr -d '"')
 [ -n "$ops" ] && [ -n "$codes" ] && [ -n "$words" ] || {

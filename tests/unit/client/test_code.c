@@ -38,11 +38,10 @@ Test(client_error_codes, client_codes_match_the_protocols_error_codes)
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
         cr_assert_eq(pairs[i].ours, pairs[i].theirs);
     }
-#define X(name, number, text)                              \
+#define CODE(name, number, text)                           \
     cr_assert_str_neq(corral_code_name(number), "unknown", \
                       "%d (%s) has no name", number, text);
-    ZK_CODE_MAP(X)
-#undef X
+#include "proto/client_codes.def"
 }
 
 /* configure.ac also contains the version number. */
