@@ -81,6 +81,36 @@ def test_every_session_is_listed_once_and_can_be_filtered() -> None:
         zk.disconnect()
 
 
+def test_a_path_selects_the_owner_of_an_ephemeral_znode() -> None:
+    owner, other = (client(ENSEMBLE.servers[2], name)
+                    for name in ('owner', 'other'))
+    owner.create('/owned/by', ephemeral=True, makepath=True)
+    port = owner._connection._socket.getsockname()[1]
+    hosts = ENSEMBLE.servers[0].hosts
+    cli = operator(hosts)
+    line, = cli.json('sessions', '/owned/by')
+    equal((line['session'], line['server'], line['port']),
+          (id_of(owner), ENSEMBLE.servers[2].hosts, port))
+    status, out, err = operator(hosts + '/owned').result('sessions', '/by')
+    assert status == 0 and re.search(
+        rb'127\.0\.0\.1:%d .* digest:owner\n$' % port, out), (out, err)
+    assert b'ss -tnp sport = :%d' % port in err, err
+    equal({line['session']
+           for line in cli.json('sessions', '/owned/by', id_of(other))},
+          {id_of(owner), id_of(other)})
+    for user, path, status, reason in (
+            (cli, '/owned', 1, b'not ephemeral'),
+            (cli, '/missing', 3, b'/missing'),
+            (cli, '/a//b', 2, b'/a//b'),
+            (cli, 'owned/by', 2, b'absolute path'),
+            (Cli(hosts), '/owned/by', 6, b'administrator')):
+        result = user.result('sessions', path)
+        assert result[:2] == (status, b'') and reason in result[2], result
+    cli('session', 'close', '/owned/by', status=2)
+    owner.disconnect()
+    other.disconnect()
+
+
 def test_disconnected_session_is_listed_until_it_expires() -> None:
     member = ENSEMBLE.followers()[0]
     link = zkwire.open_session(member.address, timeout=8000)

@@ -170,7 +170,7 @@ COMMANDS = {
     '_complete': Row(run('_complete get {fenced}/', '_complete ls {above}/s')),
     'addauth': no_node(shell('addauth digest shop:wrong', 'get {here}')),
     'sync': no_node(run('sync {here}')),
-    'sessions': no_node(run('sessions'), but_totals),
+    'sessions': Row(run('sessions', 'sessions {here}'), compared=but_totals),
     'status': no_node(run('status'), but_totals),
     '4lw': Row(run('4lw wchp'), UNFENCED),
     'whoami': no_node(run('whoami')),
@@ -211,9 +211,9 @@ def test_no_cli_command_bypasses_a_subtree_acl() -> None:
               for table in re.findall(
                   r'struct cli_command \w+\[\] = \{.*?\{0\}\};', source(path),
                   re.S)]
-    offered = set(re.findall(r'\{"?([\w ]+)"?,', ''.join(tables)))
+    offered = set(re.findall(r'\{"?([\w -]+)"?,', ''.join(tables)))
     listed = Asker(world, world.servers[0], ANONYMOUS).cli('help')
-    names = set(re.findall(r'^  ([a-z]+(?: [a-z]+)?)  ',
+    names = set(re.findall(r'^  ([\w-]+(?: [a-z-]+)?)  ',
                            listed.partition('Help topics:')[0], re.M))
     assert names and names <= offered, names - offered
     check(world, COMMANDS, offered, at_both=bool(os.environ.get('LONG')))

@@ -318,22 +318,64 @@ static void print_summary(const struct cli *cli,
                             : "");
 }
 
-/* Parses the arguments as session IDs into *ids, which the caller must free on
- * success. Returns CLI_USAGE after reporting an invalid ID. */
-static int parse_session_ids(struct cli *cli, const struct cli_args *args,
-                             int64_t **ids)
+/* Stores the ID of the session that owns an ephemeral znode in *id. Returns the
+ * exit status. */
+static int find_owner(struct cli *cli, const char *path, int64_t *id)
 {
+    int status, code;
+    struct corral *client = cli_get_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    /* The znode may have just changed hands through another server. */
+    code = corral_sync_wait(client, path);
+    if (code == CORRAL_OK) {
+        code =
+            corral_exists_wait(client, path, NULL, cli_reset_result_slot(cli));
+    }
+    if (code != CORRAL_OK) {
+        return cli_fail(cli, code, "sessions", path);
+    }
+    *id = cli->answer->stat->ephemeral_owner;
+    return *id != 0
+               ? CLI_OK
+               : cli_error_about(cli, CLI_FAILED,
+                                 "sessions: the znode is not ephemeral, so no "
+                                 "session owns it (to list ephemeral znodes, "
+                                 "use 'corral find --kind ephemeral PATH')",
+                                 path);
+}
+
+/* Converts the arguments to session IDs in *ids, which the caller must free on
+ * success. If accepts_paths is true, a path stands for the owner of that znode.
+ * Returns the exit status. */
+static int read_session_ids(struct cli *cli, const struct cli_args *args,
+                            bool accepts_paths, int64_t **ids)
+{
+    int status = CLI_OK;
+
     *ids = MEM_ARRAY(int64_t, (size_t)args->count + 1);
-    for (int i = 0; i < args->count; i++) {
-        if (!session_id_parse(args->words[i], &(*ids)[i])) {
-            mem_free(*ids);
-            return cli_error_about(cli, CLI_USAGE,
-                                   "invalid session ID (expected a hexadecimal "
-                                   "number such as 0x100000000000001)",
-                                   args->words[i]);
+    for (int i = 0; i < args->count && status == CLI_OK; i++) {
+        const char *word = args->words[i];
+
+        if (accepts_paths && word[0] == '/') {
+            status = find_owner(cli, word, &(*ids)[i]);
+        } else if (!session_id_parse(word, &(*ids)[i])) {
+            status = cli_error_about(
+                cli, CLI_USAGE,
+                accepts_paths
+                    ? "invalid session ID (expected a hexadecimal number such "
+                      "as 0x100000000000001, or an absolute path)"
+                    : "invalid session ID (expected a hexadecimal number such "
+                      "as 0x100000000000001)",
+                word);
         }
     }
-    return CLI_OK;
+    if (status != CLI_OK) {
+        mem_free(*ids);
+    }
+    return status;
 }
 
 static int run_sessions(struct cli *cli, const struct cli_args *args)
@@ -349,7 +391,7 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
     struct session_list list;
     struct reports reports;
     size_t count, shown, lines;
-    int status = parse_session_ids(cli, args, &filter.ids);
+    int status = read_session_ids(cli, args, true, &filter.ids);
 
     if (status != CLI_OK) {
         return status;
@@ -466,7 +508,7 @@ static int close_session(struct cli *cli, const char *id, int64_t number)
 static int run_session_close(struct cli *cli, const struct cli_args *args)
 {
     int64_t *ids;
-    int status = parse_session_ids(cli, args, &ids);
+    int status = read_session_ids(cli, args, false, &ids);
 
     if (status != CLI_OK) {
         return status;
@@ -502,10 +544,14 @@ const struct cli_command cli_session_commands[] = {
      "[-n COUNT] [--address ADDRESS] [--identity NAME] [--ephemerals COUNT]\n"
      "       [--sort ephemerals|watches|age|idle] [--by "
      "address|identity|server] "
-     "[ID]...",
+     "[ID | PATH]...",
      "List the client sessions on all servers.", sessions_options, 0, -1,
      run_sessions, CLI_ADMIN | CLI_INSPECTS,
-     .example = "sessions --address 10.0.0.7"},
+     .example = "sessions /workers/alpha",
+     .notes = "An ID selects that session, and a PATH selects the session that "
+              "owns that ephemeral znode. Only administrators can use this "
+              "command. The exit status is 1 if some servers did not respond, "
+              "and 7 if no server responded.\n"},
     {"session close", "ID...",
      "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
      run_session_close, CLI_ADMIN, .example = "session close 0x100000000000001",
