@@ -15,9 +15,14 @@ indented code, two-column tables without a delimiter row, and these directives:
     @topic NAME     inserts the text of "corral help NAME"
     @commands       inserts all groups of commands
     @group TITLE    starts the introduction to a group
-    @command NAME   starts the additional text for a command"""
+    @command NAME   starts the additional text for a command
+    @shared         inserts the options that commands of several groups share
+
+An option that several commands describe identically is described only once.
+The notes of a command, from both inputs, can have at most 80 words."""
 import argparse
 import json
+import posixpath
 import re
 import subprocess
 import sys
@@ -52,7 +57,11 @@ MAN_SECTIONS = {'Connection options': 'Options',
 # These words appear in synopses, but are ordinary nouns in running text.
 NOT_PLACEHOLDERS = {'ACL', 'ID', 'MB', 'SASL', 'TLS'}
 
+NOTES_WORDS_MAX = 80
+LINK = re.compile(r'\[([^][]*)\]\(([^)#]*)[^)]*\)')
+
 Entry = Dict[str, Any]
+Option = Tuple[str, str]  # The syntax and the description, in Markdown.
 
 
 @dataclass
@@ -99,6 +108,15 @@ def wrap_synopsis(text: str) -> str:
     return '\n'.join(lines)[1:]
 
 
+def option_table(options: List[Option]) -> Iterator[Block]:
+    if options:
+        yield Table([('Option', 'Description'), *options])
+
+
+def command_link(name: str) -> str:
+    return '[`%s`](#%s)' % (name, name.replace(' ', '-'))
+
+
 class Reference:
     """Combines the program's tables with the source file."""
 
@@ -118,6 +136,12 @@ class Reference:
         source = re.sub(r'(?m)^@#.*\n', '', (ROOT / SOURCE).read_text('utf-8'))
         self.body, *parts = re.split(r'(?m)^@((?:group|command) .*)\n', source)
         self.extras = dict(zip(parts[::2], parts[1::2]))
+        self.users: Dict[Option, List[Entry]] = {}
+        for entry in self.commands:
+            for option in self.options(entry):
+                self.users.setdefault(option, []).append(entry)
+        self.shared = [option for option, users in self.users.items()
+                       if len({user['group'] for user in users}) > 1]
 
     def mark_up(self, text: str) -> str:
         """Formats the quotations, options, paths and placeholders in a piece
@@ -140,8 +164,8 @@ class Reference:
             yield (Code(textwrap.dedent(part)) if part.startswith(' ')
                    else Paragraph(self.mark_up(part)))
 
-    def options(self, entry: Entry) -> Iterator[Block]:
-        rows, names = [('Option', 'Description')], []
+    def options(self, entry: Entry) -> List[Option]:
+        rows, names = [], []
         for option in entry['options']:
             names.append('`%s`' % option['syntax'])
             if option['help']:  # Otherwise it shares the next description.
@@ -149,13 +173,33 @@ class Reference:
                 rows.append((', '.join(names),
                              text[0].upper() + text[1:] + '.'))
                 names = []
-        if len(rows) > 1:
-            yield Table(rows)
+        return rows
+
+    def command_options(self, entry: Entry) -> Iterator[Block]:
+        """Describes the options of a command, or refers to the section that
+        describes them."""
+        own: List[Option] = []
+        elsewhere: Dict[str, List[str]] = {}
+        for option in self.options(entry):
+            first = self.users[option][0]
+            if option in self.shared:
+                label = '[Shared options](#shared-options)'
+            elif first is not entry:
+                label = 'Options of ' + command_link(first['command'])
+            else:
+                own.append(option)
+                continue
+            elsewhere.setdefault(label, []).append(
+                '`%s`' % re.findall(r'[` ](-[\w-]+)', option[0])[-1])
+        yield from option_table(own)
+        if elsewhere:
+            yield Paragraph(' '.join('%s: %s.' % (label, ', '.join(names))
+                                     for label, names in elsewhere.items()))
 
     def topic(self, name: str) -> Iterator[Block]:
         entry = self.topics.pop(name)
         yield from self.help_text(entry['text'])
-        yield from self.options(entry)
+        yield from option_table(self.options(entry))
         if entry['statuses']:
             yield Table([('Status', 'Meaning')] + [
                 (status, self.mark_up(text))
@@ -169,10 +213,17 @@ class Reference:
         yield Paragraph(self.mark_up(entry['summary']) + (
             ' This command is available only in the shell.'
             if entry['shell_only'] else ''))
-        yield from self.options(entry)
-        yield from self.help_text(entry['text'] or '')
-        yield from self.parse(self.extras.pop('command ' + name, ''))
-        if entry['example']:
+        yield from self.command_options(entry)
+        notes = [*self.help_text(entry['text'] or ''),
+                 *self.parse(self.extras.pop('command ' + name, ''))]
+        words = sum(len(block.text.split()) for block in notes
+                    if isinstance(block, Paragraph))
+        if words > NOTES_WORDS_MAX:
+            raise ValueError('the notes of %s have %d words (move some to a '
+                             'guide or to docs/internals/cli.md)' %
+                             (name, words))
+        yield from notes
+        if entry['example'] not in (None, name):
             yield Paragraph('Example:')
             yield Code(program + entry['example'])
 
@@ -195,6 +246,9 @@ class Reference:
                 yield from self.topic(rest)
             elif first == '@commands':
                 yield from self.all_commands()
+            elif first == '@shared':
+                yield from option_table(sorted(
+                    self.shared, key=lambda row: row[0].split('--')[-1]))
             elif first.startswith('@'):
                 raise ValueError('unknown directive %s' % first)
             elif first in ('##', '###'):
@@ -215,8 +269,9 @@ class Reference:
 
 
 def fill(text: str, width: int) -> str:
-    """Wraps a paragraph without breaking code spans."""
-    text = re.sub(r'`[^`]*`', lambda match: match[0].replace(' ', '\0'), text)
+    """Wraps a paragraph without breaking code spans or links."""
+    text = re.sub(r'`[^`]*`|' + LINK.pattern,
+                  lambda match: match[0].replace(' ', '\0'), text)
     return textwrap.fill(text, width, break_long_words=False,
                          break_on_hyphens=False).replace('\0', ' ')
 
@@ -230,8 +285,7 @@ def markdown(block: Block) -> str:
         return textwrap.indent(block.text, '    ')
     if isinstance(block, Index):
         return '## Commands\n\n' + markdown(Table([('Task', 'Commands')] + [
-            (title, ', '.join('[`%s`](#%s)' % (name, name.replace(' ', '-'))
-                              for name in names))
+            (title, ', '.join(map(command_link, names)))
             for title, names in block.groups.items()]))
     lines = ['| %s |' % ' | '.join(cell.replace('|', r'\|') for cell in row)
              for row in block.rows]
@@ -245,7 +299,14 @@ def roff_literal(text: str) -> str:
     return text
 
 
+def plain_link(match: 're.Match[str]') -> str:
+    """Returns the text of a link, and the file if it is another page."""
+    return match[1] + (match[2] and ' in `%s`' % posixpath.normpath(
+        'docs/reference/' + match[2]))
+
+
 def roff_text(text: str) -> str:
+    text = LINK.sub(plain_link, text)
     text = re.sub(r'`([^`]*)`|\*\*(.*?)\*\*', lambda match: r'\fB%s\fR' %
                   roff_literal(match[1] or match[2]), fill(text, 78))
     return re.sub(r"(?m)^(?=[.'])", r'\\&', text)

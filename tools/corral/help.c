@@ -326,6 +326,10 @@ static void append_topic(struct buf *out, const struct cli_topic *topic)
         buf_printf(out, "%s  %5s", i == 0 ? "\n" : "", exit_statuses[i].status);
         append_at_column(out, STATUS_COLUMN, exit_statuses[i].meaning);
     }
+    if (topic->details != NULL) {
+        buf_append_text(out, "\n");
+        append_paragraphs(out, topic->details);
+    }
 }
 
 bool cli_print_topic(const struct cli *cli, const char *name)

@@ -20,6 +20,9 @@ struct cli_topic {
     /* The global options with ids in this range are listed after the text. */
     int first_option, last_option;
     bool lists_exit_statuses;
+    /* Paragraphs about special cases, or NULL. Help prints them last, and the
+     * reference omits them. */
+    const char *details;
 };
 
 /* Each table ends with a zeroed row. */

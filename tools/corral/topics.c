@@ -35,8 +35,9 @@ static const char options_text[] =
     "and an option of the command share a letter, that letter refers to the "
     "command's option when it appears after the command. For example, 'create "
     "-s' creates a sequential znode, so use --servers to select a server "
-    "there.\n"
-    "\n"
+    "there.\n";
+
+static const char options_details[] =
     "To catch a misplaced -s, 'create' and 'set' print a warning if the data "
     "argument follows -s and looks like HOST:PORT. If standard input also "
     "supplies data within two seconds, the command fails without writing "
@@ -59,7 +60,15 @@ static const char operator_text[] =
     "    status  top  usage  sessions  session  4lw  quota  subtree-acl\n"
     "    server  leader  reconfig  upgrade  backup  restore\n"
     "\n"
-    "They use the socket of the server at " CLI_DEFAULT_HOSTS
+    "All other commands are subject to ACLs, even if root runs them. To run "
+    "such a command or the whole shell as the operator, add --operator or "
+    "--socket PATH. These options override CORRAL_SERVERS, and cannot be "
+    "combined with --servers, with a chroot, or with the commands guard, "
+    "proxy, web and migrate. With --timeout or --wait, corral waits for the "
+    "socket to appear.\n";
+
+static const char operator_details[] =
+    "Administrative commands use the socket of the server at " CLI_DEFAULT_HOSTS
     ". If nothing listens at that address, a command that changes nothing uses "
     "the only socket in /run/corral and prints a notice, unless you specify "
     "--timeout or --wait. Without such a socket, they connect over TCP like "
@@ -69,13 +78,6 @@ static const char operator_text[] =
     "They do so even if the environment or the configuration file contains "
     "credentials, but not if you specify servers, or credentials in an "
     "option.\n"
-    "\n"
-    "All other commands are subject to ACLs, even if root runs them. To run "
-    "such a command or the whole shell as the operator, add --operator or "
-    "--socket PATH. These options override CORRAL_SERVERS, and cannot be "
-    "combined with --servers, with a chroot, or with the commands guard, "
-    "proxy, web and migrate. With --timeout or --wait, corral waits for the "
-    "socket to appear.\n"
     "\n"
     "Through the socket, corral ignores the credentials and TLS settings in "
     "the environment and the configuration file, unless you specify a TLS "
@@ -120,21 +122,23 @@ static const char configuration_text[] =
     "ignores these settings. Host names and ports are compared as written, "
     "without a DNS lookup.\n"
     "\n"
-    "Some commands, such as 'sessions', connect to every server in the "
-    "ensemble. Such a command uses the same credentials and TLS settings for "
-    "all of these servers, including servers that the file does not name.\n"
-    "\n"
-    "The 'guard' and 'web' commands connect on behalf of other programs and "
-    "users, so they never take credentials from the file. They use only the "
-    "keys 'servers', 'timeout', 'tls' and 'tls-ca', and the CA "
-    "certificate in 'tls-dir'. The 'migrate' "
-    "commands and 'web NAME=HOSTS' take their servers as arguments and ignore "
-    "the whole file.\n"
-    "\n"
     "If XDG_CONFIG_HOME is set, corral reads $XDG_CONFIG_HOME/corral/config. "
     "To select another file, set CORRAL_CONFIG to its name, or to /dev/null "
     "for no file. The file must belong to you or to root, and must not be "
     "writable by all users.\n";
+
+static const char configuration_details[] =
+    "Some commands, such as 'sessions', connect to every server in the "
+    "ensemble. Such a command uses the same credentials and TLS settings for "
+    "all of these servers, including servers that the file does not name.\n"
+    "\n"
+    "The 'guard', 'proxy' and 'web' commands connect on behalf of other "
+    "programs and "
+    "users, so they never take credentials from the file. They use only the "
+    "keys 'servers', 'timeout', 'tls' and 'tls-ca', and the CA "
+    "certificate in 'tls-dir'. The 'migrate' "
+    "commands and 'web NAME=HOSTS' take their servers as arguments and ignore "
+    "the whole file.\n";
 
 static const char tls_text[] =
     "To encrypt connections, specify any of the following options. Each server "
@@ -144,8 +148,9 @@ static const char tls_text[] =
     "\n"
     "--tls-dir is the short way to use a directory from 'corral cert' or a "
     "mounted cert-manager Secret. The options --tls-ca, --tls-cert and "
-    "--tls-key take precedence over the files in that directory.\n"
-    "\n"
+    "--tls-key take precedence over the files in that directory.\n";
+
+static const char tls_details[] =
     "You can also set CORRAL_TLS_DIR, CORRAL_TLS_CA, CORRAL_TLS_CERT and "
     "CORRAL_TLS_KEY "
     "instead of the corresponding options. CORRAL_TLS_PASSWORD contains the "
@@ -164,8 +169,9 @@ static const char sasl_text[] =
     "CORRAL_SASL_PASSWORD, and otherwise prompts for it on the terminal. For "
     "GSSAPI, corral uses the tickets from 'kinit' unless you specify a keytab. "
     "With a keytab, '--sasl GSSAPI:USER' selects one of the principals in that "
-    "keytab.\n"
-    "\n"
+    "keytab.\n";
+
+static const char sasl_details[] =
     "You can also set CORRAL_SASL, CORRAL_SASL_KEYTAB and CORRAL_SASL_SERVICE "
     "instead of the corresponding options.\n";
 
@@ -185,8 +191,9 @@ static const char acl_text[] =
     "In digest:USER:PASSWORD:PERMS, corral hashes the password before it sends "
     "the ACL to the server. If PASSWORD already looks like a SHA-1 hash (20 "
     "bytes in base64), corral stores it unchanged. To have such a value hashed "
-    "as a password, also pass the same user and password with --auth.\n"
-    "\n"
+    "as a password, also pass the same user and password with --auth.\n";
+
+static const char acl_details[] =
     "A PASSWORD value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 "
     "bytes in base64) is hashed as a password, because Corral supports only "
     "SHA-1. Apache ZooKeeper can use such hashes, so on a ZooKeeper server "
@@ -200,9 +207,6 @@ static const char time_text[] =
     "without a unit is in seconds:\n"
     "\n"
     "    500ms  0.5  10s  1.5h  1h30m  30d\n"
-    "\n"
-    "The maximum for --timeout and --release-delay is 24 days. If --wait "
-    "exceeds 24 days, corral prints a notice and waits without a limit.\n"
     "\n"
     "Options such as --at and --since accept a point in time (TIME|ZXID) in "
     "any of these forms:\n"
@@ -218,7 +222,11 @@ static const char time_text[] =
     "    now                         the current state\n"
     "    start                       the start of the gap-free history\n"
     "\n"
-    "A relative time requires a unit and cannot have a fraction.\n"
+    "A relative time requires a unit and cannot have a fraction.\n";
+
+static const char time_details[] =
+    "The maximum for --timeout and --release-delay is 24 days. If --wait "
+    "exceeds 24 days, corral prints a notice and waits without a limit.\n"
     "\n"
     "A decimal number is accepted as a zxid unless it is ambiguous. A number "
     "is ambiguous if it is below 4294967296, if it looks like a date such as "
@@ -235,8 +243,9 @@ static const char input_text[] =
     "of 'multi', a hyphen as the data is stored literally.\n"
     "\n"
     "A word that starts with a hyphen is an option unless a digit follows the "
-    "hyphen. Words after '--' are never options.\n"
-    "\n"
+    "hyphen. Words after '--' are never options.\n";
+
+static const char input_details[] =
     "corral reads text files in UTF-16 or in UTF-8 (with or without a byte "
     "order mark), and accepts Unix and Windows line endings. This applies to "
     "credential files, the configuration file, server lists, scripts for the "
@@ -247,27 +256,31 @@ static const char exit_status_text[] =
     "A command that runs another program, such as 'lock', returns the exit "
     "status of that program.\n"
     "\n"
-    "If corral cannot handle SIGHUP, SIGINT, SIGQUIT "
-    "or SIGTERM within three seconds, for example because it is blocked "
-    "writing output, it terminates without cleaning up.\n"
-    "\n"
     "corral itself uses the "
     "following exit statuses:\n";
 
+static const char exit_status_details[] =
+    "If corral cannot handle SIGHUP, SIGINT, SIGQUIT "
+    "or SIGTERM within three seconds, for example because it is blocked "
+    "writing output, it terminates without cleaning up.\n";
+
 const struct cli_topic cli_topics[] = {
     {"options", "Global options", options_text, CLI_OPTION_GLOBAL,
-     CLI_OPTION_ACCESS - 1, false},
+     CLI_OPTION_ACCESS - 1, .details = options_details},
     {"configuration", "The per-user configuration file",
-     .text = configuration_text},
-    {"operator", "The operator socket", .text = operator_text},
+     .text = configuration_text, .details = configuration_details},
+    {"operator", "The operator socket", .text = operator_text,
+     .details = operator_details},
     {"tls", "Encrypted connections", tls_text, CLI_OPTION_ACCESS + ACCESS_TLS,
-     CLI_OPTION_ACCESS + ACCESS_TLS_INSECURE, false},
+     CLI_OPTION_ACCESS + ACCESS_TLS_INSECURE, .details = tls_details},
     {"sasl", "SASL and Kerberos authentication", sasl_text,
      CLI_OPTION_ACCESS + ACCESS_SASL, CLI_OPTION_ACCESS + ACCESS_SASL_SERVICE,
-     false},
-    {"acl", "Access control lists", .text = acl_text},
-    {"time", "Durations, points in time and zxids", .text = time_text},
-    {"input", "Data arguments and input files", .text = input_text},
+     .details = sasl_details},
+    {"acl", "Access control lists", .text = acl_text, .details = acl_details},
+    {"time", "Durations, points in time and zxids", .text = time_text,
+     .details = time_details},
+    {"input", "Data arguments and input files", .text = input_text,
+     .details = input_details},
     {"exit-status", "Exit statuses", exit_status_text,
-     .lists_exit_statuses = true},
+     .lists_exit_statuses = true, .details = exit_status_details},
     {0}};

@@ -492,12 +492,25 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_copy_commands[] = {
     {"export", "[--no-acl] [--at TIME|ZXID] [--force] PATH [FILE]",
      "Export a subtree as JSON lines.", export_options, 1, 2, run_export,
-     CLI_CLIENT, .example = "export /app app.jsonl"},
+     CLI_CLIENT, .example = "export /app app.jsonl",
+     .notes = "The export contains the znode and its descendants, except "
+              "/zookeeper. Without --at, an export can include changes that "
+              "were made while it was running. Only the superuser can export "
+              "subtree ACLs. If password hashes in an ACL are hidden from you, "
+              "the export fails unless you specify --no-acl.\n"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
      "       [--no-subtree-acls] [--keep-numbers | --renumber] [FILE]",
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
-     .example = "import --to /copy app.jsonl"},
+     .example = "import --to /copy app.jsonl",
+     .notes =
+         "The import restores the data, ACL, type, TTL and sequence counter of "
+         "each znode, and skips ephemeral znodes. A znode that already exists "
+         "is an error unless you specify --skip-existing or --overwrite. Only "
+         "the superuser can import subtree ACLs.\n"
+         "\n"
+         "If the import is interrupted, run it again with --skip-existing, or "
+         "with --overwrite if the first run had that option.\n"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},
@@ -509,10 +522,14 @@ const struct cli_command cli_copy_commands[] = {
     {"backup", "[--rate MB] FILE",
      "Save a consistent snapshot of all znodes to a file.", cli_backup_options,
      1, 1, cli_backup, CLI_CLIENT | CLI_ADMIN | CLI_INSPECTS,
-     .example = "backup corral.backup"},
+     .example = "backup corral.backup",
+     .notes = "If FILE is '-', the backup is written to standard output. "
+              "Otherwise, the file appears only when the backup is complete. "
+              "Only administrators can create a backup.\n"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
      "Replace all znodes with the contents of a backup.", cli_restore_options,
      1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
      .notes = "A restore closes all sessions and does not restore ephemeral "
-              "znodes.\n"},
+              "znodes. Only administrators can restore a backup. While a "
+              "subtree ACL is enforced, only the superuser can.\n"},
     {0}};

@@ -343,7 +343,8 @@ const struct cli_command cli_fence_commands[] = {
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
      CLI_ADMIN | CLI_INSPECTS, .example = "subtree-acl list",
      .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
-              "listed.\n",
+              "listed. The exit status is 1 if a server did not respond, and 3 "
+              "if PATH has no subtree ACL.\n",
      .old_name = "fence list"},
     {"subtree-acl remove", "[--dry-run-acl] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,

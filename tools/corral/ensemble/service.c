@@ -66,7 +66,7 @@ static int run_version(struct cli *cli, const struct cli_args *args)
 /* ---- config, reconfig ---------------------------------------------------- */
 
 static const struct cli_option config_options[] = {
-    {'c', .help = "Print only the client connect string"},
+    {'c', .help = "Print only the connection string, for --servers"},
     CLI_STAT_OPTION,
     CLI_WATCH_OPTION,
     {0}};
@@ -393,8 +393,9 @@ const struct cli_command cli_admin_commands[] = {
      "Set a quota on a subtree's znode count or data size.", cli_quota_options,
      1, 1, cli_quota_set, CLI_ADMIN, .example = "quota set /app -N 10000",
      .notes = "Exceeding a soft limit logs a warning. A write that would "
-              "exceed a hard limit\nis rejected. BYTES accepts suffixes, as in "
-              "100k or 50M. The value -1 removes\na limit.\n"},
+              "exceed a hard limit is rejected. BYTES accepts suffixes, as in "
+              "100k or 50M. The value -1 removes a limit. The servers enforce "
+              "hard limits only if 'enforceQuota' is enabled.\n"},
     {"quota list", "[PATH]", "List quotas and their current usage.", NULL, 0, 1,
      cli_quota_list, CLI_ADMIN | CLI_INSPECTS, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
@@ -402,15 +403,17 @@ const struct cli_command cli_admin_commands[] = {
      cli_quota_delete_options, 1, 1, cli_quota_delete, CLI_ADMIN,
      .example = "quota delete /app"},
     {"status", "[--wait DURATION]",
-     "Show the role, lag, free disk space and health of each server.",
-     status_options, 0, 0, status_show, CLI_ADMIN | CLI_INSPECTS,
-     .example = "status -s alpha:2181",
+     "Show the role, lag and health of each server.", status_options, 0, 0,
+     status_show, CLI_ADMIN | CLI_INSPECTS, .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or\ndoes not reply, and 7 if the ensemble is "
               "unavailable. A condition that would\ndefeat a failover counts "
               "as a problem.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
-     run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami"},
+     run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami",
+     .notes =
+         "A digest identity is listed even if its password is wrong, because "
+         "the password is checked only when an ACL names that user.\n"},
     {"config", "[-c] [-s] [-w]",
      "Show the ensemble's membership configuration.", config_options, 0, 0,
      run_config, .example = "config"},
@@ -425,9 +428,19 @@ const struct cli_command cli_admin_commands[] = {
               "such as server.5=host:2888:3888:participant;2181.\n"},
     {"4lw", "WORD", "Send a four-letter command, such as mntr, to each server.",
      NULL, 1, 1, run_four_letter_command, CLI_ADMIN, .example = "4lw mntr",
+     .notes = "The command fails with exit status 1 if a server in --servers "
+              "does not allow WORD (see '4lw.commands.whitelist') or is not "
+              "serving clients.\n",
      .old_name = "word"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,
-     .example = "web test=alpha:2181 live=beta:2181,gamma:2181"},
+     .example = "web test=alpha:2181 live=beta:2181,gamma:2181",
+     .notes = "By default, the command serves the ensemble in --servers. To "
+              "serve several ensembles, specify NAME=HOSTS for each of them.\n"
+              "\n"
+              "Each HTTP client must supply its own credentials, because the "
+              "credentials from --auth are not used for its requests. In "
+              "contrast, the identities from --tls-dir, --tls-cert and --sasl "
+              "are used for the requests of every HTTP client.\n"},
     {0}};

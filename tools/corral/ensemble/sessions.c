@@ -555,5 +555,7 @@ const struct cli_command cli_session_commands[] = {
     {"session close", "ID...",
      "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
      run_session_close, CLI_ADMIN, .example = "session close 0x100000000000001",
+     .notes = "The effect is the same as if the sessions had expired. Only "
+              "administrators can use this command.\n",
      .old_name = "session end"},
     {0}};

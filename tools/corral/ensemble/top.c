@@ -92,5 +92,7 @@ static int run_top(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_top_commands[] = {
     {"top", "[--once]",
      "Show load, latency and top clients for the last minute.", top_options, 0,
-     0, run_top, CLI_ADMIN | CLI_INSPECTS, .example = "top"},
+     0, run_top, CLI_ADMIN | CLI_INSPECTS, .example = "top",
+     .notes = "Only administrators can see addresses, identities and paths. "
+              "The exit status is 1 if a server did not respond.\n"},
     {0}};

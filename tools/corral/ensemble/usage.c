@@ -417,7 +417,9 @@ static const struct cli_option usage_options[] = {
 const struct cli_command cli_usage_commands[] = {
     {"usage",
      "[-n COUNT] [--sort znodes|data|reads|writes|connections|watches] [PATH]",
-     "Show space usage and request rates by subtree and identity.",
-     usage_options, 0, 1, run_usage, CLI_ADMIN | CLI_INSPECTS,
-     .example = "usage --sort writes /teams"},
+     "Show usage and request rates by subtree and identity.", usage_options, 0,
+     1, run_usage, CLI_ADMIN | CLI_INSPECTS,
+     .example = "usage --sort writes /teams",
+     .notes = "Only administrators can use this command. The exit status is 1 "
+              "if a server did not respond.\n"},
     {0}};

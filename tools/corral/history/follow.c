@@ -286,5 +286,8 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_follow_commands[] = {
     {"subscribe", "[--from CURSOR] [--state] [--once] [-n CHANGES] [PATH]",
      "Stream every change to a subtree, with its data.", follow_options, 0, 1,
-     run_follow, .example = "subscribe --from 10m /app", .old_name = "follow"},
+     run_follow, .example = "subscribe --from 10m /app",
+     .notes = "When the command exits, it prints a cursor that you can pass to "
+              "--from to resume.\n",
+     .old_name = "follow"},
     {0}};

@@ -540,7 +540,10 @@ const struct cli_command cli_revert_commands[] = {
      "Undo one transaction, keeping later changes.", undo_options, 1, 2,
      run_undo, .example = "undo 0x100000017",
      .notes =
-         "With PATH, only the changes at or below that path are undone.\n"},
+         "With PATH, only the changes at or below that path are undone. The "
+         "command first shows a plan, which lists the writes that will reverse "
+         "the transaction. It fails with exit status 5 if one of the affected "
+         "znodes has changed since the plan was made.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
      run_revert, .example = "revert --deleted /app"},

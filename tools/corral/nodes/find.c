@@ -334,8 +334,16 @@ static int run_du(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_find_commands[] = {
     {"find", "[-l | -0] [-n N] [CONDITION...] [PATH]",
      "Find znodes by name, data, kind, owner, size or age.", find_options, 0, 1,
-     run_find, .example = "find /app --name 'job-*' --larger 100k"},
+     run_find, .example = "find /app --name 'job-*' --larger 100k",
+     .notes =
+         "The command examines PATH (default: /) and its descendants, and "
+         "prints the path of each znode that meets all conditions. The --name "
+         "pattern is matched against the last component of the path.\n"},
     {"du", "[-d DEPTH] [-n N] [--znodes] [CONDITION...] [PATH]",
      "Show the space usage of subtrees, largest first.", du_options, 0, 1,
-     run_du, .example = "du /app"},
+     run_du, .example = "du /app",
+     .notes =
+         "For PATH (default: /) and each of its children, the command shows "
+         "the number of znodes in the subtree, the size of their data, and an "
+         "estimate of the memory that each server needs for them.\n"},
     {0}};

@@ -490,13 +490,21 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_node_commands[] = {
     {"create", "[-e | -c | -t DURATION] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
      "Create a znode and print its path.", create_options, 1, 3, run_create,
-     .example = "create -p /app/color blue", .notes = ACL_NOTES},
+     .example = "create -p /app/color blue",
+     .notes =
+         ACL_NOTES "\nWith --file, you omit DATA, so the argument after the "
+                   "path is the ACL. Without DATA or --file, the znode has no "
+                   "data. To store standard input, use '-' as DATA.\n"},
     {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
      "Print the data of a znode.", get_options, 1, 1, run_get, CLI_CLIENT,
-     .example = "get -s /app/color"},
+     .example = "get -s /app/color",
+     .notes = "The data is printed unchanged, except that a newline is added "
+              "if more output follows.\n"},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
      "Replace the data of a znode.", set_options, 1, 2, run_set,
-     .example = "set -v 3 /app/color green"},
+     .example = "set -v 3 /app/color green",
+     .notes = "After 'set' or 'create', the option -s does not select a "
+              "server, so use --servers.\n"},
     {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
      version_options, 1, 1, run_delete, CLI_CLIENT,
      .example = "delete /app/color"},

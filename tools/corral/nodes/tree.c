@@ -422,7 +422,11 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_tree_commands[] = {
     {"deleteall", "PATH", "Delete a znode and all of its descendants.",
-     deleteall_options, 1, 1, run_deleteall, .example = "deleteall /app"},
+     deleteall_options, 1, 1, run_deleteall, .example = "deleteall /app",
+     .notes = "A subtree of up to 10,000 znodes is deleted in one transaction. "
+              "If you lack permission to delete one of its znodes, nothing is "
+              "deleted. Larger subtrees, and subtrees on ZooKeeper, are "
+              "deleted one znode at a time.\n"},
     {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
      "List the children of a znode.", ls_options, 0, 1, run_ls, CLI_CLIENT,
      .example = "ls /app"},

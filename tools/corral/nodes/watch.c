@@ -253,5 +253,9 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_watch_commands[] = {
     {"watch", "[-R] [-n EVENTS] PATH",
      "Print watch events for a znode until interrupted.", watch_options, 1, 1,
-     run_watch, .example = "watch -R /app"},
+     run_watch, .example = "watch -R /app",
+     .notes =
+         "Servers do not report changes that occur while the client is "
+         "disconnected, so the command also prints changes of the session "
+         "state. If you cannot afford to miss a change, use 'subscribe'.\n"},
     {0}};

@@ -550,11 +550,9 @@ const struct cli_command cli_guard_commands[] = {
      "Run a program and close its sessions when it exits.", guard_options, 0, 0,
      run_guard, CLI_RUNS | CLI_MUST_RUN | CLI_PROXY,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
-     .notes = "The guard runs a local proxy through which COMMAND connects to "
-              "the servers,\n"
-              "and closes the sessions of COMMAND once all of its processes "
-              "have exited.\n"
-              "The proxy applies the TLS, SASL and --auth options to these "
-              "connections, so\n"
-              "COMMAND itself needs no TLS support or credentials.\n"},
+     .notes = "The guard runs a local proxy through which COMMAND must connect "
+              "to the servers, and closes the sessions of COMMAND once all of "
+              "its processes have exited. The proxy applies the TLS, SASL and "
+              "--auth options to these connections, so COMMAND itself needs no "
+              "TLS support or credentials.\n"},
     {0}};

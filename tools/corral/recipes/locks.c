@@ -26,7 +26,9 @@
 #define CLAIM_OPTIONS                                                          \
     CLI_WAIT_OPTION(                                                           \
         " and exit with status 121; 0 tries only once (default: no limit)"),   \
-        CLI_LAYOUT_OPTION(""),                                                 \
+        CLI_LAYOUT_OPTION(                                                     \
+            ". The default exclusive lock excludes both libraries; "           \
+            "kazoo-only omits the znode that excludes Curator"),               \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
                 .help = "store DATA in this client's znode, to identify the\n" \
                         "client in the output of 'corral contenders'\n"        \
@@ -472,7 +474,11 @@ static int run_elect(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_claim_commands[] = {
     {"lock", "[-r | -w] " CLAIM_USAGE, "Run a command while holding a lock.",
      lock_options, 1, 1, run_lock, CLI_RUNS,
-     .example = "lock /locks/deploy -- ./deploy.sh"},
+     .example = "lock /locks/deploy -- ./deploy.sh",
+     .notes = "By default, the lock is exclusive. COMMAND receives the fencing "
+              "token in CORRAL_TOKEN. If the lock is lost, corral terminates "
+              "COMMAND and exits with status 120. If you omit COMMAND, corral "
+              "holds the lock until it receives SIGINT or SIGTERM.\n"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
      "Run a command while holding a semaphore lease.", semaphore_options, 1, 1,
      run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make"},

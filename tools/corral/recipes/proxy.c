@@ -325,8 +325,10 @@ const struct cli_command cli_proxy_commands[] = {
      0, run_proxy, CLI_PROXY,
      .example = "proxy -s alpha:2181,beta:2181,gamma:2181",
      .notes = "Applications connect to the proxy instead of the servers. If a "
-              "server stops,\n"
-              "the proxy moves its sessions to another server without closing "
-              "the\n"
-              "applications' connections.\n"},
+              "server stops, the proxy moves its sessions to another server "
+              "without closing the applications' connections.\n"
+              "\n"
+              "Every client of the proxy acts with the proxy's --auth, SASL "
+              "and TLS credentials. If you set any credentials, you must "
+              "therefore use --user to name the users who may connect.\n"},
     {0}};

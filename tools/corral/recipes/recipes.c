@@ -618,11 +618,14 @@ const struct cli_command cli_recipe_commands[] = {
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      run_queue_take, CLI_RUNS,
      .example = "queue take --repeat /jobs -- ./worker",
-     .notes = "COMMAND receives the item on standard input. The item is "
-              "removed if COMMAND\n"
-              "succeeds, and is returned to the queue otherwise.\n"},
+     .notes = "COMMAND receives the item on standard input, and the name of "
+              "the item in CORRAL_ITEM. The item is removed if COMMAND "
+              "succeeds, and is returned to the queue otherwise. If you omit "
+              "COMMAND, corral removes the first item and prints it.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
-     run_queue_count, .example = "queue count /jobs"},
+     run_queue_count, .example = "queue count /jobs",
+     .notes = "The count includes items that a client has taken but has not "
+              "finished processing.\n"},
     {"barrier raise", "PATH", "Raise a barrier, so that 'barrier wait' blocks.",
      NULL, 1, 1, cli_barrier_raise, CLI_CLIENT,
      .example = "barrier raise /maintenance"},
@@ -650,7 +653,11 @@ const struct cli_command cli_recipe_commands[] = {
      "       [-- COMMAND...]",
      "Join a group, optionally while running a command.", join_options, 2, 2,
      run_member_join, CLI_RUNS | CLI_CLIENT,
-     .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
+     .example = "member join --data 'port 8080' /workers alpha -- ./worker",
+     .notes =
+         "corral remains a member until you interrupt it or COMMAND exits. If "
+         "the session expires while COMMAND is running, corral rejoins in a "
+         "new session. Without COMMAND, corral exits with status 7 instead.\n"},
     {"member list", "[PATH]", "List the members of a group and their data.",
      NULL, 0, 1, run_member_list, .example = "member list /workers",
      .notes = "Without PATH, this command is an alias of 'server list'.\n"},
@@ -662,9 +669,12 @@ const struct cli_command cli_recipe_commands[] = {
      "Run a command for each partition this member owns.", join_options, 2, 2,
      cli_partition, CLI_RUNS, .example = "partition /jobs/mail 8 -- ./worker",
      .notes = "The COUNT partitions are divided among the group's members. "
-              "COMMAND receives\n"
-              "its partition number in CORRAL_SHARE, and is restarted if it "
-              "exits.\n"},
+              "COMMAND receives its partition number in CORRAL_SHARE, and is "
+              "restarted if it exits.\n"
+              "\n"
+              "If the session expires or is closed, corral stops all instances "
+              "of COMMAND and exits with status 7, so you should run corral "
+              "under a service manager that restarts it.\n"},
     {"counter", "[--layout LAYOUT] PATH [NUMBER]",
      "Print a counter, optionally adding a number first.", counter_options, 1,
      2, run_counter, .example = "counter /visits 1"},

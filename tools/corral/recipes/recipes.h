@@ -8,13 +8,11 @@
 
 #include "tools/corral/cli.h"
 
-#define CLI_LAYOUT_OPTION(more)                                             \
-    CLI_ROW(CLI_OPTION_LAYOUT, "layout", "LAYOUT", CLI_CHOICE,              \
-            .choices = cli_layouts,                                         \
-            .help = "use the znode format of kazoo or curator, to\n"        \
-                    "interoperate with that library (default: kazoo).\n"    \
-                    "The default exclusive lock excludes both libraries;\n" \
-                    "kazoo-only omits the znode that excludes Curator" more)
+#define CLI_LAYOUT_OPTION(more)                                      \
+    CLI_ROW(CLI_OPTION_LAYOUT, "layout", "LAYOUT", CLI_CHOICE,       \
+            .choices = cli_layouts,                                  \
+            .help = "use the znode format of kazoo or curator, to\n" \
+                    "interoperate with that library (default: kazoo)" more)
 extern const char *const cli_layouts[];
 /* Returns the layout that --layout selects. */
 enum corral_layout cli_get_layout_option(const struct cli_args *args);
