@@ -72,10 +72,11 @@ def value_type(kind: str, arguments: List[str]) -> str:
     if kind not in UNITS:
         return TYPES[kind]
     least, most = [0, *map(integer, arguments)][-2:]
-    show = size if kind == 'SIZE' else str
+    low, high = (size(limit) if kind == 'SIZE' else str(limit)
+                 for limit in (least, most))
     if most != integer('INT32_MAX'):
-        return '%s, %s to %s' % (UNITS[kind], show(least), show(most))
-    return UNITS[kind] + (', at least %s' % show(least) if least > 0 else '')
+        return '%s, %s to %s' % (UNITS[kind], low, high)
+    return UNITS[kind] + (', at least %s' % low if least > 0 else '')
 
 
 def default(column: str) -> str:
