@@ -10,6 +10,8 @@ struct admin_fake fake;
 
 void loop_view(struct loop *loop, struct loop_view *view)
 {
+    static const struct net_disconnects no_disconnects;
+
     *view = (struct loop_view){
         .config = &fake.config,
         .replica = (struct replica *)(void *)loop, /* never dereferenced */
@@ -18,6 +20,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .client_memory = {.held = 6, .held_max = 7, .closed = 8},
         .store = {.data_bytes = 11, .log_bytes = 22},
         .disk_free_bytes = 5,
+        .disconnects = &no_disconnects,
     };
     view->wait_reason.code =
         fake.server.serving ? WAIT_CODE_NONE : WAIT_CODE_NO_QUORUM;
