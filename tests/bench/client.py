@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """libcorral, the drop-in and Apache's C client, one connection each,
-alternately on the same server: the client's rows of
-docs/reference/performance.md.
+alternately on the same server.
 
     make -C build-tests/gcc bench-clients
     tests/bench/client.py --build build-tests/gcc

@@ -173,7 +173,8 @@ def test_quickstart_names_missing_packages_without_dpkg():
 def test_the_console_is_not_embedded_without_its_tools() -> None:
     """A missing tool would otherwise produce empty files or empty ETags."""
     needed = {'cksum', 'gzip', 'od', 'sed', 'tr'}
-    embed = [SOURCE + '/http/console/embed.sh', SOURCE, 'docs/images/size.svg']
+    embed = [SOURCE + '/http/console/embed.sh', SOURCE,
+             'http/console/icon.svg']
     for missing in needed:
         tools = tempfile.mkdtemp(dir=PLACE)
         for name in needed - {missing}:
