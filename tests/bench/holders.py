@@ -16,8 +16,8 @@ from harness.programs import LIBRARIES
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                     'guard_holders')
-ZOOKEEPER = 'org.apache.zookeeper:zookeeper:3.9.3'
-NO_LOGS = 'org.slf4j:slf4j-nop:1.7.30'
+ZOOKEEPER = 'org.apache.zookeeper:zookeeper:3.9.6'
+NO_LOGS = 'org.slf4j:slf4j-nop:2.0.13'
 CURATOR = 'org.apache.curator:curator-recipes:5.9.0'
 GO_CLIENT = 'github.com/go-zookeeper/zk@v1.0.4'
 NODE_CLIENT = 'node-zookeeper-client@1.1.3'
@@ -28,6 +28,8 @@ def run(directory: str, *command: str) -> None:
 
 
 def jars(directory: str, *names: str) -> str:
+    # Maven would leave the jars of other versions on the class path.
+    shutil.rmtree(os.path.join(directory, 'jars'), ignore_errors=True)
     found = maven.jars(directory, *names)
     if not found:
         raise SystemExit('Maven could not fetch ' + ', '.join(names))

@@ -5,10 +5,13 @@ Corral servers, compared with Curator and kazoo on three ZooKeeper 3.9 servers.
     tests/bench/recipes.py
     tests/bench/recipes.py --only lock,queue --clients libcorral --queue 1000
 
+The client Curator-on-Corral, which is not measured by default, separates the
+effect of the servers from the effect of the client library.
+
 The first run downloads ZooKeeper and Curator with Maven. Each client runs in
 one process and uses blocking calls, with one thread for each participant.
 
-lock        Handoffs per second. SIZE contenders release the lock immediately
+lock        Handovers per second. SIZE contenders release the lock immediately
             and queue again. Curator uses InterProcessMutex, and kazoo uses
             Lock. No two contenders may hold the lock at once.
 queue       Cycles per second while SIZE items of 100 bytes are waiting. One
@@ -86,9 +89,11 @@ from harness.programs import built_test
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        'recipes_drivers')
 CLIENTS = ['libcorral', 'Curator', 'kazoo']
+CURATOR_ON_CORRAL = 'Curator-on-Corral'
+ALL_CLIENTS = [*CLIENTS, CURATOR_ON_CORRAL]
 SIZES = {'lock': [10, 2000], 'membership': [10, 2000], 'barrier': [10, 200],
          'queue': [1000, 100000, 1000000], 'workers': [1, 128]}
-UNITS = {'lock': ('handoffs', 'contenders'), 'queue': ('cycles', 'items'),
+UNITS = {'lock': ('handovers', 'contenders'), 'queue': ('cycles', 'items'),
          'membership': ('cycles', 'members'),
          'barrier': ('members', 'members'), 'workers': ('items', 'workers')}
 # The number of workers and the duration of a job in the case with slow jobs.
@@ -197,7 +202,8 @@ def cost_per_item(before: List[int], after: List[int]) -> List[float]:
 def fill_queue(ensemble: Ensemble, path: str, size: int, client: str) -> None:
     """Creates the items 0 to size - 1 in the layout of the client."""
     name, data = 'entry-100-', b'%0100d'
-    if client == 'Curator':  # The data has a version and one framed item.
+    if client.startswith('Curator'):
+        # The data has a version and one framed item.
         name, data = 'queue-', b'\0\1\0\1\1\0\0\0\x64%0100d\2'
     create = zkwire.body_of('multi', ops=[('create', dict(
         path='%s/entries/%s' % (path, name), data=data % 0, flags=2))])
@@ -254,7 +260,7 @@ class Benchmark(contextlib.ExitStack):
             return [built_test('recipes-driver')]
         if client == 'kazoo':
             return [sys.executable, os.path.join(DRIVERS, 'kazoo_driver.py')]
-        folder = self.folder('Curator')
+        folder = self.folder(client)
         jars = holders.jars(folder, holders.NO_LOGS, holders.ZOOKEEPER,
                             holders.CURATOR) + '/*'
         holders.run(folder, 'javac', '-nowarn', '-cp', jars, '-d', '.',
@@ -264,10 +270,11 @@ class Benchmark(contextlib.ExitStack):
 
     def start(self) -> None:
         self.commands = {c: self.install(c) for c in self.args.clients}
-        if 'libcorral' in self.commands:
-            self.ensembles['libcorral'] = self.enter_context(
-                rig.ensemble('corral'))
-        competitors = [c for c in self.commands if c != 'libcorral']
+        on_corral = self.commands.keys() & {'libcorral', CURATOR_ON_CORRAL}
+        if on_corral:
+            self.ensembles.update(dict.fromkeys(
+                on_corral, self.enter_context(rig.ensemble('corral'))))
+        competitors = self.commands.keys() - on_corral
         if competitors:
             if 'APACHE_JARS' not in os.environ:
                 os.environ['APACHE_JARS'] = holders.apache_server(
@@ -278,15 +285,17 @@ class Benchmark(contextlib.ExitStack):
     def warm_up_jvms(self, cases: Sequence[Case]) -> None:
         """Loads ZooKeeper with writes and reads. Then runs every recipe at the
         smallest size with Curator, or with kazoo if Curator is not used."""
-        client = 'Curator' if 'Curator' in self.commands else 'kazoo'
-        if client not in self.commands or not self.args.warm:
+        if not self.args.warm:
             return
-        for work in 'set', 'get':
-            rig.bench(self.ensembles[client].servers, work + ' -c 12 -d 10',
-                      seconds=self.args.warm, warmup=0)
-        for recipe in self.args.only:
-            self.run(min(case for case in cases if case.recipe == recipe and
-                         case.client == client), self.args.warm)
+        rival = 'Curator' if 'Curator' in self.commands else 'kazoo'
+        if rival in self.commands:
+            for work in 'set', 'get':
+                rig.bench(self.ensembles[rival].servers, work + ' -c 12 -d 10',
+                          seconds=self.args.warm, warmup=0)
+        for client in self.commands.keys() & {rival, CURATOR_ON_CORRAL}:
+            for recipe in self.args.only:
+                self.run(min(case for case in cases if case.recipe == recipe
+                             and case.client == client), self.args.warm)
 
     def driver(self, client: str) -> Driver:
         if client not in self.drivers:
@@ -403,6 +412,16 @@ class Benchmark(contextlib.ExitStack):
             self.args.rounds, benchlib.ABBA)
         self.samples.update({case: samples for case, samples in results.items()
                              if case not in self.failures})
+
+    def run_all(self, cases: Sequence[Case]) -> None:
+        last = [case for case in cases if case.recipe == 'queue' and
+                case.size > LONG_QUEUE and case.client != 'libcorral']
+        self.start()
+        self.warm_up_jvms(cases)
+        for recipe in self.args.only:
+            self.run_rounds([case for case in cases
+                             if case.recipe == recipe and case not in last])
+        self.run_rounds(last)
 
     def median(self, case: Case, figure: str = 'rate') -> float:
         return statistics.median(getattr(sample, figure)
@@ -542,7 +561,7 @@ def print_settings(args: argparse.Namespace, zookeeper: str) -> None:
         curator=holders.CURATOR.rpartition(':')[2]))
 
 
-def parse_arguments() -> argparse.Namespace:
+def parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     def numbers(text: str) -> List[int]:
         sizes = sorted({int(word) for word in text.split(',')})
         if sizes[0] < 1:
@@ -552,7 +571,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = benchlib.Options(__doc__, rounds=3, seconds=2.0, only=list(SIZES),
                               bars=False)
     parser.add('clients', CLIENTS, 'a comma-separated list of ' +
-               ', '.join(CLIENTS))
+               ', '.join(ALL_CLIENTS))
     for recipe, sizes in SIZES.items():
         parser.add_argument('--' + recipe, default=sizes, type=numbers,
                             metavar='SIZES', help='the numbers of %s (default:'
@@ -565,8 +584,8 @@ def parse_arguments() -> argparse.Namespace:
                'counts as "cannot run"')
     parser.add('directory', os.path.join(rig.ROOT, 'build-tests', 'recipes'),
                'where to install ZooKeeper and Curator')
-    args = parser.parse_args()
-    for option, known in ('only', list(SIZES)), ('clients', CLIENTS):
+    args = parser.parse_args(arguments)
+    for option, known in ('only', list(SIZES)), ('clients', ALL_CLIENTS):
         if not set(getattr(args, option)) <= set(known):
             parser.error('--%s accepts %s' % (option, ', '.join(known)))
         setattr(args, option, [name for name in known
@@ -575,20 +594,14 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def main() -> int:
-    args = parse_arguments()
+    args = parse_arguments(sys.argv[1:])
     hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     cases = list_cases(args)
-    last = [case for case in cases if case.recipe == 'queue' and
-            case.size > LONG_QUEUE and case.client != 'libcorral']
     with Benchmark(args) as bench:
-        bench.start()
-        bench.warm_up_jvms(cases)
-        for recipe in args.only:
-            bench.run_rounds([case for case in cases
-                              if case.recipe == recipe and case not in last])
-        bench.run_rounds(last)
-        info = bench.ensembles[args.clients[-1]].leader().info()
+        bench.run_all(cases)
+        rivals = [c for c in args.clients if c in CLIENTS[1:]]
+        info = bench.ensembles[rivals[0]].leader().info() if rivals else {}
     print_rates(bench, cases)
     print()
     print_details(bench, cases)
@@ -599,7 +612,7 @@ def main() -> int:
     if 'libcorral' in args.clients:
         print()
         all_met = print_targets(bench, cases)
-    if args.clients != ['libcorral']:
+    if rivals:
         print()
         print_settings(args, info['Zookeeper version'].partition('-')[0])
     failed = any(case.client == 'libcorral' for case in bench.failures)

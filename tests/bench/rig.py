@@ -15,7 +15,7 @@ from harness.checks import ServerFailed, wait_for
 from harness.ensemble import Ensemble
 from harness.gap_load import FAULTS
 
-sys.path.insert(0, os.path.join(ROOT, 'tests', 'chaos'))
+sys.path.append(os.path.join(ROOT, 'tests', 'chaos'))
 
 # As users have them, not as the tests: segments of the usual size.
 CONFIG = 'preAllocSize=65536\n'
