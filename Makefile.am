@@ -30,11 +30,16 @@ EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	scripts/README scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/c_docs.py scripts/c_source.py scripts/server_docs.py \
 	scripts/cli_docs.py \
+	scripts/release \
 	scripts/screenshots.py \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \
 	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy \
 	.git-blame-ignore-revs
-noinst_LIBRARIES =
+# The static libraries from which the programs are linked.
+program_libraries =
+if PROGRAMS
+noinst_LIBRARIES = $(program_libraries)
+endif
 noinst_LTLIBRARIES =
 lib_LTLIBRARIES =
 noinst_PROGRAMS =

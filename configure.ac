@@ -51,16 +51,27 @@ AC_ARG_ENABLE([server],
     [AS_HELP_STRING([--disable-server],
         [build only libcorral and the client tools, which do not need LevelDB
          or Snappy; implies --disable-tests])])
+AC_ARG_ENABLE([programs],
+    [AS_HELP_STRING([--disable-programs],
+        [build only libcorral, which needs only libevent and OpenSSL; implies
+         --disable-server])])
 AC_ARG_WITH([sasl],
     [AS_HELP_STRING([--without-sasl],
         [build without SASL authentication, so that GNU SASL and Kerberos are
-         not needed; implies --disable-tests])])
+         not needed; implies --disable-tests])
+AS_HELP_STRING([--with-sasl=linked],
+        [link the client to GNU SASL and Kerberos instead of loading them on
+         first use, which a static program cannot do])])
+AS_IF([test "x$enable_programs" = xno], [
+    AS_IF([test "x$enable_server" = xyes], [AC_MSG_ERROR([--disable-programs \
+also disables the server: omit one of the two options])])
+    enable_server=no])
 AS_IF([test "x$enable_server" = xno || test "x$with_sasl" = xno], [
     AS_IF([test "x$enable_tests" = xyes], [AC_MSG_ERROR([the unit tests need \
 the server and SASL: omit --enable-tests])])
     enable_tests=no])
+AM_CONDITIONAL([PROGRAMS], [test "x$enable_programs" != xno])
 AM_CONDITIONAL([SERVER], [test "x$enable_server" != xno])
-AM_CONDITIONAL([SASL], [test "x$with_sasl" != xno])
 
 # Compiler flags. The strict warnings do not apply to tests or generated code.
 CORRAL_CHECK_CFLAGS([CORRAL_WARNINGS], [ \
@@ -120,24 +131,40 @@ AC_CHECK_FUNCS([accept4 eventfd explicit_bzero fallocate flock getauxval \
     [AC_MSG_ERROR([the C library lacks $ac_func(): Corral needs glibc 2.28 or \
 later, or musl 1.2.3 or later])])
 
-# Libraries
+# The libraries that libcorral links
 PKG_CHECK_MODULES([EVENT], [libevent_core >= 2.1])
-PKG_CHECK_MODULES([EDIT], [libedit >= 3.1])
-PKG_CHECK_MODULES([CJSON], [libcjson >= 1.7])
-PKG_CHECK_MODULES([ZLIB], [zlib >= 1.2.9])
-PKG_CHECK_MODULES([PROTOBUF_C], [libprotobuf-c >= 1.3])
 PKG_CHECK_MODULES([CRYPTO], [libcrypto >= 3.0])
 PKG_CHECK_MODULES([SSL], [libssl >= 3.0 libcrypto >= 3.0])
+
+# libcorral only loads the SASL libraries at run time, so a build of the library
+# alone does not insist on them.
 AS_IF([test "x$with_sasl" != xno], [
     PKG_CHECK_MODULES([GSASL], [libgsasl >= 2.2], [],
         [sasl_missing="GNU SASL 2.2"])
     PKG_CHECK_MODULES([GSSAPI], [krb5-gssapi], [],
-        [sasl_missing="MIT Kerberos"])
-    AS_IF([test -n "$sasl_missing"], [AC_MSG_ERROR([$sasl_missing is missing: install \
-its development package, or configure with --without-sasl])])])
-AC_PATH_PROG([PROTOC_C], [protoc-c])
-AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing: install \
-the protobuf-c compiler (Debian: protobuf-c-compiler)])])
+        [sasl_missing="MIT Kerberos"])])
+AS_IF([test -n "$sasl_missing"], [
+    AS_IF([test "x$enable_programs" != xno || test -n "$with_sasl"],
+        [AC_MSG_ERROR([$sasl_missing is missing: install its development \
+package, or configure with --without-sasl])])
+    AC_MSG_WARN([$sasl_missing is missing: building as with --without-sasl])
+    with_sasl=no])
+AM_CONDITIONAL([SASL], [test "x$with_sasl" != xno])
+AS_IF([test "x$with_sasl" = xlinked], [
+    AC_DEFINE([SASL_LINKED], [1],
+        [Define if the client is linked to the SASL libraries.])
+    CLIENT_SASL_LIBS="$GSASL_LIBS $GSSAPI_LIBS"])
+AC_SUBST([CLIENT_SASL_LIBS])
+
+# The libraries of the programs
+AS_IF([test "x$enable_programs" != xno], [
+    PKG_CHECK_MODULES([EDIT], [libedit >= 3.1])
+    PKG_CHECK_MODULES([CJSON], [libcjson >= 1.7])
+    PKG_CHECK_MODULES([ZLIB], [zlib >= 1.2.9])
+    PKG_CHECK_MODULES([PROTOBUF_C], [libprotobuf-c >= 1.3])
+    AC_PATH_PROG([PROTOC_C], [protoc-c])
+    AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing: install \
+the protobuf-c compiler (Debian: protobuf-c-compiler)])])])
 # LevelDB and Snappy do not have pkg-config files on every system.
 AS_IF([test "x$enable_server" != xno], [
     CORRAL_SERVER_LIBRARY([LevelDB], [leveldb/c.h], [leveldb], [leveldb_open])
@@ -174,5 +201,6 @@ AM_CONDITIONAL([FUZZ], [test "x$enable_fuzz" = xyes])
 AM_CONDITIONAL([ZOOKEEPER_COMPAT],
     [test "x$enable_zookeeper_compat" = xyes])
 
-AC_CONFIG_FILES([Makefile corral.pc libcorral.pc])
+AC_CONFIG_FILES([Makefile corral.pc libcorral.pc
+    client-lib/corral-config.cmake client-lib/corral-config-version.cmake])
 AC_OUTPUT

@@ -1,4 +1,4 @@
-noinst_LIBRARIES += base/libbase.a
+program_libraries += base/libbase.a
 base_libbase_a_SOURCES = \
 	base/arena.c base/arena.h \
 	base/array_size.h \

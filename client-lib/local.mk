@@ -95,7 +95,8 @@ client_lib_libclient_la_SOURCES = $(client_pure_sources) $(threads_sources) \
 client_lib_libclient_la_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(GSASL_CFLAGS) $(GSSAPI_CFLAGS) \
 	-fvisibility=hidden
-client_libs = client-lib/libclient.la $(EVENT_LIBS) $(SSL_LIBS) -lpthread
+client_libs = client-lib/libclient.la $(CLIENT_SASL_LIBS) $(EVENT_LIBS) \
+	$(SSL_LIBS) -lpthread
 
 # -version-info is CURRENT:REVISION:AGE. A release that adds symbols increments
 # CURRENT and AGE and resets REVISION. Any other release increments REVISION.
@@ -121,5 +122,9 @@ install-exec-hook:
 		rm -f libcorral-all.o; \
 	fi
 dist_man_MANS += docs/man/libcorral.3
+
+cmakepackagedir = $(libdir)/cmake/corral
+nodist_cmakepackage_DATA = client-lib/corral-config.cmake \
+	client-lib/corral-config-version.cmake
 
 include $(srcdir)/client-lib/compat/local.mk

@@ -1,6 +1,6 @@
 include $(srcdir)/http/console/local.mk
 
-noinst_LIBRARIES += http/libhttp.a
+program_libraries += http/libhttp.a
 http_libhttp_a_SOURCES = \
 	http/response.c \
 	http/conn.c \
@@ -12,7 +12,7 @@ http_libhttp_a_SOURCES = \
 	http/request.c
 nodist_http_libhttp_a_SOURCES = http/console_files.c
 http_libhttp_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
-noinst_LIBRARIES += http/libgateway.a
+program_libraries += http/libgateway.a
 http_libgateway_a_SOURCES = \
 	http/gateway/acl_quota.c \
 	http/gateway/api_forget.c \

@@ -6,7 +6,7 @@ threads_sources = \
 	io/stream.h \
 	io/thread.c io/thread.h \
 	io/unix_socket.c io/unix_socket.h
-noinst_LIBRARIES += io/libthreads.a
+program_libraries += io/libthreads.a
 io_libthreads_a_SOURCES = $(threads_sources)
 # Programs that use blocking.h or stream.h must list $(tls_libs) after this.
 threads_libs = io/libthreads.a $(base_libs)

@@ -1,4 +1,4 @@
-noinst_LIBRARIES += proto/libproto.a
+program_libraries += proto/libproto.a
 proto_libproto_a_SOURCES = \
 	proto/acl_expander.c proto/acl_expander.h \
 	proto/address.c proto/address.h \
@@ -46,11 +46,13 @@ proto_libproto_a_SOURCES = \
 
 # The code that protoc-c generates is built as a separate library, so that the
 # strict compiler warnings apply only to handwritten code.
-noinst_LIBRARIES += proto/libpb.a
+program_libraries += proto/libpb.a
 nodist_proto_libpb_a_SOURCES = proto/peer.pb-c.c proto/peer.pb-c.h \
 	proto/record.pb-c.c proto/record.pb-c.h
 proto_libpb_a_CFLAGS = $(corral_code_cflags)
+if PROGRAMS
 BUILT_SOURCES += proto/peer.pb-c.h proto/record.pb-c.h
+endif
 CLEANFILES += proto/peer.pb-c.c proto/peer.pb-c.h \
 	proto/record.pb-c.c proto/record.pb-c.h
 EXTRA_DIST += proto/peer.proto proto/record.proto

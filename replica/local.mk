@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += replica/libreplica.a
+program_libraries += replica/libreplica.a
 endif
 replica_libreplica_a_SOURCES = \
 	replica/clients/authorize.c \

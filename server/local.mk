@@ -7,7 +7,7 @@ include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
 
 if SERVER
-noinst_LIBRARIES += server/libserver.a
+program_libraries += server/libserver.a
 endif
 server_libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(GSASL_CFLAGS) \
 	$(GSSAPI_CFLAGS)

@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += session/libsession.a
+program_libraries += session/libsession.a
 endif
 session_libsession_a_SOURCES = \
 	session/auth.c session/auth.h \

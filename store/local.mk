@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += store/libstore.a
+program_libraries += store/libstore.a
 endif
 store_libstore_a_SOURCES = \
 	store/archive.c store/archive.h \

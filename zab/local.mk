@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += zab/libzab.a
+program_libraries += zab/libzab.a
 endif
 zab_libzab_a_SOURCES = \
 	zab/common.c \

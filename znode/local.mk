@@ -1,4 +1,4 @@
-noinst_LIBRARIES += znode/libznode.a
+program_libraries += znode/libznode.a
 znode_libznode_a_SOURCES = \
 	znode/acl.c znode/acl.h \
 	znode/acl_index.c znode/acl_index.h \

@@ -1,4 +1,4 @@
-noinst_LIBRARIES += client-lib/admin/libadmin.a
+program_libraries += client-lib/admin/libadmin.a
 client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/diagnose.c client-lib/admin/diagnose.h \
 	client-lib/admin/export_json.c client-lib/admin/export_json.h \

@@ -59,7 +59,7 @@ void kerberos_deinit(struct kerberos *kerberos)
 static void load_gssapi(void)
 {
     static const struct library_function functions[] = {
-#define X(name) {#name, &library.name},
+#define X(name) {#name, &library.name, LIBRARY_LINKED(name)},
         FUNCTIONS(X)
 #undef X
     };

@@ -105,7 +105,7 @@ static int validate_sasl_options(const struct corral_options *options,
 static void load_gsasl(void)
 {
     static const struct library_function functions[] = {
-#define X(name) {#name, &library.name},
+#define X(name) {#name, &library.name, LIBRARY_LINKED(name)},
         FUNCTIONS(X)
 #undef X
     };

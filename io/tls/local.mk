@@ -12,7 +12,7 @@ tls_sources = \
 	io/tls/stream.c \
 	io/tls/verify.c \
 	io/tls/tls.h io/tls/tls_internal.h
-noinst_LIBRARIES += io/tls/libtls.a
+program_libraries += io/tls/libtls.a
 io_tls_libtls_a_SOURCES = $(tls_sources)
 tls_libs = io/tls/libtls.a $(base_libs) $(SSL_LIBS)
 EXTRA_DIST += io/tls/README

@@ -1,4 +1,4 @@
-noinst_LIBRARIES += proto/apache/libapache.a
+program_libraries += proto/apache/libapache.a
 proto_apache_libapache_a_SOURCES = \
 	proto/apache/acl.c proto/apache/acl.h \
 	proto/apache/digest.c proto/apache/digest.h \

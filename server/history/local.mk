@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += server/history/libhistory.a
+program_libraries += server/history/libhistory.a
 endif
 server_history_libhistory_a_SOURCES = \
 	server/history/query_changes.c \

@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += server/import/libimport.a
+program_libraries += server/import/libimport.a
 endif
 server_import_libimport_a_SOURCES = \
 	server/import/as_owner.c server/import/as_owner.h \

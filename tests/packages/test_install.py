@@ -64,6 +64,7 @@ def installed(*parts):
 def user_env():
     return dict(os.environ, PKG_CONFIG_SYSROOT_DIR=tree(),
                 PKG_CONFIG_PATH=installed('lib', 'pkgconfig'),
+                CMAKE_PREFIX_PATH=installed(),
                 LD_LIBRARY_PATH=installed('lib'))
 
 
@@ -133,6 +134,53 @@ def test_the_build_systems_of_the_guide() -> None:
         for command in commands:
             run(command, user_env(), cwd=place)
         runs(os.path.join(place, 'build', 'lock'), user_env())
+
+
+def cmake_project(text: str) -> str:
+    """Returns a new directory with a CMake project. Its lines may use the
+    source file of the lock example as ${lock}."""
+    if not shutil.which('cmake'):
+        raise named_tests.Skip('cmake is not installed')
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    directory = tempfile.mkdtemp(dir=PLACE)
+    with open(directory + '/CMakeLists.txt', 'w') as file:
+        file.write('cmake_minimum_required(VERSION 3.19)\n'
+                   'set(CMAKE_PREFIX_PATH "%s")\nset(lock "%s")\n%s' % (
+                       installed(), example('lock'), text))
+    return directory
+
+
+def test_cmake_links_the_shared_and_the_static_library() -> None:
+    """The package is below DESTDIR, so it must also be relocatable."""
+    project = cmake_project("""
+        project(lock C)
+        find_package(corral REQUIRED)
+        find_package(corral REQUIRED COMPONENTS static)
+        add_executable(shared ${lock})
+        target_link_libraries(shared PRIVATE corral::corral)
+        add_executable(static ${lock})
+        target_link_libraries(static PRIVATE corral::static)""")
+    run(['cmake', '-B', '.'], cwd=project)
+    run(['cmake', '--build', '.'], cwd=project)
+    assert 'libcorral.so.0' in run(['readelf', '-d', project + '/shared'])
+    assert 'libcorral' not in run(['readelf', '-d', project + '/static'])
+    runs(project + '/shared', None)
+    runs(project + '/static', None)
+
+
+def test_cmake_checks_the_version_and_the_components() -> None:
+    version, = pkg_config('--modversion', 'libcorral')
+    found = {
+        '0.1': 1, version: 1, version + ' EXACT': 1, '0.1...' + version: 1,
+        '0.1 EXACT': 0, version + '.1': 0, '99': 0, '0.1...<' + version: 0,
+        '0.1...0.2': 0, 'COMPONENTS typo': 0, 'OPTIONAL_COMPONENTS typo': 1}
+    project = cmake_project('project(versions NONE)\n' + ''.join(
+        'find_package(corral %s QUIET)\nmessage("%s: ${corral_FOUND}")\n'
+        % (request, request) for request in found))
+    lines = run(['cmake', '-B', '.'], cwd=project).splitlines()
+    for request, expected in found.items():
+        assert '%s: %d' % (request, expected) in lines, (request, lines)
 
 
 def test_the_installed_manual_has_no_dead_links():

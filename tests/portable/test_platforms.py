@@ -13,13 +13,13 @@ import re
 import subprocess
 import sys
 import tempfile
-from typing import Iterator
+from typing import Iterator, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..'))
 from harness import named_tests  # noqa: E402
 import toolchains  # noqa: E402
 from harness.corral_server import CorralServer  # noqa: E402
-from toolchains import JOBS, SOURCE, run  # noqa: E402
+from toolchains import JOBS, MULTIARCH, SOURCE, run  # noqa: E402
 
 WORK = tempfile.TemporaryDirectory(prefix='corral-portable-')
 
@@ -119,6 +119,71 @@ def test_the_client_tools_build_without_leveldb() -> None:
             os.listdir(source() + '/docs/man'))
         run('make', 'uninstall', cwd=build)
         assert run('find', build + '/prefix', '!', '-type', 'd') == ''
+
+
+def only_the_dependencies_of_libcorral() -> List[str]:
+    """Returns arguments of configure that hide protoc-c, and all headers and
+    pkg-config files but those of the C library, libevent and OpenSSL."""
+    root = WORK.name + '/dependencies'
+    for file in run('dpkg-query', '-L', 'libc6-dev', 'linux-libc-dev',
+                    'libevent-dev', 'libssl-dev').splitlines():
+        if file.endswith(('.h', '.pc')):
+            os.makedirs(os.path.dirname(root + file), exist_ok=True)
+            os.symlink(file, root + file)
+    return ['CPPFLAGS=-isysroot ' + root, 'ac_cv_path_PROTOC_C=',
+            'PKG_CONFIG_LIBDIR=%s/usr/lib/%s/pkgconfig' % (root, MULTIARCH)]
+
+
+def build_with_cmake(prefix: str, directory: str) -> None:
+    """Builds programs for libcorral and for the drop-in libraries."""
+    os.mkdir(directory)
+    with open(directory + '/drop_in.c', 'w') as file:
+        file.write('#include <zookeeper/zookeeper.h>\n'
+                   'void *volatile used = FUNCTION;\nint main(void) {}\n')
+    with open(directory + '/CMakeLists.txt', 'w') as file:
+        file.write("""
+            cmake_minimum_required(VERSION 3.18)
+            project(users C)
+            find_package(corral REQUIRED COMPONENTS zookeeper_mt zookeeper_st)
+            add_executable(lock %s/examples/lock.c)
+            target_link_libraries(lock corral::corral)
+            add_executable(mt drop_in.c)
+            target_compile_definitions(mt PRIVATE FUNCTION=zoo_get)
+            target_link_libraries(mt corral::zookeeper_mt)
+            add_executable(st drop_in.c)
+            target_compile_definitions(st PRIVATE FUNCTION=zookeeper_process)
+            target_link_libraries(st corral::zookeeper_st)""" % SOURCE)
+    run('cmake', '-B', '.', '-DCMAKE_PREFIX_PATH=' + prefix, cwd=directory)
+    run('cmake', '--build', '.', cwd=directory)
+
+
+def test_the_library_alone_needs_only_libevent_and_openssl() -> None:
+    """Also moves the installation, which has Debian's multiarch layout."""
+    hidden = only_the_dependencies_of_libcorral()
+    for arguments, missing in ((['--disable-server', '--without-sasl'],
+                                'libedit'),
+                               (['--disable-programs', '--with-sasl'],
+                                'Kerberos')):
+        with tempfile.TemporaryDirectory() as build:
+            assert missing in run(source() + '/configure', *arguments, *hidden,
+                                  cwd=build, status=1)
+    with configured('--disable-programs', '--enable-zookeeper-compat',
+                    '--libdir=${prefix}/lib/' + MULTIARCH, *hidden) as build:
+        run('make', JOBS, 'install', cwd=build)
+        moved = build + '/moved'
+        os.rename(build + '/prefix', moved)
+        assert not glob.glob(moved + '/bin/*')
+        needed = re.findall(r'NEEDED.*\[lib(\w+)', run(
+            'readelf', '-d', '%s/lib/%s/libcorral.so' % (moved, MULTIARCH)))
+        assert sorted(needed) == ['c', 'crypto', 'event_core', 'ssl'], needed
+
+        users = build + '/users'
+        build_with_cmake(moved, users)
+        for name in 'mt', 'st':
+            assert moved in run('ldd', '%s/%s' % (users, name))
+        with CorralServer() as server:
+            assert 'released' in run(users + '/lock', server.hosts,
+                                     '/locks/library', '1')
 
 
 def test_a_build_without_sasl_refuses_sasl_settings() -> None:

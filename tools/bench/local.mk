@@ -1,4 +1,7 @@
+if PROGRAMS
 bin_PROGRAMS += corral-bench
+dist_man_MANS += docs/man/corral-bench.1
+endif
 corral_bench_SOURCES = \
 	tools/security_options.c tools/security_options.h \
 	tools/bench/bench.h \
@@ -12,5 +15,4 @@ corral_bench_SOURCES = \
 	tools/bench/servers.c
 corral_bench_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 corral_bench_LDADD = $(client_libs) $(proto_libs) $(EVENT_LIBS)
-dist_man_MANS += docs/man/corral-bench.1
-EXTRA_DIST += tools/bench/README
+EXTRA_DIST += tools/bench/README docs/man/corral-bench.1

@@ -1,6 +1,6 @@
 # The code without I/O is a separate library, so that unit tests can link it.
 if SERVER
-noinst_LIBRARIES += tools/container/libcontainer.a
+program_libraries += tools/container/libcontainer.a
 endif
 tools_container_libcontainer_a_SOURCES = \
 	tools/container/bitnami.c \

@@ -1,4 +1,9 @@
+bashcompletiondir = $(datadir)/bash-completion/completions
+if PROGRAMS
 bin_PROGRAMS += corral
+dist_man_MANS += docs/man/corral.1
+dist_bashcompletion_DATA = tools/corral/completion/corral
+endif
 corral_parse_sources = \
 	tools/corral/backup/export_format.c tools/corral/backup/export_format.h \
 	tools/corral/history/line_diff.c tools/corral/history/line_diff.h \
@@ -98,10 +103,7 @@ corral_SOURCES = \
 corral_CFLAGS = $(AM_CFLAGS) $(EDIT_CFLAGS) $(CJSON_CFLAGS)
 corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(proto_libs) \
 	$(EDIT_LIBS) $(CJSON_LIBS)
-dist_man_MANS += docs/man/corral.1
-bashcompletiondir = $(datadir)/bash-completion/completions
-dist_bashcompletion_DATA = tools/corral/completion/corral
-EXTRA_DIST += tools/corral/reference.md.in
+EXTRA_DIST += tools/corral/reference.md.in docs/man/corral.1
 EXTRA_DIST += tools/corral/README tools/corral/migrate/README \
 	tools/corral/recipes/README
 EXTRA_DIST += \

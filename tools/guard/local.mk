@@ -1,4 +1,4 @@
-noinst_LIBRARIES += tools/guard/libguard.a
+program_libraries += tools/guard/libguard.a
 tools_guard_libguard_a_SOURCES = \
 	tools/guard/config_filter.c tools/guard/config_filter.h \
 	tools/guard/dial.c tools/guard/dial.h \

@@ -1,5 +1,5 @@
 if SERVER
-noinst_LIBRARIES += proto/apache/libapachefiles.a
+program_libraries += proto/apache/libapachefiles.a
 endif
 proto_apache_libapachefiles_a_SOURCES = \
 	server/import/files/directory.c server/import/files/directory.h \
