@@ -1,0 +1,246 @@
+#!/usr/bin/python3
+"""Checks that a tarball of static programs works without any other software.
+
+Run as root: scripts/release/verify_static.py TARBALL
+
+The programs run in a root directory that has no C library, in private network
+and process namespaces. Programs for another architecture are emulated, which
+requires Linux 6.7 or later."""
+
+import os
+import platform
+import re
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+from typing import Any, Callable, List
+
+from artifacts import Failure, expect, need, run, run_main
+
+PROGRAMS = ['corral', 'corral-bench', 'corral-dump', 'corrald']
+# The first name is in /etc/hosts, and the name server knows the other two.
+HOSTS = {'alpha.test': '127.0.0.11', 'beta.test': '127.0.0.12',
+         'gamma.test': '127.0.0.13'}
+ADMIN = '--tls-dir', '/corral-certs/clients/admin'
+SERVERS = '--servers', ','.join(HOSTS)
+DEADLINE_S = 60
+INSIDE = 'CORRAL_VERIFY_ROOT'
+
+
+class Root:
+    """A root directory that contains the unpacked tarball."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        # The emulator provides only the first version of the architecture.
+        self.environment = {'PATH': '/bin', 'QEMU_CPU': 'cortex-a53'}
+
+    def write(self, name: str, text: str) -> None:
+        (self.path / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.path / name).write_text(text)
+
+    def options(self, **environment: str) -> Any:
+        return {'cwd': self.path, 'preexec_fn': lambda: os.chroot('.'),
+                'env': dict(self.environment, **environment)}
+
+    def run(self, *command: str, **environment: str) -> str:
+        return run(*command, timeout=DEADLINE_S, **self.options(**environment))
+
+    def status(self, *command: str) -> int:
+        return subprocess.run(command, capture_output=True, timeout=DEADLINE_S,
+                              **self.options()).returncode
+
+    def start(self, name: str, *command: str) -> 'subprocess.Popen[bytes]':
+        with open(self.path / (name + '.log'), 'w') as log:
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL,
+                                    stdout=log, stderr=log, **self.options())
+
+
+def wait_until(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + DEADLINE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure('timed out while waiting until ' + what)
+        time.sleep(0.1)
+
+
+def answer_dns(listener: socket.socket) -> None:
+    """Answers queries for the IPv4 addresses of all hosts but the first."""
+    while True:
+        query, client = listener.recvfrom(512)
+        end = query.index(0, 12)
+        name = re.sub(rb'[\x01-\x1f]', b'.', query[13:end]).decode()
+        known = name in list(HOSTS)[1:]
+        answer = b''
+        if known and query[end + 1:end + 3] == b'\0\1':
+            answer = struct.pack('>HHHIH', 0xc00c, 1, 1, 60, 4) + \
+                socket.inet_aton(HOSTS[name])
+        header = struct.pack('>5H', 0x8180 if known else 0x8183, 1,
+                             bool(answer), 0, 0)
+        listener.sendto(query[:2] + header + query[12:end + 5] + answer,
+                        client)
+
+
+def prepare(root: Root) -> None:
+    """Provides what the kernel and the administrator of a machine would."""
+    run('ip', 'link', 'set', 'lo', 'up')
+    for name in 'proc', 'tmp':
+        (root.path / name).mkdir()
+    run('mount', '-t', 'proc', 'proc', root.path / 'proc')
+    for name in 'dev/null', 'dev/urandom':
+        root.write(name, '')
+        run('mount', '--bind', '/' + name, root.path / name)
+    root.write('etc/hosts', '127.0.0.11 alpha.test\n')
+    root.write('etc/resolv.conf', 'nameserver 127.0.0.53\n')
+    # None of these modules can be loaded by a static program.
+    root.write('etc/nsswitch.conf', 'passwd: compat systemd\n'
+               'hosts: mdns4_minimal [NOTFOUND=return] resolve myhostname\n')
+    listener = socket.socket(type=socket.SOCK_DGRAM)
+    listener.bind(('127.0.0.53', 53))
+    threading.Thread(target=answer_dns, args=[listener], daemon=True).start()
+
+
+def check_files(root: Root, version: str) -> None:
+    expect('the programs', sorted(os.listdir(root.path / 'bin')), PROGRAMS)
+    for name in PROGRAMS:
+        headers = run('readelf', '--wide', '--segments', '--dynamic',
+                      root.path / 'bin' / name)
+        expect('the linking and hardening of ' + name, set(re.findall(
+            r'\b(?:INTERP|NEEDED|GNU_RELRO|NOW|PIE|RWE)\b', headers)),
+            {'GNU_RELRO', 'NOW', 'PIE'})
+        expect('the version of ' + name, re.findall(
+            r'\d+\.\d+\.\d+', root.run(name, '--version'))[:1], [version])
+    root.run('corrald', '--check-config', '/etc/corral/zoo.cfg')
+
+
+def start_ensemble(root: Root) -> List['subprocess.Popen[bytes]']:
+    root.run('corral', 'cert', 'init')
+    members = ''.join('server.%d=%s:2888:3888;%s:2181\n' % (number, host, host)
+                      for number, host in enumerate(HOSTS, 1))
+    servers = []
+    for number, (host, address) in enumerate(HOSTS.items(), 1):
+        root.run('corral', 'cert', 'server', host)
+        root.write(host + '/myid', '%d\n' % number)
+        root.write(host + '.cfg', members + (
+            'dataDir=/{0}\ntlsDir=/corral-certs/servers/{0}\n'
+            'admin.serverAddress={1}\ninitLimit=10\nsyncLimit=5\n'
+            .format(host, address)))
+        servers.append(root.start(host, 'corrald', '/%s.cfg' % host))
+
+    def healthy() -> bool:
+        expect('the exit statuses of the servers',
+               [server.poll() for server in servers], [None] * len(servers))
+        return root.status('corral', *SERVERS, *ADMIN, 'status') == 0
+
+    wait_until('the ensemble is healthy', healthy)
+    return servers
+
+
+def check_tls(root: Root) -> None:
+    """Uses the system's CA file, and a key store of the kind that Java 8
+    writes, which needs OpenSSL's legacy provider."""
+    admin = root.path / 'corral-certs/clients/admin'
+    root.write('etc/ssl/cert.pem', (admin / 'ca.crt').read_text())
+    run('openssl', 'pkcs12', '-export', '-legacy', '-passout', 'pass:secret',
+        '-in', admin / 'tls.crt', '-inkey', admin / 'tls.key',
+        '-out', root.path / 'legacy.p12')
+    identities = root.run('corral', *SERVERS, '--tls-cert', '/legacy.p12',
+                          'whoami', CORRAL_TLS_PASSWORD='secret')
+    expect('the TLS identity', re.findall(r'CN=\w+', identities), ['CN=admin'])
+
+
+def check_lock(root: Root) -> None:
+    """The holder keeps the lock until a barrier is lifted."""
+    corral = 'corral', *SERVERS, *ADMIN
+    attempt = *corral, 'lock', '--wait', '0', '/lock', '--', 'corral', 'help'
+    root.run(*corral, 'barrier', 'raise', '/barrier')
+    holder = root.start('holder', *corral, 'lock', '/lock', '--',
+                        *corral, 'barrier', 'wait', '/barrier')
+    wait_until('the lock excludes a second client',
+               lambda: root.status(*attempt) == 121)
+    root.run(*corral, 'barrier', 'lift', '/barrier')
+    expect('the exit status of the holder', holder.wait(DEADLINE_S), 0)
+    root.run(*attempt)
+
+
+def check_failure(root: Root, server: 'subprocess.Popen[bytes]') -> None:
+    root.run('corral', *SERVERS, *ADMIN, 'create', '/greeting', 'hello')
+    server.terminate()
+    expect('the exit status of a server', server.wait(DEADLINE_S), 0)
+    for host in list(HOSTS)[1:]:
+        corral = 'corral', '--servers', host, *ADMIN
+        wait_until(host + ' has a quorum',
+                   lambda: root.status(*corral, 'sync', '/') == 0)
+        expect('the data on ' + host,
+               root.run(*corral, 'get', '/greeting').strip(), 'hello')
+
+
+def check_sasl(root: Root) -> None:
+    root.write('jaas.conf', 'Server { org.apache.zookeeper.server.auth.'
+               'DigestLoginModule required user_alice="secret"; };\n')
+    root.write('sasl.cfg', 'dataDir=/sasl\nclientPort=2182\n'
+               'admin.enableServer=false\n'
+               'java.security.auth.login.config=/jaas.conf\n')
+    root.start('sasl', 'corrald', '/sasl.cfg')
+    identities = root.run('corral', '--servers', '127.0.0.1:2182', 'whoami',
+                          CORRAL_SASL='DIGEST-MD5:alice',
+                          CORRAL_SASL_PASSWORD='secret')
+    expect('the SASL identity', re.findall(r'sasl\W+(\w+)', identities),
+           ['alice'])
+
+
+def check(root: Root, version: str, architecture: str) -> None:
+    """Runs as the first process of a namespace, so that all other processes
+    exit with it."""
+    if architecture != platform.machine():
+        registry = '/proc/sys/fs/binfmt_misc'
+        run('mount', '-t', 'binfmt_misc', 'none', registry)
+        Path(registry, 'register').write_text(Path(
+            '/usr/lib/binfmt.d/qemu-%s.conf' % architecture).read_text())
+    prepare(root)
+    try:
+        check_files(root, version)
+        servers = start_ensemble(root)
+        check_tls(root)
+        check_lock(root)
+        check_failure(root, servers[0])
+        check_sasl(root)
+    except (Failure, subprocess.TimeoutExpired) as error:
+        raise Failure(str(error) + ''.join(
+            '\n%s:\n%s' % (log.name, log.read_text(errors='replace')[-2000:])
+            for log in sorted(root.path.glob('*.log'))))
+
+
+def main() -> None:
+    name = re.fullmatch(r'corral-(.+)-linux-(x86_64|aarch64)\.tar\.gz',
+                        os.path.basename(sys.argv[-1]))
+    if len(sys.argv) != 2 or name is None:
+        raise Failure('expected one argument, the path of '
+                      'corral-VERSION-linux-ARCH.tar.gz')
+    if INSIDE in os.environ:
+        check(Root(Path(os.environ[INSIDE])), name[1], name[2])
+        return
+    need('verify-static')
+    emulated = name[2] != platform.machine()
+    if emulated:
+        need('emulation')
+    with tempfile.TemporaryDirectory(prefix='corral-static-') as directory:
+        run('tar', '-xf', os.path.abspath(sys.argv[1]), '--strip-components=1',
+            '-C', directory)
+        # In a user namespace, registering the emulator does not affect the
+        # rest of the machine.
+        run('setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--net',
+            '--pid', '--kill-child', '--mount-proc',
+            *['--map-root-user'] * emulated, sys.executable, *sys.argv,
+            env={**os.environ, INSIDE: directory})
+    print('%s: a TLS ensemble, a lock and SASL work in an empty root%s' % (
+        name[0], ' (emulated)' if emulated else ''))
+
+
+if __name__ == '__main__':
+    run_main(main)
