@@ -42,6 +42,7 @@ def download_registry() -> None:
 def registry(host: str) -> Iterator[str]:
     """Yields the address of an empty registry."""
     def is_listening() -> bool:
+        expect('the exit status of the registry', process.poll(), None)
         with socket.socket() as probe:
             return probe.connect_ex((host, PORT)) == 0
 
@@ -50,12 +51,17 @@ def registry(host: str) -> Iterator[str]:
         config = Path(directory, 'config.yml')
         config.write_text(json.dumps({
             'version': 0.1, 'http': {'addr': address, 'secret': 'unused'},
-            'log': {'level': 'fatal', 'accesslog': {'disabled': True}},
+            'log': {'level': 'error', 'accesslog': {'disabled': True}},
             'storage': {'filesystem': {'rootdirectory': directory}}}))
-        with subprocess.Popen([REGISTRY, 'serve', config]) as process:
+        # The registry logs an error for every lookup of a missing blob.
+        with Path(directory, 'log').open('w') as log, subprocess.Popen(
+                [REGISTRY, 'serve', config], stderr=log) as process:
             try:
                 kubernetes_cluster.wait_for(is_listening, 'the registry')
                 yield address
+            except Exception:
+                print(Path(log.name).read_text()[-2000:])
+                raise
             finally:
                 process.terminate()
 
