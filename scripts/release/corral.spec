@@ -25,6 +25,7 @@ License:   %{corral_license}
 Packager:  %{corral_maintainer}
 VCS:       git:%{corral_commit}
 Source:    %{static}.tar.gz
+AutoReq:   no
 
 %description
 The corral command reads, modifies and watches znodes, runs commands while
@@ -36,6 +37,7 @@ This package also contains a load generator and the manual.
 
 %package server
 Summary:   ZooKeeper-compatible coordination service
+AutoReq:   no
 Requires:  corral = %{version}-%{release}
 Requires:  gawk, grep, sed, systemd
 Requires(post): systemd
@@ -57,7 +59,7 @@ This package contains the server and its systemd service.
 %install
 sed -i s,/usr/local/,/usr/,g lib/systemd/system/corral.service etc/corral/zoo.cfg
 mkdir -p %{buildroot}/usr/share/licenses/corral
-cp -R bin lib libexec share %{buildroot}/usr
+cp -R --parents bin lib/systemd lib/sysusers.d libexec share %{buildroot}/usr
 cp -R etc %{buildroot}
 cp -R LICENSE licenses/* %{buildroot}/usr/share/licenses/corral
 

@@ -24,8 +24,10 @@ DEPENDENCIES = ('rpm,gcc,libc6-dev,pkgconf,libcjson1,libedit2,libevent-dev,'
                 'libgsasl18,libgssapi-krb5-2,libleveldb1d,libprotobuf-c1,'
                 'libsnappy1v5,libssl-dev')
 APT = 'DEBIAN_FRONTEND=noninteractive apt-get -y --no-install-recommends '
-# The RPM database of a Debian system does not list systemd or /bin/sh.
+# The RPM database of a Debian system is empty, so rpm cannot check the
+# dependencies. They must be limited to names that every distribution provides.
 RPM = 'rpm --nodeps '
+RPM_DEPENDENCIES = {'/bin/sh', 'corral', 'gawk', 'grep', 'sed', 'systemd'}
 DROP_IN_PROGRAM = '''#include <zookeeper/zookeeper.h>
 int main(void)
 {
@@ -163,6 +165,9 @@ def check_rpm(release: Release, key: Optional[Path]) -> None:
             machine.copy([key], '/root/key')
             machine.run('''rpm --import /root/key/*
                 rpm --define "_pkgverify_level all" --checksig /srv/*.rpm''')
+        expect('the dependencies', set(machine.run(
+            'rpm -qp --qf "$0" %s | grep -vE "^(rpmlib|config)[(]"' % files,
+            '[%{REQUIRENAME}\n]').split()), RPM_DEPENDENCIES)
         machine.run(RPM + '--install ' + files)
         expect('the packager and the commit', machine.run(
             'rpm -q --qf "%{PACKAGER} %{VCS}" corral-server'),

@@ -7,6 +7,7 @@ Run as root: tests/real/test_release.py [TEST...]
 The builds use clones in build-tests/release-test, where the artifacts and the
 compiler caches remain afterward. Uncommitted changes are not tested."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -93,6 +94,21 @@ def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
             machine.check_service(PREVIOUS_VERSION)
             machine.upgrade(install % 'new', release.version, edit)
             machine.purge()
+
+
+def test_the_static_tarball_becomes_a_service_as_documented() -> None:
+    release = complete_release()
+    tarball = release.static('x86_64')
+    commands, = re.findall(r'^    cd corral-.*-linux-.*\n(?:    .*\n)+',
+                           Path(SOURCE, 'docs/install.md').read_text(), re.M)
+    install = 'cd /srv; tar -xf %s\n%s' % (tarball.name,
+                                           commands.replace('sudo ', ''))
+    with verify_packages.booted() as machine:
+        machine.copy([tarball], '/srv')
+        machine.run(install)
+        machine.check_service(release.version)
+        machine.upgrade(install + 'systemctl restart corral', release.version,
+                        edit=True)
 
 
 def test_the_debian_packages_also_serve_on_debian_13() -> None:
