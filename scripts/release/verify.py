@@ -176,7 +176,7 @@ def main() -> None:
     for name, check in checks(release, key).items():
         if name in (options.checks or names):
             try:
-                need('build', 'packages', 'release')
+                need('build', 'debootstrap', 'release')
                 check()
                 print('ok      ' + name, flush=True)
             except (Failure, OSError) as error:

@@ -403,9 +403,10 @@ def packaged() -> typing.Dict[str, typing.List[str]]:
     lists = {}
     for path in glob.glob(os.path.join(SOURCE, 'debian', '*.install')):
         with open(path) as f:
+            # A second word on a line is the directory in the package.
             lists[os.path.basename(path)[:-8]] = [
-                re.sub('^usr/', '', line).replace('lib/*/', 'lib/')
-                for line in f.read().split()]
+                re.sub('^usr/', '', line.split()[0]).replace('lib/*/', 'lib/')
+                for line in f]
     return lists
 
 
