@@ -229,7 +229,7 @@ static int usage_error(struct parser *parser, const char *text,
  * program, and the actual mistake is the missing "--". */
 static int report_unknown_option(struct parser *parser, const char *word)
 {
-    if (may_lack_separator(parser) &&
+    if (parser->command != NULL && may_lack_separator(parser) &&
         parser->args->count > parser->command->words_max) {
         return usage_error(parser, "missing -- before the command to run",
                            parser->args->words[parser->command->words_max]);
