@@ -327,7 +327,8 @@ def test_invalid_options_are_named_in_errors() -> None:
                 ('du --kind tll', '--kind must be a comma-separated list'),
                 ('create -t 0 /a', '--ttl expects a duration'),
                 ('lock --release-delay 25d /a', 'from 0ms to 24d: 25d'),
-                ('sessions --by x', 'expects one of address, server, who: x'),
+                ('sessions --by x',
+                 'expects one of address, server, identity: x'),
                 ('sessions --identity=', '--identity must not be empty'),
                 ('lock -w -r /a', '--read cannot be used with --write')):
             code, out, err = cli.result(*line.split())

@@ -204,7 +204,7 @@ def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
         two.start()
         check(one, 'no_quorum', 'no quorum of the voters is connected; no '
               'link to: 2; with data of another ensemble: 2 (see corrald '
-              '--quarantine)', advice='corrald --set-aside')
+              '--quarantine)', advice='corrald --quarantine')
         two.stop()
         two.wipe()
         two.start()

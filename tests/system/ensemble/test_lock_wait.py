@@ -206,7 +206,7 @@ def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
                 try:
                     assert process.stderr
                     assert 'held back' in process.stderr.readline()
-                    assert 'end ' + session in process.stderr.readline()
+                    assert 'close ' + session in process.stderr.readline()
                     yield process
                 finally:
                     process.kill()

@@ -457,7 +457,8 @@ def test_an_import_sets_the_exported_subtree_acls() -> None:
         root('fence', 'remove', '/copy')
         says(root, 4, 'exists without the exported subtree ACL',
              'import', '--skip-existing', '--to', '/copy', file)
-        root('import', '--skip-existing', '--no-subtree-acls', '--to', '/copy', file)
+        root('import', '--skip-existing', '--no-subtree-acls',
+             '--to', '/copy', file)
         says(root, 4, 'already exists', 'import', '--to', '/', file)
         people.stranger('get', '/copy/cart')
         root('import', '--overwrite', '--to', '/copy', file)

@@ -120,9 +120,12 @@ COMMANDS = {
                      SUPER),
     'quota list': Row(run('quota list', 'quota list {fenced}')),
     'quota delete': Row(run('quota delete {fenced}'), SUPER),
-    'subtree-acl list': Row(run('subtree-acl list', 'subtree-acl list {here}'), SUPER),
-    'subtree-acl set': Row(run('subtree-acl set {fenced} world:anyone:r'), SUPER),
-    'subtree-acl dry-run': Row(run('subtree-acl dry-run {here} world:anyone:r'), SUPER),
+    'subtree-acl list': Row(
+        run('subtree-acl list', 'subtree-acl list {here}'), SUPER),
+    'subtree-acl set': Row(
+        run('subtree-acl set {fenced} world:anyone:r'), SUPER),
+    'subtree-acl dry-run': Row(
+        run('subtree-acl dry-run {here} world:anyone:r'), SUPER),
     'subtree-acl remove': Row(run('subtree-acl remove {fenced}'), SUPER),
     'subscribe': Row(feed(lambda asker, path, place: asker.run(
         'subscribe', '--once', '--state', '--from', place, path)),
