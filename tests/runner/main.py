@@ -19,7 +19,7 @@ from typing import List, Optional, Tuple
 from job import OUT, ROOT, TIMINGS, Job, Timing, read_timings, write_timings
 from jobs import QUICK, Table
 from progress import Progress, ProgressError
-from schedule import Pool
+from schedule import FIRST_ATTEMPT, Pool
 from selection import SelectionError, select
 
 LOGS = os.path.join(OUT, 'logs')
@@ -118,8 +118,9 @@ def run(jobs: List[Job], options: argparse.Namespace, seed: int,
         shutil.rmtree(LOGS, ignore_errors=True)
     os.makedirs(LOGS, exist_ok=True)
     for job in jobs:
-        with contextlib.suppress(FileNotFoundError):
-            os.remove(os.path.join(LOGS, job.name))
+        for name in job.name, job.name + FIRST_ATTEMPT:
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(os.path.join(LOGS, name))
     print('running %d jobs; the logs are in %s' % (len(jobs), LOGS),
           flush=True)
     started = time.monotonic()
@@ -127,6 +128,8 @@ def run(jobs: List[Job], options: argparse.Namespace, seed: int,
     pool = Pool(jobs, LOGS, cores, options.long)
     if progress:
         pool.passed.update(dict.fromkeys(earlier, Timing(0, 0)))
+        pool.retried += [name for name in earlier if os.path.exists(
+            os.path.join(LOGS, name + FIRST_ATTEMPT))]
         pool.on_pass = functools.partial(progress.record, seed=seed)
     # Jobs have their own process groups, so the pool has to stop them.
     for number in signal.SIGTERM, signal.SIGHUP:

@@ -20,6 +20,8 @@ FOREGROUND_SHARE = 0.75
 # bursts. The upper bound lets one computing job run on each core.
 MIN_WEIGHT, MAX_WEIGHT = 0.25, FOREGROUND_SHARE
 POLL_SECONDS = 0.05
+# The suffix of the log of a failed attempt that was retried.
+FIRST_ATTEMPT = '.first'
 
 
 def weight(job: Job) -> float:
@@ -102,7 +104,7 @@ class Pool:
             if job.retry:
                 verdict = 'retry'
                 self.retried.append(job.name)
-                os.rename(execution.log, execution.log + '.first')
+                os.rename(execution.log, execution.log + FIRST_ATTEMPT)
                 self.waiting.append(
                     dataclasses.replace(job, retry=False, alone=True))
             else:

@@ -383,6 +383,17 @@ class ResumeTest(unittest.TestCase):
         self.assertEqual(self.read('logs/a'), ['a', seed])
         self.assertEqual(self.read('logs/b'), ['b', seed])
 
+    def test_the_summary_includes_the_retries_of_earlier_parts(self) -> None:
+        flaky = shell_job('flaky', '! mkdir "$OUT/failed"', retry=True)
+        with mock.patch.object(main, 'select', return_value=[flaky]):
+            for _ in range(2):
+                self.assertEqual(self.resume()[-2:], [
+                    '1 retried (flaky), 0 skipped', '1 passed, 0 failed'])
+            # After a fix, the job runs again and needs no retry.
+            os.remove(self.out + '/passed')
+            for _ in range(2):
+                self.assertEqual(self.resume()[-2], '0 retried, 0 skipped')
+
     def test_a_malformed_record_is_refused(self) -> None:
         with open(self.out + '/passed', 'w') as file:
             file.write('a 7 commit 1234\n\nb\n')
