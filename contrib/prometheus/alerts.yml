@@ -77,8 +77,8 @@ groups:
             leader
       - alert: CorralElections
         # Advice: A server has taken part in more than three elections within an
-        # hour. See
-        # [Elections](../operate/troubleshooting.md#frequent-leader-elections).
+        # hour. See [Frequent leader
+        # elections](../operate/troubleshooting.md#frequent-leader-elections).
         expr: increase(looking_count[1h]) > 3
         labels: {severity: warning}
         annotations:
@@ -122,7 +122,8 @@ groups:
             {{ $labels.instance }} has quarantined writes that the ensemble has
             lost
       - alert: CorralDiskFillsUp
-        # Advice: A disk is predicted to be full within 24 hours.
+        # Advice: A disk is predicted to be full within 24 hours. See
+        # [Full disk](../operate/server.md#full-disk).
         expr: predict_linear(corral_disk_free_bytes[6h], 86400) < 0
         for: 1h
         labels: {severity: warning}
