@@ -535,6 +535,30 @@ static bool dir_is_readable(const struct config_tls *tls, bool accepts,
             is_readable(tls->dir_trust.file, why));
 }
 
+/* An expired certificate is not an error, because a running server loads the
+ * renewed certificate without a restart. */
+static void warn_about_expiry(struct config_parser *parser,
+                              const struct config_tls *tls, bool accepts,
+                              const struct tls_context *context)
+{
+    const struct config *config = parser->config;
+    enum store_kind kind = select_key_store(tls, accepts);
+    bool expired = tls_context_days_left(context) < 0;
+    bool reported = tls->between_servers && kind == DIR_KEYS &&
+                    config_clients_may_use_tls(config) &&
+                    select_key_store(&config->client_tls, true) == DIR_KEYS;
+    char key[CONFIG_KEY_MAX];
+
+    if (!reported && (expired || tls_context_chain_has_expired(context))) {
+        format_store_key(tls, kind, key, sizeof(key));
+        config_warning(parser, config_key_line_number(parser, key),
+                       "%s: %s has expired, so TLS connections will fail "
+                       "(renew that certificate)",
+                       key,
+                       expired ? "the certificate" : "the certificate of a CA");
+    }
+}
+
 /* Creates and discards a TLS context to check the configured files. Returns
  * false after reporting an error. */
 static bool check_tls_files(struct config_parser *parser,
@@ -545,9 +569,12 @@ static bool check_tls_files(struct config_parser *parser,
     struct buf why = {0};
 
     if (dir_is_readable(tls, accepts, &why) &&
-        config_tls_create_context(tls, accepts, &context, &why) == 0 &&
-        tls->between_servers && select_key_store(tls, accepts) == DIR_KEYS) {
-        check_peer_certificate(tls, own, context, &why);
+        config_tls_create_context(tls, accepts, &context, &why) == 0) {
+        warn_about_expiry(parser, tls, accepts, context);
+        if (tls->between_servers &&
+            select_key_store(tls, accepts) == DIR_KEYS) {
+            check_peer_certificate(tls, own, context, &why);
+        }
     }
     tls_context_destroy(context);
     if (why.len > 0) {

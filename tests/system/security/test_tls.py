@@ -320,6 +320,21 @@ def test_separate_key_password_is_diagnosed_by_check_config() -> None:
     assert ran.returncode != 0 and 'keytool -keypasswd' in ran.stdout, ran
 
 
+def test_check_config_warns_about_an_expired_certificate() -> None:
+    directory = os.path.join(scene.directory, 'expiry')
+    os.mkdir(directory)
+    authority = Authority(directory)
+    file = os.path.join(directory, 'zoo.cfg')
+    for days, expected in (2, 0), (-1, 1):
+        with open(file, 'w') as config:
+            config.write('dataDir=%s/none\nsecureClientPort=2281\n'
+                         'ssl.keyStore.location=%s\nssl.clientAuth=none\n'
+                         % (directory, authority.issue('server', days=days)))
+        said = capture([CORRALD, '--check-config', file], 0).stderr
+        assert said.count('zoo.cfg:3: ssl.keyStore.location: the certificate '
+                          'has expired') == expected, said
+
+
 def test_four_letter_commands_on_the_tls_port_require_tls() -> None:
     with TlsClient(scene.alice, scene.secure_port) as client:
         client.send(b'srvr')
