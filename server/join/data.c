@@ -12,6 +12,7 @@
 #include "client-lib/four_letter.h"
 #include "io/unix_socket.h"
 #include "proto/operator_socket.h"
+#include "server/config/config.h"
 #include "server/import/corral_data.h"
 #include "server/join/join_internal.h"
 #include "server/maintenance/zookeeper_data.h"
@@ -30,6 +31,51 @@ static bool refuse_data(const struct join *join)
                      join->files.data_dir);
 }
 
+static bool query_socket(const char *path, struct buf *answer)
+{
+    const char *why;
+    uid_t uid;
+    int fd = unix_socket_connect(path, &uid);
+
+    return fd >= 0 &&
+           four_letter_send_on_socket(fd, "srvr", QUERY_MS, answer, &why) == 0;
+}
+
+/* Sends srvr to the service's operator socket. The default socket is named
+ * after the first client port. Another server of the same user may have a
+ * socket in the same directory. */
+static bool query_operator_socket(const struct config_settings *local,
+                                  struct buf *answer)
+{
+    const char *configured = config_settings_get(local, "operatorSocket");
+    const char *port = config_settings_get(local, "clientPort");
+    uint16_t number = 0;
+    glob_t sockets = {0};
+    bool answered = false;
+    char *pattern;
+
+    if (configured != NULL) {
+        return strcmp(configured, CONFIG_NO_SOCKET) != 0 &&
+               query_socket(configured, answer);
+    }
+    port = port != NULL ? port : config_settings_get(local, "secureClientPort");
+    /* If only a server.N line sets the port, accept only a solitary socket. */
+    pattern = port != NULL && parse_port(slice_from_text(port), &number)
+                  ? text_printf(OPERATOR_SOCKET_SYSTEM_DIR
+                                "/%u" OPERATOR_SOCKET_SUFFIX,
+                                number)
+                  : mem_copy_text(OPERATOR_SOCKET_SYSTEM_DIR
+                                  "/*" OPERATOR_SOCKET_SUFFIX);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): GLOB_TILDE is not used */
+    if (glob(pattern, 0, NULL, &sockets) == 0) {
+        answered =
+            sockets.gl_pathc == 1 && query_socket(sockets.gl_pathv[0], answer);
+        globfree(&sockets);
+    }
+    mem_free(pattern);
+    return answered;
+}
+
 /* Sends srvr to the running service. The operator socket is preferred, because
  * it also works if the client port requires TLS. */
 static bool query_service(const struct config_settings *local,
@@ -39,23 +85,9 @@ static bool query_service(const struct config_settings *local,
     const char *host = config_settings_get(local, "clientPortAddress");
     struct host_name name = {
         .name = mem_copy_text(host != NULL ? host : "127.0.0.1")};
-    bool answered = false;
-    glob_t sockets = {0};
+    bool answered = query_operator_socket(local, answer);
     const char *why;
 
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): GLOB_TILDE is not used */
-    if (glob(OPERATOR_SOCKET_SYSTEM_DIR "/*" OPERATOR_SOCKET_SUFFIX, 0, NULL,
-             &sockets) == 0) {
-        uid_t uid;
-        /* Another server of the same user may have a socket there too. */
-        int fd = sockets.gl_pathc == 1
-                     ? unix_socket_connect(sockets.gl_pathv[0], &uid)
-                     : -1;
-
-        answered = fd >= 0 && four_letter_send_on_socket(fd, "srvr", QUERY_MS,
-                                                         answer, &why) == 0;
-        globfree(&sockets);
-    }
     if (!answered && port != NULL &&
         parse_port(slice_from_text(port), &name.port)) {
         answered = four_letter_send_to_host(&name, NULL, "srvr", QUERY_MS,
