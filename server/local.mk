@@ -45,6 +45,7 @@ server_libserver_a_SOURCES = \
 	server/operator_socket.c server/operator_socket.h \
 	server/process/operator.c server/process/operator.h \
 	server/maintenance/own_data.c server/maintenance/own_data.h \
+	server/maintenance/quorum_check.c server/maintenance/quorum_check.h \
 	server/process/oracle.c server/process/oracle.h \
 	server/recent_stats.c server/recent_stats.h \
 	server/process/service_status.c server/process/service_status.h \

@@ -437,8 +437,10 @@ int main(int argc, char **argv)
     } else if (status < 0 && (options.downgrade || options.set_aside)) {
         log_flush();
         log_set_level(LOG_WARN);
-        status = options.downgrade ? downgrade_run(&service.config)
-                                   : own_data_quarantine(&service.config);
+        status = options.downgrade
+                     ? downgrade_run(&service.config)
+                     : own_data_quarantine(&service.config,
+                                           options.recovery.assume_yes);
         log_flush();
     } else if (status < 0 &&
                (options.import_from != NULL || options.export_to != NULL)) {

@@ -77,8 +77,9 @@ static const char usage[] =
     "      --new-ensemble       form a new ensemble from this server's data, "
     "after\n"
     "                           quorum loss or after restoring older data\n"
-    "      --yes                with --new-ensemble: do not ask for "
-    "confirmation\n"
+    "      --yes                with --new-ensemble or --quarantine: do not "
+    "ask for\n"
+    "                           confirmation\n"
     "      --min-zxid ZXID      with --new-ensemble: make all new zxids and\n"
     "                           fencing tokens greater than ZXID\n"
     "      --keep-sessions      with --new-ensemble: do not close the "
@@ -242,8 +243,7 @@ static int handle_option(int option, struct options *options)
 static const char *
 find_recovery_option(const struct new_ensemble_options *options)
 {
-    return options->assume_yes      ? "--yes"
-           : options->keep_sessions ? "--keep-sessions"
+    return options->keep_sessions   ? "--keep-sessions"
            : options->no_lock_wait  ? "--no-lock-wait"
            : options->min_zxid != 0 ? "--min-zxid"
                                     : NULL;
@@ -347,6 +347,11 @@ int options_parse(int argc, char **argv, struct options *options)
     if (options->ephemeral && options->data_dir != NULL) {
         return usage_error("option cannot be used with --ephemeral",
                            "--data-dir");
+    }
+    if (options->recovery.assume_yes && !options->new_ensemble &&
+        !options->set_aside) {
+        return usage_error("option requires --new-ensemble or --quarantine",
+                           "--yes");
     }
     if (!options->new_ensemble &&
         find_recovery_option(&options->recovery) != NULL) {

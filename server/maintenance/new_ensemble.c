@@ -174,9 +174,9 @@ static void print_member(struct recovery_run *recovery,
 {
     struct server_line line = {.id = member->id};
     bool known = server_line_parse(member->address, &line) == NULL;
-    struct server_data data;
+    struct server_state reported;
     enum other_server_state state =
-        known ? other_server_query(recovery->config, &line, &data)
+        known ? other_server_query(recovery->config, &line, &reported)
               : OTHER_SERVER_ABSENT;
 
     (void)printf("    server %" PRIu64 " (%s%s%s)", server_number(member->id),
@@ -195,7 +195,7 @@ static void print_member(struct recovery_run *recovery,
             recovery->may_be_serving = true;
             break;
         case OTHER_SERVER_WITHOUT_QUORUM:
-            print_waiting_server(recovery, member, &data);
+            print_waiting_server(recovery, member, &reported.data);
             break;
     }
     (void)printf("\n");

@@ -118,21 +118,18 @@ static bool query_client_ports(const struct config *config,
 
 enum other_server_state other_server_query(const struct config *config,
                                            const struct server_line *line,
-                                           struct server_data *data)
+                                           struct server_state *state)
 {
-    struct server_state state;
-
     if (!is_listening(line->host, line->election_port)) {
         return OTHER_SERVER_ABSENT;
     }
-    if (!query_client_ports(config, line, &state)) {
+    if (!query_client_ports(config, line, state)) {
         return OTHER_SERVER_UNKNOWN;
     }
-    if (state.wait_code == WAIT_CODE_NONE ||
-        state.wait_code == WAIT_CODE_JOIN_SYNCED ||
-        diagnose_is_in_quorum(&state)) {
+    if (state->wait_code == WAIT_CODE_NONE ||
+        state->wait_code == WAIT_CODE_JOIN_SYNCED ||
+        diagnose_is_in_quorum(state)) {
         return OTHER_SERVER_IN_QUORUM;
     }
-    *data = state.data;
     return OTHER_SERVER_WITHOUT_QUORUM;
 }

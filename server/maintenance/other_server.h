@@ -1,5 +1,5 @@
 /* Finds out whether another member of the ensemble is running and what data it
- * has, before corrald --new-ensemble replaces the ensemble. */
+ * has, for callers that have no links to the other servers. */
 #ifndef CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 #define CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 
@@ -20,10 +20,10 @@ enum other_server_state {
 };
 
 /* Queries the server with the hlth command, using this server's certificate if
- * the client port needs TLS. line->id must be set. Sets *data if the server has
- * no quorum. Blocks for up to a few seconds. */
+ * the client port needs TLS. line->id must be set. Sets *state if the server
+ * has reported its state. Blocks for up to a few seconds. */
 enum other_server_state other_server_query(const struct config *config,
                                            const struct server_line *line,
-                                           struct server_data *data);
+                                           struct server_state *state);
 
 #endif

@@ -5,13 +5,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/import/as_owner.h"
 #include "server/import/corral_data.h"
+#include "server/maintenance/quorum_check.h"
 #include "server/maintenance/zookeeper_data.h"
 #include "store/store.h"
 
@@ -97,7 +101,43 @@ static int report_failure(const char *why)
     return EXIT_FAILURE;
 }
 
-int own_data_quarantine(const struct config *config)
+static bool ask_for_confirmation(void)
+{
+    char answer[16] = "";
+
+    (void)fputs("Type yes to continue: ", stderr);
+    return fgets(answer, sizeof(answer), stdin) != NULL &&
+           strcmp(answer, "yes\n") == 0;
+}
+
+/* Warns if the ensemble may depend on this server's data, and returns true if
+ * the data may be moved. A script is stopped only if the running servers prove
+ * that the quorum would be lost, because it may have stopped all servers. */
+static bool confirm_quarantine(const struct config *config, bool assume_yes)
+{
+    struct buf voters = {0};
+    enum quorum_verdict verdict = quorum_check_without_self(config, &voters);
+
+    if (verdict != QUORUM_UNAFFECTED) {
+        (void)fprintf(
+            stderr,
+            "corrald: warning: %s:\n%sA server without data cannot vote. If a "
+            "majority of the voters has no data, the\nensemble does not "
+            "recover by itself.\n",
+            verdict == QUORUM_LOST
+                ? "the other voters have no quorum without this server"
+                : "cannot verify that the other voters have their data",
+            buf_text(&voters));
+    }
+    buf_deinit(&voters);
+    if (verdict == QUORUM_UNAFFECTED || assume_yes) {
+        return true;
+    }
+    return isatty(STDIN_FILENO) == 1 ? ask_for_confirmation()
+                                     : verdict == QUORUM_UNKNOWN;
+}
+
+int own_data_quarantine(const struct config *config, bool assume_yes)
 {
     const struct store_options options = {
         .data_dir = config->data_dir, .log_dir = config->log_dir, .sync = true};
@@ -113,6 +153,11 @@ int own_data_quarantine(const struct config *config)
     if (!store_exists_in_dir(config->data_dir) &&
         !store_exists_in_dir(config->log_dir)) {
         return report_failure("no data found in dataDir");
+    }
+    if (!confirm_quarantine(config, assume_yes)) {
+        return report_failure(
+            "not confirmed; start all voters, and try again when 'corral "
+            "status' shows that they are up (or use --yes to continue anyway)");
     }
     as_owner_begin(config->data_dir);
     err = zookeeper_data_mark_obsolete(config->data_dir);

@@ -31,8 +31,9 @@ bool own_data_has_other_identity(const struct config *config,
 int own_data_check_standalone(const struct config *config, struct store *store,
                               char *error, size_t error_size);
 /* Implements corrald --quarantine, which quarantines a stopped server's data so
- * that the server resynchronizes from a snapshot at its next start. Returns the
- * process's exit status. */
-int own_data_quarantine(const struct config *config);
+ * that the server resynchronizes from a snapshot at its next start. Unless
+ * assume_yes is true, asks for confirmation if the other voters have no quorum
+ * without this server. Returns the process's exit status. */
+int own_data_quarantine(const struct config *config, bool assume_yes);
 
 #endif
