@@ -285,32 +285,17 @@ def test_quarantine_recovers_a_crash_looping_follower() -> None:
         victim = crash_one_follower(ensemble, 'block', signal.SIGABRT)
         assert 'level=error event=stalled what=loop ms=5000 state=blocked' \
             in victim.log_text()
-        # Age the ensemble, so that the leader purges its first log segment
-        # and drops the oldest transactions from its cache of 4 MB.
+        # The leader still has its whole log, including the transaction.
         leader = ensemble.leader()
-        first, = Path(leader.data_dir).glob('log.1.*')
-        conn = zkwire.open_session(leader.address)
-        conn.must('create', path='/filler', data=b'')
-        for _ in range(10):
-            conn.must('setData', path='/filler', data=bytes(500000),
-                      version=-1)
-        wait_for(lambda: not first.exists(), 'a purge', 60)
+        checkpoints = int(leader.metrics()['zk_checkpoints'])
+        leader.corral('create', '/later')
+        wait_for(lambda: int(leader.metrics()['zk_checkpoints']) > checkpoints,
+                 'a checkpoint')
+        assert list(Path(leader.data_dir).glob('log.1.*'))
 
         capture([CORRALD, '--quarantine', victim.config_path], 0)
         check_recovered(victim)
         equal(len(diagnoses(victim)), 1)
-
-
-def test_restore_recovers_a_crashing_follower_of_a_new_ensemble() -> None:
-    """The leader still has its whole log, so only a restore makes it send a
-    snapshot."""
-    with Ensemble(servers=3, config=SMALL).running() as ensemble:
-        victim = crash_one_follower(ensemble, 'check', signal.SIGABRT)
-        backup = ensemble.directory + '/backup'
-        ensemble.leader().corral('backup', backup)
-        ensemble.leader().corral('restore', '--yes', backup)
-        capture([CORRALD, '--quarantine', victim.config_path], 0)
-        check_recovered(victim)
 
 
 def test_backup_recovers_an_ensemble_in_a_crash_loop() -> None:
