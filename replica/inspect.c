@@ -317,6 +317,11 @@ bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
     return true;
 }
 
+bool inspect_has_members_record(const struct replica *replica)
+{
+    return zab_members(replica->zab).payload != NULL;
+}
+
 bool inspect_cluster_id(const struct replica *replica,
                         uint8_t id[PEER_CLUSTER_ID_SIZE])
 {

@@ -214,6 +214,9 @@ void inspect_differing_voters(const struct replica *replica, struct buf *out);
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
                                  struct slice *text);
 
+/* Returns true if the log contains a static or a dynamic membership record. */
+bool inspect_has_members_record(const struct replica *replica);
+
 /* Gets the cluster ID. Returns false if this server has no data and therefore
  * belongs to no ensemble yet. */
 bool inspect_cluster_id(const struct replica *replica,

@@ -21,6 +21,7 @@
 #include "server/config/config.h"
 #include "server/config/sharing.h"
 #include "server/log/audit.h"
+#include "server/maintenance/other_server.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
 #include "server/members.h"
@@ -378,6 +379,52 @@ static int check_not_reverted(const struct config *config,
         "continue from the older copy and lose all later writes");
 }
 
+/* Returns true if the other servers have completed the migration, which they
+ * prove by forming a quorum. */
+static bool others_have_taken_over(const struct config *config)
+{
+    for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
+        const struct server_line *line = &config->servers[i];
+        struct server_state state;
+
+        if (line->id != config->my_id && !line->observer &&
+            other_server_query(config, line, &state) ==
+                OTHER_SERVER_IN_QUORUM &&
+            state.data.state == DATA_COMPLETE &&
+            cluster_has_joined(state.data.cluster_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if the server must replicate the migrateFrom servers. The lines
+ * may have been left in zoo.cfg after the migration, in which case a server
+ * that has lost its data must resynchronize from the other Corral servers. */
+static bool must_follow_sources(const struct config *config,
+                                const uint8_t *cluster_id)
+{
+    if (config->sources_count == 0 || cluster_has_joined(cluster_id)) {
+        return false;
+    }
+    if (cluster_is_following(cluster_id)) {
+        return true;
+    }
+    if (!cluster_id_is_unset(cluster_id)) {
+        log_event(LOG_WARN, "migrate_not",
+                  "reason=\"ignoring migrateFrom because dataDir contains data "
+                  "that was not copied from ZooKeeper\"");
+        return false;
+    }
+    if (others_have_taken_over(config)) {
+        log_event(LOG_WARN, "migrate_not",
+                  "reason=\"ignoring migrateFrom because the other servers "
+                  "have completed the migration\"");
+        return false;
+    }
+    return true;
+}
+
 int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica)
 {
@@ -406,15 +453,7 @@ int boot_open(struct config *config, struct restart_state *previous,
         store_close(*store);
         return err;
     }
-    config->follows_sources =
-        config->sources_count > 0 &&
-        (cluster_is_following(cluster_id) || cluster_id_is_unset(cluster_id));
-    if (config->sources_count > 0 && !config->follows_sources &&
-        !cluster_has_joined(cluster_id)) {
-        log_event(LOG_WARN, "migrate_not",
-                  "reason=\"ignoring migrateFrom because dataDir contains data "
-                  "that was not copied from ZooKeeper\"");
-    }
+    config->follows_sources = must_follow_sources(config, cluster_id);
     members = make_members(config, &settings.zab.members_count);
     settings.zab.members = members;
     fill_zab_config(config, &settings.zab);

@@ -188,6 +188,7 @@ static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
     uint8_t own[PEER_CLUSTER_ID_SIZE], id[PEER_CLUSTER_ID_SIZE];
     struct inspect_server server;
     struct loop_view view;
+    bool has_taken_over;
 
     loop_view(loop, &view);
     inspect_server(view.replica, &server);
@@ -199,15 +200,18 @@ static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
         return reject_command(
             why, "this server's zoo.cfg has no migrateFrom.server.N lines");
     }
+    /* Only a leader of the Corral ensemble writes a membership record, so the
+     * record proves a takeover even while this server has no quorum. */
+    has_taken_over = server.serving || inspect_has_members_record(view.replica);
     if (cluster == NULL ? !view.config->follows_sources
                         : memcmp(own, id, sizeof(id)) != 0 ||
-                              !cluster_has_joined(own) || server.serving) {
+                              !cluster_has_joined(own) || has_taken_over) {
         return reject_command(
             why,
             cluster == NULL
                 ? "this server is not replicating from a ZooKeeper ensemble"
                 : "this server belongs to a different ensemble or to one that "
-                  "is already serving");
+                  "has already taken over");
     }
     cluster_make_following_id(attempt, id);
     loop_join_cluster(loop, id);

@@ -15,7 +15,7 @@ from typing import Any, Dict, List, Optional
 
 from harness.background import Background
 from harness.checks import wait_for
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, NamedPorts
 from harness.kazoo_client import Kazoo
 from harness.processes import capture, next_line
 from harness.programs import CORRAL
@@ -35,7 +35,7 @@ class Migration:
                  heap: str = '128m') -> None:
         self.old = Ensemble(servers, kind='apache', args=args, heap=heap,
                             config='tickTime=500\n' + old_config)
-        self.new = Ensemble(servers, config='tickTime=500\n' + new_config)
+        self.new = NamedPorts(servers, config='tickTime=500\n' + new_config)
         self.admin: Dict[int, int] = {}
         lines = ''.join(
             'migrateFrom.%s\n' % line

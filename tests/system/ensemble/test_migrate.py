@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import threading
 import time
+import urllib.error
 import urllib.request
 from pathlib import Path
 from typing import Any, Dict
@@ -111,6 +112,29 @@ def finishes_the_rest(m: Migration, late: Any) -> None:
     wait_for(lambda: m.state(late).get('serving'), 'it to join the others')
     with open(os.path.join(m.old.servers[2].data_dir, 'myid')) as file:
         assert file.read() == 'moved to Corral\n'
+
+
+def leftover_lines_are_harmless(m: Migration) -> None:
+    """Checks that the migrateFrom lines do not make a server replicate
+    ZooKeeper again after a completed migration."""
+    emptied = m.new.followers()[0]
+    assert emptied.stop() == 0
+    emptied.wipe()
+    emptied.start().wait_serving()
+    assert 'have completed the migration' in emptied.log_text()
+    assert emptied.corral('get', '/watched').strip() == 'new'
+
+    for member in m.new.servers:
+        assert member.stop() == 0, member.log_text()[-2000:]
+    emptied.start()
+    cluster = wait_for(lambda: m.state(emptied).get('cluster'), 'its state')
+    try:
+        order(m, emptied, b'leave 7 ' + cluster.encode())
+    except urllib.error.HTTPError as error:
+        assert 'has already taken over' in error.read().decode()
+    else:
+        raise AssertionError('a server without a quorum left its ensemble')
+    assert emptied.stop() == 0
 
 
 def needs_its_lines(member: Any) -> None:
@@ -308,8 +332,7 @@ def test_clients_keep_their_sessions_during_a_migration() -> None:
         print('%d clients, %d turns of the lock' % (CLIENTS, Client.turns))
         for one in [client.zk for client in clients] + [zk, after]:
             one.stop()
-        for member in m.new.servers:
-            assert member.stop() == 0, member.log_text()[-2000:]
+        leftover_lines_are_harmless(m)
 
 
 if __name__ == '__main__':

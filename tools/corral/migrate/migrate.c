@@ -640,7 +640,9 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
         (void)migration_print_status(&migration);
         status = cli_error(cli, CLI_UNREACHABLE,
                            "no Corral server replied (SERVERS must list the "
-                           "HTTP addresses; see admin.serverPort)");
+                           "HTTP addresses; forward each admin.serverPort "
+                           "with 'ssh -L' if it accepts only local "
+                           "connections)");
     } else if (migration.hosts_count == 0) {
         status = cli_error(cli, CLI_FAILED,
                            "no migration is configured: the servers' zoo.cfg "

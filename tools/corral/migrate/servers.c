@@ -71,6 +71,11 @@ static char *send_http_request(const struct migration *migration,
         (void)snprintf(server->why, sizeof(server->why), "%s", why);
         return NULL;
     }
+    if (answer->len ==
+        0) { /* as when an SSH tunnel leads to a stopped server */
+        (void)snprintf(server->why, sizeof(server->why), FOUR_LETTER_CLOSED);
+        return NULL;
+    }
     buf_append(answer, slice_make("", 1));
     body = strstr((char *)answer->data, "\r\n\r\n");
     if (body == NULL || strncmp((char *)answer->data, "HTTP/1.", 7) != 0) {
