@@ -124,20 +124,27 @@ static uint64_t request_id_of(const struct peer_msg *msg)
  * overtake those still in transit on the old path. The old requests must not be
  * executed, because the observer resends them under new IDs or has given up on
  * them. Request IDs increase within a process, and their upper half identifies
- * the process. */
+ * the process. Two processes are tracked, because a request from before a
+ * restart can also be delayed. */
 static bool is_stale_request(struct replica *r, uint64_t server_id,
                              const struct peer_msg *msg)
 {
-    uint64_t *last = &r->learners.last_request_id[server_id];
+    uint64_t *last = r->learners.last_request_ids[server_id];
     uint64_t number = request_id_of(msg);
 
     if (number == 0) {
         return false;
     }
-    if (number >> 32 == *last >> 32 && number <= *last) {
+    if (number >> 32 != last[0] >> 32) {
+        uint64_t other = last[1];
+
+        last[1] = last[0];
+        last[0] = other;
+    }
+    if (number >> 32 == last[0] >> 32 && number <= last[0]) {
         return true;
     }
-    *last = number;
+    last[0] = number;
     return false;
 }
 

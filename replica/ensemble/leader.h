@@ -66,9 +66,9 @@ struct learner_queue {
     /* For each server ID, the learner on whose link that server's last request
      * arrived. This is the server itself or its observer master. */
     uint16_t paths[SERVER_ID_MAX + 1];
-    /* For each server ID, the ID of that server's last request. Request IDs
-     * only increase. */
-    uint64_t last_request_id[SERVER_ID_MAX + 1];
+    /* For each server ID, the ID of the last request from each of the server's
+     * two most recently seen processes. */
+    uint64_t last_request_ids[SERVER_ID_MAX + 1][2];
 };
 
 /* The state of the server's current role (role.c). All fields are 0 between

@@ -63,6 +63,7 @@ void to_leader_send_write(struct replica *r, const struct origin *origin,
         leader_handle_request(r, origin, request, blob_bytes(frame));
         return;
     }
+    resend_note_write_sent(r, origin->request);
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
     /* See predates_restore() in from_learners.c. */
     msg->zxid = origin->attachment == 0 ? r->zxid_delivered : 0;

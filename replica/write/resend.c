@@ -3,6 +3,8 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
+#define UNSAFE_PATH "lost the observer master while a request was in flight"
+
 /* Returns the open connection that is waiting for the request, or NULL. */
 static struct conn *find_open_conn(const struct replica *r,
                                    const struct forwarded_request *wait)
@@ -12,26 +14,33 @@ static struct conn *find_open_conn(const struct replica *r,
     return conn != NULL && conn->state == CONN_OPEN ? conn : NULL;
 }
 
-/* Returns true if this server is an observer that may reach the leader through
- * an observer master. Resending is unsafe then, because a leader or an observer
- * master of release 0.3.0 may let a delayed original take effect as well. */
-static bool may_use_observer_master(const struct replica *r)
+/* Returns true if this server is an observer whose requests may pass through an
+ * observer master, and if the leader or the observer master runs release 0.3.0.
+ * That release may let a delayed original take effect after the resent copy. */
+static bool path_may_duplicate(const struct replica *r)
 {
     return (r->config.zab.fed || r->config.zab.observers_fed) &&
+           !leader_supports_version(r, PEER_VERSION_DROPS_STALE) &&
            !zab_member_is_voter(r->zab, zab_member_index(r->zab, r->self_id));
+}
+
+void resend_note_write_sent(struct replica *r, uint64_t id)
+{
+    if (path_may_duplicate(r)) {
+        r->resend.last_unsafe_id = id;
+    }
 }
 
 /* Returns the reason why the request prevents its connection from surviving the
  * loss of the leader, or NULL if the request can be retained. */
 static const char *reason_to_close(const struct replica *r,
-                                   const struct conn *conn,
-                                   const struct forwarded_request *wait)
+                                   const struct conn *conn, uint64_t id)
 {
     if (r->config.never_resends) {
         return "lost the leader while a request was in flight";
     }
-    if (may_use_observer_master(r)) {
-        return "lost the observer master while a request was in flight";
+    if (id <= r->resend.last_unsafe_id) {
+        return UNSAFE_PATH;
     }
     if (conn->state == CONN_HANDSHAKE) {
         return "lost the leader during the handshake";
@@ -39,7 +48,7 @@ static const char *reason_to_close(const struct replica *r,
     if (conn->state == CONN_CLOSING) {
         return "lost the leader while the local session was closing";
     }
-    return can_resend_request(wait)
+    return can_resend_request(forwarded_find(r, id))
                ? NULL
                : "lost the leader during an administrative request";
 }
@@ -100,7 +109,7 @@ void resend_retain_requests(struct replica *r)
     for (uint64_t id = r->waits.first; id < end; id++) {
         const struct forwarded_request *wait = forwarded_find(r, id);
         struct conn *conn = wait == NULL ? NULL : conn_find(r, wait->conn_id);
-        const char *why = conn == NULL ? NULL : reason_to_close(r, conn, wait);
+        const char *why = conn == NULL ? NULL : reason_to_close(r, conn, id);
 
         if (why != NULL) {
             conn_close(r, conn, why);
@@ -137,6 +146,19 @@ bool resend_is_due(const struct replica *r)
     return false;
 }
 
+static void close_retained_conns(struct replica *r)
+{
+    uint64_t end = forwarded_next_id(r);
+
+    for (uint64_t id = r->waits.first; id < end; id++) {
+        struct conn *conn = find_open_conn(r, forwarded_find(r, id));
+
+        if (conn != NULL) {
+            conn_close(r, conn, UNSAFE_PATH);
+        }
+    }
+}
+
 /* Sends the barrier as a sync on behalf of the oldest retained request's
  * connection, because leaders before protocol version 3 require a session. It
  * does not matter if that session has moved or expired, because a rejection is
@@ -147,6 +169,9 @@ static void send_barrier(struct replica *r)
     struct origin origin;
 
     budget_charge(&r->budget, r->waits.entries.count * COST_EVENT);
+    if (path_may_duplicate(r)) {
+        close_retained_conns(r);
+    }
     resend_discard_orphans(r);
     if (r->resend.phase == RESEND_IDLE) {
         return;

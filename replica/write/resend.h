@@ -43,6 +43,9 @@ enum resend_phase {
 struct resend {
     enum resend_phase phase;
     uint64_t next; /* In RESEND_SENDING, the ID of the next request to send. */
+    /* The last write that was sent through servers that might apply it twice if
+     * it were resent, or 0. */
+    uint64_t last_unsafe_id;
     uint64_t marks[RESEND_MARKS_COUNT];
 };
 
@@ -55,6 +58,8 @@ static inline bool can_resend_request(const struct forwarded_request *wait)
 }
 
 /* ---- resend.c */
+/* Call this function when a learner sends a write to the leader. */
+void resend_note_write_sent(struct replica *r, uint64_t id);
 /* Retains the pending requests that can be resent, and closes the connections
  * of all other pending requests. Call this function when a role ends. */
 void resend_retain_requests(struct replica *r);

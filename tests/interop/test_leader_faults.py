@@ -11,6 +11,7 @@ import collections
 import contextlib
 import os
 import re
+import sys
 import tempfile
 from typing import Callable, Counter, List, Tuple
 
@@ -20,11 +21,13 @@ from harness.busy_writers import (CONNECTION_LOSS, CREATE, DEADLINE_S, DELETE,
                                   build_clients, check_contended, check_stream)
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.server_process import free_port
 
 LONG = bool(os.environ.get('LONG'))
 FULL_ROUNDS = 50  # Each round has one kill and one transfer.
 MIN_ROUNDS = FULL_ROUNDS if LONG else 2
 MAX_CLOSED_SHARE = 0.05
+KAZOO_WRITER = os.path.join(os.path.dirname(__file__), 'busy_writer.py')
 
 # The logged reasons for which a surviving server may close the connection of
 # an established session that sends only writes and syncs.
@@ -100,6 +103,19 @@ class Campaign(Load):
             self.check_failures(change.__name__, server,
                                 server.log_text()[log_sizes[server]:])
 
+    def kill_observer_master(self, observer: Member) -> None:
+        self.changes += 1
+        root = '/master-%d' % self.changes
+        self.start_load(root)
+        log = observer.log_text()
+        master = re.findall(r'event=observing leader=(\d+)', log)[-1]
+        self.ensemble.servers[int(master) - 1].kill()
+        self.wait_for_progress([observer])
+        self.stop_load()
+        self.check_data(root)
+        self.check_failures('kill of the observer master', observer,
+                            observer.log_text()[len(log):])
+
 
 def test_clients_on_surviving_servers_see_no_failure() -> str:
     with contextlib.ExitStack() as stack:
@@ -126,6 +142,28 @@ def test_clients_on_surviving_servers_see_no_failure() -> str:
                                for code in codes), campaign.outcomes
                 return campaign.summary()
     raise AssertionError('too many closed connections: ' + campaign.summary())
+
+
+def test_clients_of_an_observer_master_see_no_failure() -> str:
+    """The observer loses its observer master whenever the leader changes, and
+    also when that follower is killed."""
+    with contextlib.ExitStack() as stack:
+        ensemble = stack.enter_context(Ensemble(observers=1, config=(
+            'logLevel=debug\nobserverMasterPort=%d\n' % free_port())))
+        for member in ensemble.servers:  # They share the port number.
+            member.host = '127.0.0.%d' % (10 + member.id)
+        ensemble.start().wait_serving()
+        observer, = ensemble.observers
+        # libcorral would hide a disconnection by resuming its requests.
+        client = Client('kazoo', [sys.executable, KAZOO_WRITER], [observer])
+        stack.callback(client.kill)
+        client.wait_idle()
+        campaign = Campaign(ensemble, [client])
+        for _ in range(FULL_ROUNDS if LONG else 1):
+            campaign.change_leader(campaign.kill)
+            campaign.change_leader(campaign.transfer)
+            campaign.kill_observer_master(observer)
+        return campaign.summary()
 
 
 def expect_violation(message: str, check: Callable[..., None],

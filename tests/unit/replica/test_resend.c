@@ -535,18 +535,47 @@ Test(replica_resend,
 
 /* ---- Other features */
 
-Test(replica_resend, an_observer_with_observer_masters_resends_nothing)
+/* Sends a create through an observer master that has the first version, and
+ * reconnects to an observer master that has the second version. */
+static void switch_observer_master(uint32_t before, uint32_t after)
 {
-    observe();
+    end();
+    peers_init(&peers, OBSERVER, 3, 1);
+    peers.version = before;
+    peers_follow(&peers, 2);
     connect_to_observer();
     rig->replica->config.zab.observers_fed = true;
     send_create("/a");
-    peers_cut(&peers, peers.leader);
-    rig_settle(rig);
+    peers.version = after;
+    reconnect();
+}
+
+static void expect_closed_without_resend(void)
+{
     cr_assert(client->closed);
     cr_assert_str_eq(client->why,
                      "lost the observer master while a request was in flight");
     cr_assert_eq(rig->replica->waits.entries.count, 0);
+}
+
+Test(replica_resend, an_observer_resends_through_an_observer_master)
+{
+    switch_observer_master(PEER_VERSION_DROPS_STALE, PEER_VERSION_MAX);
+    complete_barrier();
+    cr_assert_eq(writes_sent(), 1);
+    cr_assert_not(client->closed);
+}
+
+Test(replica_resend, a_write_sent_through_an_old_observer_master_is_not_resent)
+{
+    switch_observer_master(PEER_VERSION_DROPS_STALE - 1, PEER_VERSION_MAX);
+    expect_closed_without_resend();
+}
+
+Test(replica_resend, no_write_is_resent_through_an_old_observer_master)
+{
+    switch_observer_master(PEER_VERSION_MAX, PEER_VERSION_DROPS_STALE - 1);
+    expect_closed_without_resend();
 }
 
 Test(replica_resend, a_voter_resends_although_observer_masters_are_enabled)
