@@ -30,14 +30,17 @@
  * close it. */
 static void set_stale_session_to_resume(struct corral *client,
                                         struct saved_session *stale,
-                                        struct zk_connect_request *request)
+                                        struct client_connect *connect)
 {
+    struct zk_connect_request *request = &connect->request;
+
     if (client->guarded.own != NULL &&
         own_sessions_peek_stale(client->guarded.own, stale)) {
         client->conn.link.stale_id = stale->id;
         request->timeout = 1;
         request->session_id = stale->id;
         request->password = slice_make(stale->password, PASSWORD_SIZE);
+        connect->last_connection = stale->connection;
     }
 }
 
@@ -150,7 +153,7 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         connect.request.password = slice_make(nothing, PASSWORD_SIZE);
     }
     if (client->guarded.session == 0) {
-        set_stale_session_to_resume(client, &stale, &connect.request);
+        set_stale_session_to_resume(client, &stale, &connect);
     }
     LIST_EACH (&session->auths, at, after) {
         LIST_ENTRY(at, struct auth, link)->sent = false;

@@ -21,6 +21,9 @@ int client_connect_decode(struct slice frame, struct client_connect *connect)
     read_connect_request(&reader, NULL, &connect->request);
     connect->has_read_only = reader.left.len > 0;
     connect->read_only = connect->has_read_only && jute_read_bool(&reader);
+    connect->last_connection = reader.left.len == sizeof(uint64_t)
+                                   ? (uint64_t)jute_read_long(&reader)
+                                   : 0;
     return reader.err;
 }
 
@@ -45,13 +48,17 @@ void client_connect_encode(const struct client_connect *connect,
                            struct buf *out)
 {
     size_t size = size_connect_request(&connect->request) +
-                  (connect->has_read_only ? 1 : 0);
+                  (connect->has_read_only ? 1 : 0) +
+                  (connect->last_connection != 0 ? sizeof(uint64_t) : 0);
     struct jute_writer writer = {buf_extend(out, LENGTH_SIZE + size)};
 
     jute_write_int(&writer, (int32_t)size);
     write_connect_request(&writer, &connect->request);
     if (connect->has_read_only) {
         jute_write_bool(&writer, connect->read_only);
+    }
+    if (connect->last_connection != 0) {
+        jute_write_long(&writer, (int64_t)connect->last_connection);
     }
     CHECK(writer.at == out->data + out->len);
 }

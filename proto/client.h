@@ -185,6 +185,10 @@ struct client_connect {
      * the reply must include it too. */
     bool has_read_only;
     bool read_only;
+    /* A Corral extension that requires has_read_only. Unless it is 0, the
+     * server refuses to resume the session if the session's latest connection
+     * has another ID (see resume_answer_encode()). */
+    uint64_t last_connection;
 };
 
 /* Decodes a connect request from a frame without its length prefix. Returns

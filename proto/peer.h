@@ -294,6 +294,9 @@ struct peer_msg {
             uint64_t session_id, origin_request;
             int32_t timeout_ms;
             uint8_t password[16];
+            /* Unless it is 0, the leader refuses the request if a connection
+             * with another ID owns the session. Older leaders ignore it. */
+            uint64_t last_attachment;
         } revalidate;
         /* The body of REVALIDATE_REPLY. The receiver replies to its client only
          * after applying the message's zxid. */

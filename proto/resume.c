@@ -7,6 +7,7 @@
 #define LENGTH_SIZE 4
 #define REQUEST_SIZE (ZK_REQUEST_HEADER_SIZE + 28)
 #define NOTICE_SIZE (ZK_REPLY_HEADER_SIZE + 4)
+#define ANSWER_SIZE (NOTICE_SIZE + 8)
 /* The type and the state, which precede the path of a notification. */
 #define EVENT_FIELDS_SIZE 8
 
@@ -68,6 +69,23 @@ enum resume_notice resume_notice_decode(struct slice body)
     uint32_t notice = body.len < 4 ? 0 : bytes_load32(body.ptr);
 
     return notice <= RESUME_GAP ? (enum resume_notice)notice : RESUME_NO_NOTICE;
+}
+
+void resume_answer_encode(enum resume_notice notice, zxid_t zxid,
+                          uint64_t connection, struct buf *out)
+{
+    struct jute_writer writer = begin_packet(out, ANSWER_SIZE);
+
+    client_write_reply_header(&writer, ZK_XID_RESUME, zxid, ZK_OK);
+    jute_write_int(&writer, (int32_t)notice);
+    jute_write_long(&writer, (int64_t)connection);
+}
+
+uint64_t resume_answer_connection(struct slice body)
+{
+    return body.len < ANSWER_SIZE - ZK_REPLY_HEADER_SIZE
+               ? 0
+               : bytes_load64(body.ptr + 4);
 }
 
 void resume_event_write(enum zk_event_type type, zxid_t zxid, struct slice path,

@@ -101,6 +101,13 @@ void resume_notice_encode(enum resume_notice notice, zxid_t zxid,
  * body is not a known notice. */
 enum resume_notice resume_notice_decode(struct slice body);
 
+/* Works like resume_notice_encode() for the answer to a resume request, which
+ * also contains the ID by which the leader knows the connection. */
+void resume_answer_encode(enum resume_notice notice, zxid_t zxid,
+                          uint64_t connection, struct buf *out);
+/* Returns the connection ID in the body of a notice, or 0 if there is none. */
+uint64_t resume_answer_connection(struct slice body);
+
 /* After RESUME_ACCEPTED, a notification can end with an int, which is the index
  * of the event among the events of its transaction. */
 #define RESUME_EVENT_INDEX_SIZE 4

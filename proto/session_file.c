@@ -101,8 +101,9 @@ static bool parse_session(const char *line, struct session_file *file)
     struct saved_session session = {0};
     char password[2 * SESSION_PASSWORD_SIZE + 2];
 
-    if (sscanf(line, "session 0x%" SCNx64 " %33s %" SCNd32, &session.id,
-               password, &session.timeout_ms) != 3 ||
+    if (sscanf(line, "session 0x%" SCNx64 " %33s %" SCNd32 " 0x%" SCNx64,
+               &session.id, password, &session.timeout_ms,
+               &session.connection) < 3 ||
         session.id == 0 || !parse_password(password, session.password)) {
         return false;
     }
@@ -175,10 +176,14 @@ int session_file_parse(struct slice text, struct session_file *file)
 void session_file_format_line(const struct saved_session *session,
                               struct buf *out)
 {
-    buf_printf(
-        out, "session 0x%" PRIx64 " %016" PRIx64 "%016" PRIx64 " %" PRId32 "\n",
-        session->id, bytes_load64(session->password),
-        bytes_load64(session->password + 8), session->timeout_ms);
+    buf_printf(out,
+               "session 0x%" PRIx64 " %016" PRIx64 "%016" PRIx64 " %" PRId32,
+               session->id, bytes_load64(session->password),
+               bytes_load64(session->password + 8), session->timeout_ms);
+    if (session->connection != 0) {
+        buf_printf(out, " 0x%" PRIx64, session->connection);
+    }
+    buf_append_text(out, "\n");
 }
 
 void session_file_format(const struct session_file *file, struct buf *out)

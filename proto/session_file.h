@@ -23,6 +23,9 @@ struct saved_session {
     uint64_t id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     int32_t timeout_ms;
+    /* The ID of the program's latest connection, or 0 if it is unknown. See
+     * last_connection in struct client_connect. */
+    uint64_t connection;
     /* The 1-based index of the server on which the proxy of `corral guard` last
      * tried to resume this session. The index is not stored in the file. */
     uint32_t server;

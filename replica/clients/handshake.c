@@ -105,10 +105,11 @@ static bool client_saw_lost_txn(const struct replica *r,
            epoch_table_excludes(epoch_table_bytes(&r->epochs), seen, 0);
 }
 
-static void
-request_session_from_leader(struct replica *r, const struct conn *conn,
-                            const struct zk_connect_request *request)
+static void request_session_from_leader(struct replica *r,
+                                        const struct conn *conn,
+                                        const struct client_connect *connect)
 {
+    const struct zk_connect_request *request = &connect->request;
     int32_t timeout_ms = owner_clamp_session_timeout(r, request->timeout);
     struct peer_msg msg = {0};
 
@@ -121,6 +122,7 @@ request_session_from_leader(struct replica *r, const struct conn *conn,
         msg.type = PEER_REVALIDATE;
         msg.revalidate.origin_request = conn->attachment;
         msg.revalidate.timeout_ms = timeout_ms;
+        msg.revalidate.last_attachment = connect->last_connection;
         /* Leave the session ID at 0 if the password has the wrong length, so
          * that no session matches. */
         if (request->password.len == sizeof(msg.revalidate.password)) {
@@ -271,7 +273,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     if (local != NULL) {
         resume_local_session(r, conn, &connect.request, local);
     } else {
-        request_session_from_leader(r, conn, &connect.request);
+        request_session_from_leader(r, conn, &connect);
     }
     return FRAME_HANDLED;
 }

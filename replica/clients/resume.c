@@ -39,9 +39,14 @@ static void send_notice(struct replica *r, struct conn *conn,
 {
     /* A refusal has no zxid, because the client has not restored its watches
      * yet and must not take the zxid as seen. */
+    zxid_t zxid = conn->resumable ? r->zxid_delivered : 0;
+
     buf_clear(&r->scratch);
-    resume_notice_encode(notice, conn->resumable ? r->zxid_delivered : 0,
-                         &r->scratch);
+    if (notice <= RESUME_LACKS_RESULTS) {
+        resume_answer_encode(notice, zxid, conn->attachment, &r->scratch);
+    } else {
+        resume_notice_encode(notice, zxid, &r->scratch);
+    }
     reply_send_packet(r, conn, buf_bytes(&r->scratch));
 }
 

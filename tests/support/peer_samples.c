@@ -144,7 +144,7 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_SYNC_REPLY, .zxid = MAX64, .sync_reply = {MAX64}}},
     {.msg = {.type = PEER_REVALIDATE}},
     {.msg = {.type = PEER_REVALIDATE,
-             .revalidate = {MAX64, MAX64, INT32_MAX, PASSWORD}}},
+             .revalidate = {MAX64, MAX64, INT32_MAX, PASSWORD, MAX64}}},
     {.msg = {.type = PEER_REVALIDATE_REPLY}},
     {.msg = {.type = PEER_REVALIDATE_REPLY,
              .zxid = MAX64,
@@ -295,6 +295,8 @@ static bool sessions_are_equal(const struct peer_msg *a,
                    a->revalidate.origin_request ==
                        b->revalidate.origin_request &&
                    a->revalidate.timeout_ms == b->revalidate.timeout_ms &&
+                   a->revalidate.last_attachment ==
+                       b->revalidate.last_attachment &&
                    memcmp(a->revalidate.password, b->revalidate.password, 16) ==
                        0;
         case PEER_REVALIDATE_REPLY:

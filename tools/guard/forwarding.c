@@ -52,6 +52,7 @@ static void on_reconnected(void *arg, struct stream stream, size_t server,
         links_remove_session(link->links, link->session);
     } else if (saved != NULL) {
         saved->server = (uint32_t)server + 1;
+        links_set_connection(link->links, link->session, 0);
     }
     link->reconnect = NULL;
     link->server_index = server;

@@ -13,6 +13,7 @@
 #include "io/tls/tls.h"
 #include "proto/client.h"
 #include "proto/frame.h"
+#include "proto/resume.h"
 #include "tools/guard/forwarding.h"
 #include "tools/guard/timer.h"
 
@@ -248,7 +249,8 @@ static bool handle_handshake_reply(struct link *link)
 
     if (err != 0 || response.timeout <= 0 || response.session_id == 0) {
         if (stale) {
-            drop_session_and_link(link); /* The session has already expired. */
+            /* The session has expired, or another client has resumed it. */
+            drop_session_and_link(link);
             return false;
         }
         /* The session has expired. The client receives this reply, and then the
@@ -260,6 +262,7 @@ static bool handle_handshake_reply(struct link *link)
         }
         return true;
     }
+    links_set_connection(link->links, response.session_id, 0);
     if (credentials_exist(link->links->credentials)) {
         start_authentication(link);
     } else if (stale) {
@@ -278,14 +281,24 @@ static bool handle_handshake_reply(struct link *link)
  * destroyed. */
 static bool handle_server_frame(struct link *link)
 {
+    struct slice head = frames_head(&link->server.frames);
     struct zk_reply_header header;
 
     if (link->server.frames.count == 1) {
         return handle_handshake_reply(link);
     }
-    if ((link->phase != LINK_CHECKING_OWNER && link->phase != LINK_CLOSING) ||
-        client_reply_header_decode(frames_head(&link->server.frames),
-                                   &header) != 0) {
+    if (client_reply_header_decode(head, &header) != 0) {
+        return true;
+    }
+    if (header.xid == ZK_XID_RESUME) {
+        uint64_t connection =
+            resume_answer_connection(slice_after(head, ZK_REPLY_HEADER_SIZE));
+
+        if (connection != 0) {
+            links_set_connection(link->links, link->session, connection);
+        }
+    }
+    if (link->phase != LINK_CHECKING_OWNER && link->phase != LINK_CLOSING) {
         return true;
     }
     if (link->phase == LINK_CHECKING_OWNER && header.xid == XID_TEST) {
@@ -694,6 +707,7 @@ void link_resume_and_close(struct links *links,
                     .password =
                         slice_make(session->password, SESSION_PASSWORD_SIZE)},
         .has_read_only = true,
+        .last_connection = session->connection,
     };
 
     link->session = session->id;

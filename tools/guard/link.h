@@ -53,9 +53,9 @@ struct link {
 /* Creates a link for an accepted client connection, and takes ownership of
  * fd. */
 void link_create(struct links *links, int fd);
-/* Resumes a session from the state file in order to close it. If no server
- * responds, the link is destroyed after a timeout and the session remains in
- * the file. */
+/* Resumes a session from the state file in order to close it. A Corral server
+ * refuses if another client has resumed the session. If no server responds, the
+ * link is destroyed after a timeout and the session remains in the file. */
 void link_resume_and_close(struct links *links,
                            const struct saved_session *session);
 /* Closes the session of a link in phase LINK_HELD, unless another client has

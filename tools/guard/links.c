@@ -32,17 +32,32 @@ void links_save_state_file(struct links *links)
     links->save_failed = state_save(links->state) != 0;
 }
 
-/* Saving rewrites the whole file, so removals are batched if the file has many
+/* Saving rewrites the whole file, so changes are batched if the file has many
  * sessions. */
-void links_remove_session(struct links *links, uint64_t id)
+static void save_soon(struct links *links)
 {
-    if (links->state == NULL || !session_file_remove(&links->state->file, id)) {
-        return;
-    }
     if (links->state->file.count < SESSIONS_FEW) {
         links_save_state_file(links);
     } else if (!evtimer_pending(links->save, NULL)) {
         timer_set(links->save, SAVE_MS);
+    }
+}
+
+void links_remove_session(struct links *links, uint64_t id)
+{
+    if (links->state != NULL && session_file_remove(&links->state->file, id)) {
+        save_soon(links);
+    }
+}
+
+void links_set_connection(struct links *links, uint64_t id, uint64_t connection)
+{
+    struct saved_session *saved =
+        links->state == NULL ? NULL : links_find_session(links, id);
+
+    if (saved != NULL && saved->connection != connection) {
+        saved->connection = connection;
+        save_soon(links);
     }
 }
 

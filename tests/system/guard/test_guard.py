@@ -15,6 +15,7 @@ import sys
 import tempfile
 import threading
 import time
+import types
 import uuid
 from pathlib import Path
 from typing import Any
@@ -24,8 +25,8 @@ from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, Server, each_server, servers
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
-from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
-                                   state_file, wait_gone)
+from harness.guard_support import (HOLDER, Client, Guard, holder,
+                                   process_ids, saved, state_file, wait_gone)
 from harness.kazoo_client import Kazoo
 from harness.processes import freeze, next_line
 from harness.programs import CORRAL
@@ -69,6 +70,7 @@ def leave_ghost(s: Any, state: str, path: str) -> None:
         for pid in (guard.process.pid, keeper, guard.others[0]):
             os.kill(pid, signal.SIGKILL)
         guard.wait()
+    s.zk.sync(path)
     assert s.zk.exists(path)
 
 
@@ -296,7 +298,7 @@ def test_a_session_resumed_by_another_client_is_kept(s: Any) -> None:
     with state_file() as state, holder(s, state, path) as guard, \
             zkwire.Conn(s.address) as other:
         pid = guard.held()
-        _, password, _ = saved(state)['session'][0].split()
+        password = saved(state)['session'][0].split()[1]
         freeze(pid)
         assert other.handshake(timeout=40000, session=guard.session,
                                password=bytes.fromhex(password))
@@ -319,7 +321,7 @@ def test_a_session_resumed_on_another_server_is_kept() -> None:
             with Guard(here.hosts, state, sys.executable, HOLDER,
                        '/taken') as guard, zkwire.Conn(there.address) as other:
                 pid = guard.held()
-                _, password, _ = saved(state)['session'][0].split()
+                password = saved(state)['session'][0].split()[1]
                 freeze(pid)
                 assert other.handshake(timeout=40000, session=guard.session,
                                        password=bytes.fromhex(password))
@@ -329,6 +331,78 @@ def test_a_session_resumed_on_another_server_is_kept() -> None:
                 other.must('ping')
                 equal(zk.exists('/taken').ephemeralOwner, guard.session)
             zk.disconnect()
+
+
+def take_over(other: zkwire.Conn, state: str) -> int:
+    """Resumes the session in a state file, and returns its ID."""
+    session, password = saved(state)['session'][0].split()[:2]
+    assert other.handshake(timeout=40000, session=int(session, 16),
+                           password=bytes.fromhex(password))
+    return int(session, 16)
+
+
+def test_the_next_start_keeps_a_session_that_was_resumed() -> None:
+    """The guard is dead when the session moves, and cannot notice that."""
+    s = servers('corral')
+    for successor in 'guard', 'libcorral':
+        path = s.path()
+        with state_file() as state, zkwire.Conn(s.address) as other:
+            leave_ghost(s, state, path)
+            session = take_over(other, state)
+            if successor == 'guard':
+                with Guard(s.hosts, state, 'true') as guard:
+                    equal(guard.wait(), 0)
+            else:
+                with Client(s.hosts, s.path(), state_file=state) as client:
+                    client.held()
+            other.must('ping')
+            equal(s.zk.exists(path).ephemeralOwner, session)
+
+
+def test_only_a_resumed_session_survives_the_failure_of_its_server() -> None:
+    """The leader fails, so no server remembers the guards' connections."""
+    with Ensemble().running() as e, state_file() as taken, \
+            state_file() as stale:
+        leader, (second, third) = e.leader(), e.followers()
+        with Kazoo(third.hosts, timeout=30) as zk:
+            s = types.SimpleNamespace(hosts=leader.hosts, zk=zk)
+            leave_ghost(s, taken, '/taken')
+            leave_ghost(s, stale, '/stale')
+        with zkwire.Conn(second.address) as other:
+            session = take_over(other, taken)
+            leader.kill()
+            e.leader()
+            other.must('sync', path='/')
+            for state in taken, stale:
+                with Guard(third.hosts, state, 'true') as guard:
+                    equal(guard.wait(), 0)
+                assert 'session' not in saved(state)
+            other.must('ping')
+        with Kazoo(third.hosts) as zk:
+            equal(zk.exists('/taken').ephemeralOwner, session)
+            equal(zk.exists('/stale'), None)
+
+
+def test_a_session_that_the_relay_has_moved_is_still_closed() -> None:
+    with Ensemble().running() as e, state_file() as state:
+        proxies = [Proxy(server.address) for server in e.followers()]
+        hosts = ','.join(proxy.hosts for proxy in proxies)
+        with holder(None, state, '/moved', hosts) as guard:
+            pid = guard.held()
+            before = saved(state)['session']
+            for proxy in proxies:
+                proxy.cut()
+            guard.ask()
+            assert saved(state)['session'] != before
+            for process in guard.process.pid, process_ids(state)[0], pid:
+                os.kill(process, signal.SIGKILL)
+            guard.wait()
+        with Guard(hosts, state, 'true') as guard:
+            equal(guard.wait(), 0)
+        with Kazoo(e.leader().hosts) as zk:
+            equal(zk.exists('/moved'), None)
+        for proxy in proxies:
+            proxy.close()
 
 
 # ---- the relay --------------------------------------------------------------
