@@ -16,7 +16,8 @@ import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
 
 // Row heights in pixels. Narrow screens use taller rows for touch input.
 const ROW = 32, ROW_NARROW = 44;
-const CHILDREN_MAX = 10000;
+// The size of a page. Only the first page is loaded unless the user asks for all.
+const PAGE = 10000;
 // The pause after a reload, as a multiple of the time that the reload took.
 const PAUSE_FACTOR = 5;
 // The filter field is hidden if there are fewer children than this.
@@ -62,6 +63,8 @@ export class Children {
          */
         this.shown = [];
         this.left = 0;
+        this.loadsAll = false;
+        this.loads = 0; // Identifies the latest load.
         /** @type {Column} */
         this.column = "name";
         this.down = false;
@@ -103,15 +106,26 @@ export class Children {
     }
 
     async load() {
+        const load = ++this.loads;
+
         try {
-            const page = await api.json(apiPath("children", this.path),
-                { query: { stat: true, limit: CHILDREN_MAX } });
-            const names = new Set(page.children.map(
-                (/** @type {ChildNode} */ { name }) => name));
+            /** @type {ChildNode[]} */
+            let children = [];
+            let page;
+
+            do {
+                page = await api.json(apiPath("children", this.path), { query: { stat: true,
+                    limit: PAGE, after: children[children.length - 1]?.name ?? false } });
+                if (load !== this.loads) {
+                    return;
+                }
+                children = children.concat(page.children);
+            } while (this.loadsAll && page.left > 0 && page.children.length > 0);
+            const names = new Set(children.map(({ name }) => name));
 
             this.chosen.forEach((name) =>
                 names.has(name) || this.chosen.delete(name));
-            this.all = page.children;
+            this.all = children;
             this.left = page.left;
             this.draw();
             this.line.show([...names]);
@@ -141,9 +155,7 @@ export class Children {
                 : this.down ? "descending" : "ascending",
             onclick: () => this.sort(column) }, title)));
         this.drawBar();
-        setChildren(this.note,
-            this.left > 0 ? `Showing the first ${formatCount(this.all.length)} of ${
-                formatCount(this.all.length + this.left)} children, in order of name.`
+        setChildren(this.note, this.left > 0 ? this.partialNotice()
             : this.shown.length === 0 ? "No children match the filter." : "");
         this.list.classList.toggle("owned", this.all.some(({ stat }) =>
             stat?.owner));
@@ -151,6 +163,17 @@ export class Children {
             !stat?.children));
         this.rows.show(this.shown.length);
         this.rows.element.style.height = `${this.shown.length * this.height}px`;
+    }
+
+    /** Explains that only some children are loaded, and offers to load all. */
+    partialNotice() {
+        return [`The list, the filter and the sort order cover only the first ${
+            formatCount(this.all.length)} of ${formatCount(this.all.length + this.left)
+        } children by name. `, button(null, "Load all", () => {
+            this.loadsAll = true;
+            setChildren(this.note, "Loading…");
+            this.load();
+        })];
     }
 
     /** Returns the paths of the selected children. */

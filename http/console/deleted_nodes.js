@@ -163,18 +163,35 @@ export class DeletedNodes {
         hidesAuthors(tops) && adminOnlyHint("see who deleted each znode"));
     }
 
+    /**
+     * Describes the descendants that were deleted with a znode. The count is
+     * final only if the older part of the log cannot continue the deletion.
+     * @param {Deletion} deletion
+     */
+    describeDescendants({ top, first, below }) {
+        const partial = !this.log.ended && first.time - this.reached <= PAUSE_MS;
+
+        if (below > 0) {
+            return `and ${partial ? "at least " : ""}${pluralize(below, "descendant")}`;
+        }
+        return partial && top.stat.cversion > 0 && "and possibly descendants";
+    }
+
     /** @param {Deletion} deletion */
-    renderRow({ top, below }) {
+    renderRow(deletion) {
+        const { top } = deletion;
+
         if (top.type === "gap") {
             return h("tr", {}, h("td", { colspan: TITLES.length, class: "gap" },
                 gapText(top)));
         }
+        const descendants = this.describeDescendants(deletion);
+
         return labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, h("div", {},
                 h("a", { class: "path", href: linkTo(top.path) },
                     escapeInvisible(top.path)),
-                below > 0 && h("div", { class: "quiet" },
-                    `and ${pluralize(below, "descendant")}`))),
+                descendants && h("div", { class: "quiet" }, descendants))),
             h("td", {}, renderTime(top)), h("td", {}, renderAuthor(top)),
             h("td", {}, top.stat.owner !== null
                 ? h("span", { class: "quiet" }, "ephemeral")

@@ -1,8 +1,8 @@
 /* Computes and renders a line-by-line diff of two versions of a znode's
  * data. */
-import { h } from "./dom.js";
+import { button, h, setChildren } from "./dom.js";
 import { indentationOf, isJson, tokenize } from "./json.js";
-import { asText, formatCount, hexLine } from "./text.js";
+import { asText, formatCount, hexLine, pluralize } from "./text.js";
 
 /** @typedef {{sign: " " | "-" | "+", text: string}} Line */
 
@@ -13,10 +13,13 @@ const TABLE_MAX = 4000000;
 // can be much longer than the data.
 const FORMATTED_MAX = 8000000;
 const AROUND = 2; // The number of context lines shown around each change.
-const LINES_MAX = 500;
-// Long lines are shortened to this many characters of context and of changed
-// text, respectively.
-const BESIDE = 60, PIECE_MAX = 600;
+const BESIDE = 60; // The characters of context that are shown in a long line.
+/**
+ * The number of lines, and of changed characters in one line, that are shown.
+ * @typedef {{lines: number, characters: number}} Limits
+ */
+const INITIAL_LIMITS = { lines: 500, characters: 600 };
+const NO_LIMITS = { lines: Infinity, characters: Infinity };
 
 /**
  * Computes a diff with the longest common subsequence algorithm.
@@ -60,9 +63,9 @@ function diffByLcs(before, after) {
 }
 
 /**
- * Returns the number of lines in the common prefix and in the common suffix.
- * @param {string[]} before
- * @param {string[]} after
+ * Returns the lengths of the common prefix and of the common suffix.
+ * @param {string[] | string} before
+ * @param {string[] | string} after
  */
 function commonEnds(before, after) {
     const most = Math.min(before.length, after.length);
@@ -146,43 +149,52 @@ function showLineEndings(text) {
 }
 
 /**
- * Renders a changed line, highlighting the difference and shortening the rest.
- * @param {Line} line
+ * Splits a changed line into the part that differs and the parts around it.
+ * @param {string} text
  * @param {string} other the corresponding line in the other version
  */
-function changedLine({ sign, text }, other) {
-    const most = Math.min(text.length, other.length);
-    let first = 0, last = 0;
+function splitAtChange(text, other) {
+    const [first, last] = commonEnds(text, other);
 
-    while (first < most && text[first] === other[first]) {
-        first++;
-    }
-    while (last < most - first && text[text.length - 1 - last] ===
-        other[other.length - 1 - last]) {
-        last++;
-    }
-    const before = showLineEndings(text.slice(0, first));
-    const middle = showLineEndings(text.slice(first, text.length - last));
-    const after = showLineEndings(text.slice(text.length - last));
-
-    return h("div", { class: sign === "-" ? "old" : "new" }, `${sign} `,
-        before.length > 2 * BESIDE ? `…${before.slice(-BESIDE)}` : before,
-        h("mark", {}, middle.length > PIECE_MAX
-            ? `${middle.slice(0, PIECE_MAX)}… (${formatCount(middle.length)} characters)`
-            : middle),
-        after.length > 2 * BESIDE ? `${after.slice(0, BESIDE)}…` : after);
+    return [text.slice(0, first), text.slice(first, text.length - last),
+        text.slice(text.length - last)].map(showLineEndings);
 }
 
 /**
- * Renders a diff, collapsing long runs of unchanged lines.
+ * Returns, for each line, the text of the corresponding line in the other
+ * version, or "". The nth deleted line of a hunk corresponds to its nth added
+ * line.
  * @param {Line[]} lines
- * @returns {HTMLElement[]}
  */
-function renderDiffLines(lines) {
-    const near = new Set();
+function counterparts(lines) {
+    const found = lines.map(() => "");
+    let unpaired = 0, end = 0; // The deleted lines that have no partner yet.
+
+    lines.forEach(({ sign, text }, i) => {
+        if (sign === "-") {
+            unpaired = end === i ? unpaired : i;
+            end = i + 1;
+        } else if (sign === " ") {
+            unpaired = end;
+        } else if (unpaired < end) {
+            found[i] = lines[unpaired].text;
+            found[unpaired++] = text;
+        }
+    });
+    return found;
+}
+
+/**
+ * Renders a diff, collapsing long runs of unchanged lines. "hidden" counts the
+ * changed lines that the limits have omitted or shortened.
+ * @param {Line[]} lines
+ * @param {Limits} limits
+ */
+function renderDiffLines(lines, limits) {
+    const near = new Set(), others = counterparts(lines);
     /** @type {HTMLElement[]} */
     const drawn = [];
-    let skipped = 0;
+    let skipped = 0, hidden = 0;
 
     lines.forEach(({ sign }, i) => {
         for (let at = i - AROUND; sign !== " " && at <= i + AROUND; at++) {
@@ -191,55 +203,58 @@ function renderDiffLines(lines) {
     });
     const flushSkipped = () => {
         if (skipped > 0) {
-            drawn.push(h("div", { class: "skipped" }, `⋯ ${formatCount(skipped)} line${
-                skipped === 1 ? "" : "s"}`));
+            drawn.push(h("div", { class: "skipped" }, `⋯ ${pluralize(skipped, "line")}`));
             skipped = 0;
         }
     };
 
-    lines.forEach((line, i) => {
-        if (!near.has(i) || drawn.length > LINES_MAX) {
+    lines.forEach(({ sign, text }, i) => {
+        if (!near.has(i) || drawn.length > limits.lines) {
             skipped++;
+            hidden += sign === " " ? 0 : 1;
             return;
         }
         flushSkipped();
-        drawn.push(line.sign === " " ? h("div", {}, `  ${line.text.length >
-            2 * BESIDE ? `${line.text.slice(0, 2 * BESIDE)}…`
-            : line.text.replace(/[\r\n]+$/u, "")}`)
-            : changedLine(line, counterpartText(lines, i)));
+        if (sign === " ") {
+            drawn.push(h("div", {}, `  ${text.length > 2 * BESIDE
+                ? `${text.slice(0, 2 * BESIDE)}…` : text.replace(/[\r\n]+$/u, "")}`));
+            return;
+        }
+        const [before, middle, after] = splitAtChange(text, others[i]);
+        const shortened = middle.length > limits.characters;
+
+        hidden += shortened ? 1 : 0;
+        drawn.push(h("div", { class: sign === "-" ? "old" : "new" }, `${sign} `,
+            before.length > 2 * BESIDE ? `…${before.slice(-BESIDE)}` : before,
+            h("mark", {}, shortened ? `${middle.slice(0, limits.characters)}… (${
+                formatCount(middle.length)} characters)` : middle),
+            after.length > 2 * BESIDE ? `${after.slice(0, BESIDE)}…` : after));
     });
     flushSkipped();
-    return drawn;
+    return { drawn, hidden };
 }
 
 /**
- * Returns the text of the line that corresponds to a changed line, or "". The
- * nth deleted line of a hunk corresponds to its nth added line.
+ * Fills an element with a diff. If the limits hide any change, a notice above
+ * the diff says so and offers to show everything.
+ * @param {HTMLElement} element
  * @param {Line[]} lines
- * @param {number} i
+ * @param {boolean} asJson
+ * @param {Limits} limits
  */
-function counterpartText(lines, i) {
-    const { sign } = lines[i];
-    let first = i, behind = i;
+function drawDiff(element, lines, asJson, limits) {
+    const { drawn, hidden } = renderDiffLines(lines, limits);
 
-    while (first > 0 && lines[first - 1].sign === sign) {
-        first--;
-    }
-    while (lines[behind]?.sign === sign) {
-        behind++;
-    }
-    if (sign === "-") {
-        const other = lines[behind + i - first];
-
-        return other?.sign === "+" && lines.slice(behind, behind + i - first)
-            .every((line) => line.sign === "+") ? other.text : "";
-    }
-    let start = first;
-
-    while (start > 0 && lines[start - 1].sign === "-") {
-        start--;
-    }
-    return start + i - first < first ? lines[start + i - first].text : "";
+    setChildren(element,
+        hidden > 0 && h("div", { class: "partial" },
+            `This view omits or shortens ${pluralize(hidden, "changed line")}. `,
+            button(null, "Show all changes", () => {
+                drawDiff(element, lines, asJson, NO_LIMITS);
+                element.focus();
+            })),
+        asJson && h("div", { class: "caption" }, "Formatted as JSON, ignoring whitespace"),
+        drawn);
+    return element;
 }
 
 /**
@@ -263,7 +278,6 @@ export function renderDiff(before, after) {
 
     return lines.every(({ sign }) => sign === " ")
         ? h("p", { class: "hint" }, "No differences.")
-        : h("div", { class: "difference", tabindex: 0 },
-            asJson && h("div", { class: "caption" }, "Formatted as JSON, ignoring whitespace"),
-            renderDiffLines(lines));
+        : drawDiff(h("div", { class: "difference", tabindex: 0 }), lines, asJson,
+            INITIAL_LIMITS);
 }

@@ -5,7 +5,7 @@ import { idOf } from "./access.js";
 import { api, ApiError, apiPath } from "./api.js";
 import { field, messageOf, showDialog, showToast } from "./dialogs.js";
 import { renderDiff } from "./difference.js";
-import { h, setChildren } from "./dom.js";
+import { button, h, setChildren } from "./dom.js";
 import { missingNotice, renderAuthor, renderTime } from "./history.js";
 import { bytesOf } from "./saving.js";
 import { escapeInvisible, formatCount, pluralize } from "./text.js";
@@ -32,8 +32,8 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {Step[]} steps
  */
 
-// The maximum number of steps listed, and the largest plan whose steps start
-// expanded.
+// The number of steps that are listed initially, and the largest plan whose
+// steps start expanded.
 const SHOWN = 200, OPENED = 3;
 // The delay after which a dialog explains why the preview is slow.
 const SLOW_MS = 2000;
@@ -94,13 +94,18 @@ function drawStep({ action, path, because, then, now }, open) {
 }
 
 /**
- * Renders the first SHOWN steps, followed by the number of remaining steps.
+ * Renders the first SHOWN steps, followed by a button that shows the others.
  * @param {Step[]} steps
  * @param {(step: Step) => HTMLElement} draw
  */
 function drawFirstSteps(steps, draw) {
-    return [...steps.slice(0, SHOWN).map(draw),
-        steps.length > SHOWN && `and ${formatCount(steps.length - SHOWN)} more`];
+    const rest = h("div");
+
+    if (steps.length > SHOWN) {
+        setChildren(rest, `and ${formatCount(steps.length - SHOWN)} more `,
+            button(null, "Show all", () => setChildren(rest, steps.slice(SHOWN).map(draw))));
+    }
+    return [...steps.slice(0, SHOWN).map(draw), rest];
 }
 
 /** @param {Plan} plan */

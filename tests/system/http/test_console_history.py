@@ -3,6 +3,7 @@
 deleted znodes, undo and restore, and the messages that appear when the history
 cannot answer a query."""
 
+import json
 import tempfile
 from typing import Iterator, List
 
@@ -162,6 +163,46 @@ def test_a_deleted_subtree_can_be_found_and_restored() -> None:
     page.see('create 1 znode', 'dialog')
     page.click('dialog button.primary')
     page.see('^old$', '.node h1')
+
+
+def dialog_contains(text: str) -> bool:
+    """Searches the whole text, which page.see() would truncate."""
+    return bool(page.driver.execute_script(
+        'return document.querySelector("dialog").textContent'
+        '.includes(arguments[0])', text))
+
+
+def test_a_preview_reports_and_can_show_the_changes_that_it_hides() -> None:
+    many = ''.join('%%s line %d\n' % i for i in range(3000))
+    for path, value in (('/lines', many + 'last %s'),
+                        ('/line', '%s' + 'x' * 1000 + 'last %s')):
+        anna('create', path, value.replace('%s', 'old'))
+        anna('set', path, value.replace('%s', 'new'))
+        show_history(path)
+        page.click('.is-set button', 'Undo')
+        page.see(r'omits or shortens (5,501|2) changed lines', 'dialog')
+        assert not dialog_contains('last old')
+        page.click('dialog button', 'Show all changes')
+        assert dialog_contains('last old') and not dialog_contains('omits')
+        page.click('dialog button', 'Cancel')
+
+
+def test_a_large_deletion_can_be_counted_and_previewed_in_full() -> None:
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': '/big'}] +
+        [{'op': 'create', 'path': '/big/%04d' % i} for i in range(2100)]
+    )).status, 200)
+    anna('deleteall', '/big')
+    page.click('.pages a', 'Deleted')
+    page.see(r'/big\s+and at least 1,999 descendants', '.deletions')
+    page.click('.page button', 'Load older deletions')
+    page.see(r'/big\s+and 2,100 descendants', '.deletions')
+    page.click('.deletions button', 'Restore')
+    page.see('and 1,901 more', 'dialog')
+    assert not dialog_contains('/big/2099')
+    page.click('dialog button', 'Show all')
+    assert dialog_contains('/big/2099')
+    page.click('dialog button', 'Cancel')
 
 
 def test_redacted_values_are_not_shown() -> None:

@@ -82,6 +82,24 @@ def test_children_can_be_sorted_filtered_and_selected() -> None:
                == 15, 'all again')
 
 
+def test_the_filter_can_search_more_than_10000_children() -> None:
+    make('/wide', '/wide/needle')
+    for batch in range(5):
+        equal(web('POST', '/v1/multi', json.dumps(
+            [{'op': 'create', 'path': '/wide/%d-%d' % (batch, i)}
+             for i in range(2001)])).status, 200)
+    page.open_node('/wide')
+    page.find(ROWS, '0-0')
+    page.type('.child-list input[type=search]', 'needle')
+    page.see('the filter .* only the first 10,000 of 10,006', '.child-list')
+    equal(names(), [])
+    page.click('.child-list button', 'Load all')
+    page.until(lambda: names() == ['needle'], 'the last child')
+    assert 'only the first' not in page.text()
+    page.go('/')
+    equal(web('DELETE', '/v1/tree/wide').lines()[-1]['deleted'], 10007)
+
+
 def test_selected_znodes_can_be_moved_and_exported() -> None:
     make('/from', '/from/a', '/from/a/b', '/from/c', '/from/stays', '/to')
     page.open_node('/from')
