@@ -194,20 +194,57 @@ static void finish_certificate_load(struct web *web)
     web->certificate_load = NULL;
 }
 
+/* Appends the names in a certificate, if one is configured. Wildcard names are
+ * omitted, because without TLS anyone who controls a matching name could use
+ * it for DNS rebinding. The listener that uses the certificate reports any
+ * error. */
+static void append_certificate_names(const struct config_tls *tls,
+                                     struct buf *names)
+{
+    struct tls_context *context = NULL;
+    struct buf why = {0}, lines = {0};
+
+    if ((tls->key_store.file != NULL || tls->dir_keys.file != NULL) &&
+        config_tls_create_context(tls, true, &context, &why) == 0) {
+        tls_context_names(context, &lines);
+        tls_context_destroy(context);
+    }
+    for (struct slice rest = buf_bytes(&lines); rest.len > 0;) {
+        buf_append_text(names, ",");
+        buf_append(names, parse_field(&rest, '\n'));
+    }
+    buf_deinit(&lines);
+    buf_deinit(&why);
+}
+
+/* Appends the host names that the configuration gives to this server, separated
+ * by commas. */
+static void append_own_names(const struct config *config, struct buf *names)
+{
+    const struct server_line *line = config_own_server_line(config);
+
+    buf_append_text(names,
+                    config->admin.names != NULL ? config->admin.names : "");
+    if (line != NULL) {
+        buf_printf(names, ",%s,%s", line->host,
+                   line->client_host != NULL ? line->client_host : "");
+    }
+    /* Over HTTPS, the listener itself accepts the names in its certificate. */
+    if (!config->admin.needs_certificate && !config->admin.https_only) {
+        append_certificate_names(&config->client_tls, names);
+        append_certificate_names(&config->peer_tls, names);
+    }
+}
+
 /* Opens the admin listener. A failure is logged as a warning only if the port
  * was configured explicitly, because two servers on one machine share the
  * default port. */
 static void open_admin_listener(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
-    const struct server_line *line = config_own_server_line(web->config);
-    char *names =
-        text_printf("%s,%s", admin->names != NULL ? admin->names : "",
-                    line != NULL && admin->needs_certificate ? line->host : "");
     struct http_settings settings = {
         .address = address_to_bind(admin_address(admin)),
         .port = admin->port,
-        .names = names,
         .needs_certificate = admin->needs_certificate,
         .speaks = admin->https_only ? HTTP_TLS
                   : admin->unified  ? HTTP_EITHER
@@ -218,8 +255,10 @@ static void open_admin_listener(struct web *web)
         .memory_max = http_memory_limit(web->config),
         .body_max = http_body_limit(web->config),
     };
-    struct buf why = {0};
+    struct buf why = {0}, names = {0};
 
+    append_own_names(web->config, &names);
+    settings.names = buf_text(&names);
     if (uses_tls(admin)) {
         select_certificates(web);
         start_certificate_load(web);
@@ -235,7 +274,7 @@ static void open_admin_listener(struct web *web)
                                "admin.serverPort", &why);
         }
     }
-    mem_free(names);
+    buf_deinit(&names);
     buf_deinit(&why);
 }
 

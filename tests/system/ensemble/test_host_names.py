@@ -9,6 +9,7 @@ namespace, in which each server has its own address and /etc/hosts.
 The exit status is 77 if network namespaces are unavailable."""
 
 import os
+import re
 import socket
 import struct
 import subprocess
@@ -19,8 +20,10 @@ from pathlib import Path
 from typing import Any, Dict, Iterator, List
 
 from harness import SOURCE, named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_server import ADMIN
 from harness.ensemble import Ensemble
+from harness.tls_dir import request
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
 import names  # noqa: E402
@@ -85,6 +88,25 @@ def test_a_server_listens_on_all_addresses_if_its_name_resolves_to_127_0_1_1(
             assert 'listening on all addresses' in log, member
             assert 'remote clients cannot connect' in log, member
             assert answers(address(member.id), member.quorum_port), member
+
+
+def test_the_http_port_accepts_the_names_in_the_servers_own_line() -> None:
+    class ClientNames(Machines):
+        def config_text(self, member: Any) -> str:
+            return re.sub(r'(?m)^(server\.(\d)=[^;\n]*).*',
+                          r'\1;c\2.example:%d' % member.port,
+                          super().config_text(member))
+
+    with ClientNames(lambda _: {address(n): '%s c%d.example' % (NAME % n, n)
+                                for n in (1, 2, 3)}) as e:
+        server = e.servers[0]
+        server.host = address(1)
+        server.config = ADMIN + 'clientPortAddress=c1.example\n'
+        server.start()
+        for host, status in (('z1.example', 200), ('C1.example', 200),
+                             ('z2.example', 421), ('z1.example.com', 421)):
+            equal(request(server.http_port(), '/v1',
+                          headers={'Host': host + ':8080'})[0], status, host)
 
 
 def test_a_quorum_forms_despite_an_unresolvable_peer() -> None:

@@ -3,10 +3,11 @@
 required authentication that admits every client."""
 
 import json
+import pathlib
 import re
 import ssl
 import tempfile
-from typing import Any
+from typing import Any, List
 
 from harness import named_tests
 from harness.certificates import Authority
@@ -16,7 +17,8 @@ from harness.ensemble import Ensemble
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 from harness.server_process import free_port, listens
-from harness.tls_dir import NAME, certificates, request, tls_ensemble
+from harness.tls_dir import (NAME, Certificates, certificates, request,
+                             tls_ensemble)
 
 
 def console_url(server: Any) -> str:
@@ -60,6 +62,34 @@ def test_tls_dir_requires_a_certificate_except_for_health_checks() -> None:
                              ('.example', 421)):
             equal(request(port, '/v1', alice, headers={'Host': host})[0],
                   status, host)
+
+
+def host_statuses(port: int, *hosts: str) -> List[int]:
+    return [request(port, '/v1', headers={'Host': '%s:%d' % (host, port)})[0]
+            for host in hosts]
+
+
+def test_plain_http_accepts_the_names_in_the_certificates() -> None:
+    """A wildcard name does not count, because others may control its hosts."""
+    with tempfile.TemporaryDirectory() as place:
+        certs = Certificates(place + '/certs')
+        certs.cert('server', 'peer.example', '*.wild.example')
+        config = ADMIN + 'clientPort=0\nsecureClientPort=%d\n' % free_port()
+        for prefix, name in ('ssl', '127.0.0.1'), ('ssl.quorum',
+                                                   'peer.example'):
+            directory = pathlib.Path(certs.directory, 'servers', name)
+            store = directory / 'store.pem'
+            store.write_text((directory / 'tls.key').read_text() +
+                             (directory / 'tls.crt').read_text())
+            config += ('{0}.keyStore.location={1}\n'
+                       '{0}.trustStore.location={2}\n'.format(
+                           prefix, store, directory / 'ca.crt'))
+        with CorralServer(config + 'sslQuorum=true\n') as server:
+            port = server.http_port()
+            equal(host_statuses(port, NAME, 'PEER.example'), [200] * 2)
+            equal(host_statuses(port, 'a.wild.example', '*.wild.example',
+                                'a.' + NAME, NAME + '.evil.example', '.'),
+                  [421] * 5)
 
 
 def test_another_site_cannot_use_the_certificate_of_a_browser() -> None:
