@@ -42,6 +42,7 @@ client_sources = \
 	client-lib/auth/library.c client-lib/auth/library.h \
 	client-lib/listeners.c \
 	client-lib/auth/login.c \
+	client-lib/lock_wait.c client-lib/lock_wait.h \
 	client-lib/loop.c client-lib/loop.h \
 	client-lib/make_path.c client-lib/make_path.h \
 	client-lib/history/moment_text.c client-lib/history/moment_text.h \

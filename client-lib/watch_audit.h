@@ -37,6 +37,7 @@ struct watch_audit {
     /* for recipes/lock_path.c: the paths that may have to be deleted */
     struct lock_paths *lock_paths;
     struct close_cleanup cleanup;
+    bool lock_wait_is_over; /* for lock_wait.c */
 };
 
 /* Returns the client's lists of watches and deletions to check. The result may

@@ -14,8 +14,10 @@
  * No znode can have this path, but servers that support the operation reply to
  * exists with ZK_OK. The mzxid of the returned stat is a zxid after which no
  * ACL or subtree ACL has changed. Release 0.3.0 always returns an mzxid of 0.
- * The other fields of the stat are 0. */
+ * The version is ZK_PROBE_LOCK_WAIT while the server holds back new locks after
+ * a recovery. The other fields of the stat are 0. */
 #define ZK_HISTORY_PROBE "corral:history"
+#define ZK_PROBE_LOCK_WAIT 1
 
 /* The types of history queries. Each query has a path and a point in time,
  * which is a zxid, or a timestamp if ZK_HISTORY_BY_TIME is set. A zxid selects

@@ -28,8 +28,10 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/slice.h"
+#include "client-lib/lock_wait.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/long_queue.h"
+#include "client-lib/recipes/retry.h"
 
 /* How long an acquire call waits if the client's state is already LOST. Failing
  * immediately would make callers that retry after CORRAL_LOST spin. */
@@ -102,6 +104,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
     recipe_timer_stop(&claim->recovery);
+    retry_stop(&claim->lock_wait);
     unwatch_own_nodes(claim);
     recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
@@ -633,7 +636,6 @@ static void join_wait_queue(struct corral_claim *claim)
 {
     struct corral *client = claim->recipe.client;
 
-    claim->state = CLAIM_JOINING;
     claim->size_missing = false;
     if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
@@ -647,6 +649,37 @@ static void join_wait_queue(struct corral_claim *claim)
     } else {
         claim->queue_node =
             claim_create_queue_node(claim, on_queue_node_created);
+    }
+}
+
+static int send_lock_wait_query(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_claim *claim = arg;
+
+    return lock_wait_query(claim->recipe.client, done, done_arg);
+}
+
+static void on_lock_wait_result(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    if (lock_wait_handle_result(claim->recipe.client, result)) {
+        reason_set(LOCK_WAIT_REASON);
+        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+    } else {
+        join_wait_queue(claim);
+    }
+}
+
+static void start_joining(struct corral_claim *claim)
+{
+    claim->state = CLAIM_JOINING;
+    if (claim->request.wait_ms == 0 &&
+        lock_wait_is_possible(claim->recipe.client)) {
+        retry_start(&claim->lock_wait, &claim->recipe, send_lock_wait_query,
+                    on_lock_wait_result, claim);
+    } else {
+        join_wait_queue(claim);
     }
 }
 
@@ -675,7 +708,7 @@ void claim_handle_acquire(void *arg)
         claim->state = CLAIM_RECOVERING;
         recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
     } else {
-        join_wait_queue(claim);
+        start_joining(claim);
     }
 }
 
@@ -720,7 +753,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         abandon_lock(claim, result_code_for_state(state));
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
-        join_wait_queue(claim);
+        start_joining(claim);
     }
 }
 

@@ -91,6 +91,7 @@ struct corral_claim {
      * unless the application destroys the handle first. */
     struct recipe_node *lost_node;
     struct recipe_timer loss_delay;
+    struct retry *lock_wait; /* the pending query of lock_wait.h, or NULL */
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
     /* `queue_watch` lists the wait queue, and then watches the predecessor or

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/lock_wait.h"
 #include "client-lib/recipes/identity.h"
 #include "http/gateway/gateway_internal.h"
 
@@ -69,6 +70,7 @@ static void on_acquired(void *arg, int code)
     struct lock *lock = arg;
     struct call *call = lock->call;
     struct json *json;
+    const char *why;
 
     lock->call = NULL;
     http_on_disconnect(call->request, NULL, NULL);
@@ -78,11 +80,14 @@ static void on_acquired(void *arg, int code)
         call_reply(call, 200);
         return;
     }
+    why = strcmp(corral_reason(), LOCK_WAIT_REASON) == 0
+              ? LOCK_WAIT_REASON
+              : "the lock is held by another client";
     if (!lock->dropped) {
         lock_free(lock);
     }
     if (code == CORRAL_OPERATION_TIMEOUT) {
-        call_refuse(call, 409, "LOCKED", "the lock is held by another client");
+        call_refuse(call, 409, "LOCKED", why);
     } else {
         call_fail(call, code, call->path);
     }

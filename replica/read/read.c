@@ -42,6 +42,9 @@ static enum zk_code handle_exists(struct replica *r, struct conn *conn,
     }
     if (node == NULL && slice_equal_text(path, ZK_HISTORY_PROBE)) {
         reply->stat = (struct zk_stat){.mzxid = r->zxid_permissions};
+        if (session_find_placeholder(r->sessions) != NULL) {
+            reply->stat.version = ZK_PROBE_LOCK_WAIT;
+        }
         return ZK_OK;
     }
     if (path.len > 0 && memchr(path.ptr, '\0', path.len) != NULL) {

@@ -202,12 +202,12 @@ if grep -n '#include "client-lib/' client-lib/recipes/*.[ch] |
         -e '"client-lib/history/history.h"' -e '"client-lib/history/feed.h"' \
         -e '"client-lib/make_path.h"' -e '"client-lib/wait.h"' \
         -e '"client-lib/walk.h"' -e '"client-lib/keeper_ops.h"' \
-        -e '"client-lib/first_children.h"' \
+        -e '"client-lib/first_children.h"' -e '"client-lib/lock_wait.h"' \
         -e '"client-lib/timer.h"' -e '"client-lib/pinned.h"' \
         -e '"client-lib/caller.h"' -e '"client-lib/watch_audit.h"'; then
     echo 'client-lib/recipes/: only its own headers, reason.h, result.h, sized.h,'
     echo 'history.h, feed.h, make_path.h, wait.h, walk.h, caller.h, watch_audit.h,'
-    echo 'keeper_ops.h, first_children.h, pinned.h, timer.h'
+    echo 'keeper_ops.h, first_children.h, lock_wait.h, pinned.h, timer.h'
     failed=1
 fi
 if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch] \

@@ -14,7 +14,9 @@ from typing import Any, Iterator
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
+from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
+from harness.corral_web import Web
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.processes import capture
@@ -187,6 +189,26 @@ def test_a_restore_does_not_shorten_the_wait() -> None:
         server.start()
         server.corral('restore', '--yes', backup)
         server.wait_log('event=session_expired session=' + session)
+
+
+def test_a_single_attempt_fails_without_blocking_its_session() -> None:
+    with CorralServer('maxSessionTimeout=600000\n') as server:
+        server.stop()
+        session = recover(server).split()[-1]
+        server.start()
+        with Agent(server.hosts, 600000) as a, \
+                Web('--servers', server.hosts) as web:
+            for kind in 'lock', 'read', 'leader', 'semaphore':
+                a.new(kind, kind, '/' + kind)
+                a.acquire(kind, 0)
+                equal(a.wait('acquired ' + kind), 'CORRAL_OPERATION_TIMEOUT')
+            token = web('POST', '/v1/session').json['session']
+            refusal = web('POST', '/v1/lock/a', Corral_Session=token)
+            equal(refusal.status, 409)
+            assert 'after a recovery' in refusal.json['message'], refusal.json
+            server.corral('session', 'end', session)
+            a.acquire('lock', 0)
+            equal(a.wait('acquired lock'), 'CORRAL_OK')
 
 
 def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/lock_wait.h"
 #include "client-lib/recipes/identity.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
@@ -20,7 +21,7 @@
 #define POLL_INTERVAL_MS 200
 /* If joining the wait queue takes this long, corral queries the reason. */
 #define JOIN_SLOW_MS 1000
-#define HELD_BACK INT_MAX /* a result of wait_for_completion() */
+#define HELD_BACK INT_MAX /* a result of on_acquired() */
 
 /* The options and the synopsis that lock, semaphore and elect share. */
 #define CLAIM_OPTIONS                                                          \
@@ -151,8 +152,7 @@ static bool check_slow_join(struct lock_command *hold)
  * The last four arguments may be NULL. If client is set, the wait ends when
  * its session must have expired. what names the resource in a progress message
  * for long waits, and tracker reports who holds it. hold is the command that
- * is acquiring a lock; with --wait 0, the result is HELD_BACK as
- * soon as the servers are known to hold back locks. */
+ * is acquiring a lock. */
 static int wait_for_completion(struct cli *cli, const struct corral *client,
                                const char *what, struct holder_tracker *tracker,
                                struct lock_command *hold)
@@ -189,9 +189,6 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
             return CORRAL_CONNECTION_LOSS;
         }
         joining = hold != NULL && check_slow_join(hold);
-        if (hold != NULL && hold->held_back && hold->args->wait_ms == 0) {
-            return HELD_BACK;
-        }
         wake = cli_wait(
             cli, -1,
             client != NULL || show_progress || joining ? POLL_INTERVAL_MS : -1);
@@ -212,6 +209,14 @@ int cli_wait_done(struct cli *cli, const char *what)
     return wait_for_completion(cli, NULL, what, NULL, NULL);
 }
 
+static void on_acquired(void *cli, int code)
+{
+    bool held_back = code == CORRAL_OPERATION_TIMEOUT &&
+                     strcmp(corral_reason(), LOCK_WAIT_REASON) == 0;
+
+    cli_post_done_event(cli, held_back ? HELD_BACK : code);
+}
+
 static int acquire_lock(struct lock_command *hold)
 {
     struct cli *cli = hold->cli;
@@ -230,7 +235,7 @@ static int acquire_lock(struct lock_command *hold)
                                     hold->args->wait_ms < 0 ? -1
                                     : left < 0              ? 0
                                                             : (int)left,
-                                    cli_post_done_event, cli);
+                                    on_acquired, cli);
         if (code == CORRAL_OK) {
             code = wait_for_completion(cli, NULL, path, &tracker, hold);
         }
@@ -254,7 +259,7 @@ static int acquire_lock(struct lock_command *hold)
         return cli_signal_exit_status(cli, number);
     }
     if (code == HELD_BACK) {
-        cancel_acquisition(hold);
+        (void)cli_report_lock_wait(cli);
         return cli_error_about(cli, CLI_TIMED_OUT,
                                "cannot acquire a lock so soon after a recovery",
                                path);

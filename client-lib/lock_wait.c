@@ -1,0 +1,30 @@
+/* Asks a server whether it is holding back new locks. */
+#include "client-lib/lock_wait.h"
+
+#include "client-lib/client.h"
+#include "client-lib/watch_audit.h"
+#include "proto/history.h"
+
+bool lock_wait_is_possible(struct corral *client)
+{
+    return !client_get_watch_audit_state(client)->lock_wait_is_over;
+}
+
+int lock_wait_query(struct corral *client, corral_done_fn *done, void *arg)
+{
+    struct client_request probe = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
+
+    return client_submit(client, &probe,
+                         &(struct completion){.done = done, .arg = arg});
+}
+
+bool lock_wait_handle_result(struct corral *client,
+                             const struct corral_result *result)
+{
+    bool waiting = result->code == CORRAL_OK && result->stat->czxid == 0 &&
+                   result->stat->version == ZK_PROBE_LOCK_WAIT;
+
+    client_get_watch_audit_state(client)->lock_wait_is_over = !waiting;
+    return waiting;
+}
