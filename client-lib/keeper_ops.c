@@ -47,6 +47,12 @@ int client_list_with_data(struct corral *client, const char *path,
     return code;
 }
 
+bool check_stat_is_unsupported(int code)
+{
+    /* Release 0.2.0 and older cannot decode the multi. */
+    return code == CORRAL_UNIMPLEMENTED || code == CORRAL_MARSHALLING_ERROR;
+}
+
 bool keeper_op_needs_fallback(int code)
 {
     switch (code) {

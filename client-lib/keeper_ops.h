@@ -22,6 +22,10 @@ int client_list_with_data(struct corral *client, const char *path,
  * has changed, and the caller should use ordinary requests instead. */
 bool keeper_op_needs_fallback(int code);
 
+/* Returns true if a multi failed only because the servers do not support
+ * CORRAL_OP_CHECK_STAT. */
+bool check_stat_is_unsupported(int code);
+
 /* Returns true if path, with the chroot applied, is at or below /keeper. */
 bool client_is_keeper_system_path(const struct corral *client,
                                   const char *path);

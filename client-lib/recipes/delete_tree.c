@@ -13,12 +13,18 @@
  * Otherwise, another pass or a repeated request would delete a subtree that
  * another client has created at the same path. A sync also precedes the
  * individual deletes, because the listing can span an outage without failing.
+ *
+ * The root can also be replaced between two such checks. Each individual delete
+ * is therefore a multi that checks the root's czxid, if the servers support
+ * that. A znode that is created under the original root must be deleted anyway,
+ * so the czxids of the descendants do not matter.
  */
 #include "client-lib/recipes/delete_tree.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/pinned.h"
@@ -57,6 +63,7 @@ struct deletion {
     size_t unsent, unanswered;
     size_t outstanding; /* the number of delete requests without a reply */
     bool must_resend;   /* a delete request failed with a transient error */
+    bool unconditional; /* the servers cannot check the root's czxid */
     bool root_not_empty;
     bool root_found;
     bool root_rechecked; /* the root was checked after this pass's listing */
@@ -345,6 +352,15 @@ static void handle_delete_reply(struct deletion *job, int code)
 {
     const char *path = last_path(job, job->unanswered);
 
+    if (code == CORRAL_BAD_VERSION) {
+        stop_after_root_deleted(job, true);
+        return;
+    }
+    if (!job->unconditional && check_stat_is_unsupported(code)) {
+        job->unconditional = job->must_resend = true;
+        pause_deletion(job, code, path);
+        return;
+    }
     if (job->options.stops_at_first_error && code != CORRAL_OK &&
         code != CORRAL_NO_NODE) {
         stop_with_error(job, code, path);
@@ -410,6 +426,23 @@ static void on_deleted_atomically(void *arg, const struct corral_result *result)
     send_deletes(job);
 }
 
+static int send_delete(struct deletion *job, const char *path)
+{
+    const struct corral_stat root = {
+        .czxid = job->root_czxid, .version = -1, .aversion = -1};
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_CHECK_STAT,
+         .path = job->path,
+         .data = &root,
+         .len = sizeof(root)},
+        {.type = CORRAL_OP_DELETE, .path = path, .version = -1}};
+
+    return job->unconditional
+               ? client_pinned_delete(job->client, path, -1, on_deleted, job)
+               : client_pinned_multi(job->client, ops, ARRAY_SIZE(ops),
+                                     on_deleted, job);
+}
+
 /* Sends the atomic delete, or as many individual deletes as the window allows.
  * Finishes the pass if no work remains. */
 static void send_deletes(struct deletion *job)
@@ -433,7 +466,7 @@ static void send_deletes(struct deletion *job)
     while (job->unsent > 0 && job->outstanding < job->options.window &&
            !job->syncing && !job->stopped) {
         const char *path = last_path(job, job->unsent);
-        int code = client_pinned_delete(job->client, path, -1, on_deleted, job);
+        int code = send_delete(job, path);
 
         if (code == CORRAL_OK) {
             job->unsent -= strlen(path) + 1;

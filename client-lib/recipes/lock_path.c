@@ -6,11 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "client-lib/keeper_ops.h"
 #include "client-lib/make_path.h"
 #include "client-lib/pinned.h"
 #include "client-lib/recipes/retry.h"
@@ -77,7 +79,8 @@ struct report {
         REPORT_DELETE,
         REPORT_UPDATE
     } step;
-    bool sent; /* the current step's request has been sent */
+    bool sent;          /* the current step's request has been sent */
+    bool unconditional; /* the servers cannot check the path's czxid */
     int conflicts;
     /* The following fields come from the last read. */
     bool semaphore;
@@ -94,6 +97,39 @@ struct lock_paths {
     int delay_ms;
 };
 
+/* Sends the operations that follow ops[0]. If the servers support it, ops[0]
+ * becomes a check that the path is still the znode that was read, because a
+ * znode that has replaced the path can have the same version. */
+static int send_checked(const struct report *report, struct corral_op *ops,
+                        size_t count, corral_done_fn *done, void *arg)
+{
+    const struct corral_stat stat = {.czxid = report->czxid,
+                                     .version = report->version};
+    const size_t skipped = report->unconditional ? 1 : 0;
+
+    ops[0] = (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                                .path = report->path,
+                                .data = &stat,
+                                .len = sizeof(stat)};
+    return client_pinned_multi(report->client, ops + skipped, count - skipped,
+                               done, arg);
+}
+
+static int send_update(const struct report *report, corral_done_fn *done,
+                       void *arg)
+{
+    char data[DATA_SIZE];
+    struct corral_op ops[] = {{0},
+                              {.type = CORRAL_OP_SET,
+                               .path = report->path,
+                               .data = data,
+                               .len = format_data(data, report->semaphore,
+                                                  report->total, report->czxid),
+                               .version = report->version}};
+
+    return send_checked(report, ops, ARRAY_SIZE(ops), done, arg);
+}
+
 /* Deletes the path unless another child has been created since the read. A
  * delete cannot check the path's cversion, so the multi creates a sequential
  * znode and deletes that znode under the name that it is expected to get. */
@@ -104,7 +140,8 @@ static int send_delete(const struct report *report, corral_done_fn *done,
     char *probe = text_printf("%s%010" PRIu64, prefix, report->total);
     char *semaphore =
         report->semaphore_version >= 0 ? semaphore_path(report->path) : NULL;
-    const struct corral_op ops[] = {
+    struct corral_op ops[] = {
+        {0},
         {.type = CORRAL_OP_CREATE,
          .path = prefix,
          .create.kind = CORRAL_PERSISTENT_SEQUENTIAL},
@@ -115,8 +152,7 @@ static int send_delete(const struct report *report, corral_done_fn *done,
         {.type = CORRAL_OP_DELETE,
          .path = semaphore,
          .version = report->semaphore_version}};
-    int code = client_pinned_multi(report->client, ops,
-                                   semaphore != NULL ? 4 : 3, done, arg);
+    int code = send_checked(report, ops, semaphore != NULL ? 5 : 4, done, arg);
 
     mem_free(semaphore);
     mem_free(probe);
@@ -129,7 +165,6 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     struct report *report = arg;
     struct close_cleanup *cleanup =
         &client_get_watch_audit_state(report->client)->cleanup;
-    char data[DATA_SIZE];
     int code;
 
     cleanup->sending = true;
@@ -147,10 +182,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     } else if (report->step == REPORT_DELETE) {
         code = send_delete(report, done, done_arg);
     } else {
-        code = client_pinned_set(
-            report->client, report->path, data,
-            format_data(data, report->semaphore, report->total, report->czxid),
-            report->version, done, done_arg);
+        code = send_update(report, done, done_arg);
     }
     cleanup->sending = false;
     report->sent = code == CORRAL_OK;
@@ -219,6 +251,10 @@ static bool advance(struct report *report, const struct corral_result *result)
             report->semaphore_version = result->stat->version;
         }
         report->step = REPORT_DELETE;
+        return true;
+    } else if (!report->unconditional &&
+               check_stat_is_unsupported(result->code)) {
+        report->unconditional = true;
         return true;
     } else if (report->step == REPORT_UPDATE) {
         report->step = REPORT_READ;

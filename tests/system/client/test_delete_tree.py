@@ -278,6 +278,58 @@ def test_atomic_delete_keeps_a_recreated_tree() -> None:
     equal(s.children(top), ['new'])
 
 
+class TooLarge(Proxy):
+    """Makes the server reject the atomic delete of path as too large, and then
+    calls interfere() before it forwards the first individual delete."""
+
+    def __init__(self, s: Server, path: str,
+                 interfere: Callable[[], object]) -> None:
+        self.atomic = [zkwire.request(0, 'removeRecursive', path=path,
+                                      limit=limit)[12:]
+                       for limit in (10000, 1)]
+        self.delete = zkwire.request(0, 'delete', path=path + '/1/b',
+                                     version=-1)[12:]
+        self.pending = [interfere]
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+        if way == 'up' and self.delete in data and self.pending:
+            self.pending.pop()()
+        return super()._pass(data.replace(*self.atomic), sink, way)
+
+
+def test_individual_deletes_keep_a_recreated_tree() -> None:
+    s = servers('corral')
+
+    def with_library(hosts: str, top: str) -> None:
+        with Client(hosts) as client:
+            equal(delete_tree(client, top), (OK, 0, None))
+
+    def with_command(hosts: str, top: str) -> None:
+        Cli(hosts)('deleteall', top)
+
+    def with_http(hosts: str, top: str) -> None:
+        equal(delete_over_http(hosts, top).get('code'), NOT_EMPTY)
+
+    for delete in with_library, with_command, with_http:
+        top = create_tree(s, branches(2))
+        proxy = TooLarge(s, top, lambda: replace_tree(s, top, branches(2)))
+        with contextlib.closing(proxy):
+            delete(proxy.hosts, top)
+        assert not proxy.pending
+        equal([len(s.children(top + name)) for name in ('', '/0', '/1')],
+              [2] * 3, delete.__name__)
+
+
+def test_individual_deletes_include_a_recreated_descendant() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    proxy = TooLarge(s, top, lambda: replace_tree(s, top + '/1', ['b', 'c']))
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 7, None))
+    assert not proxy.pending and not s.zk.exists(top)
+
+
 def test_atomic_http_delete_keeps_a_recreated_tree() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))

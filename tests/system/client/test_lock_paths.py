@@ -323,5 +323,38 @@ def test_a_path_is_kept_if_kazoo_uses_it_during_cleanup(s: Server) -> None:
     check_kept(s, path, proxy.kazoo_lock)
 
 
+class LateReplacement(Proxy):
+    """Replaces the path just before the first request that contains `mark`."""
+
+    def __init__(self, s: Server, path: str, mark: bytes) -> None:
+        self.zk, self.path, self.mark = s.zk, path, mark
+        self.replaced = False
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up' and self.mark in data and not self.replaced:
+            self.zk.delete(self.path, recursive=True)
+            self.zk.create(self.path, b'mine')
+            for _ in range(2):  # The same number of children as before.
+                self.zk.delete(self.zk.create(self.path + '/child'))
+            self.replaced = True
+        return super()._pass(data, sink, way)
+
+
+def test_the_cleanup_keeps_a_znode_that_has_replaced_the_path() -> None:
+    s = reaping_server('corral')
+    for mark in b'probe-', b'libcorral lock 2':
+        path = s.path()
+        proxy = LateReplacement(s, path, mark)
+        with contextlib.closing(proxy), Agent(proxy.hosts, PATIENT_MS) as a:
+            a.new('l', path=path)
+            a.take('l')
+            if mark != b'probe-':  # Another child prevents the deletion.
+                s.zk.create(path + '/other')
+            a.give('l')
+        assert proxy.replaced
+        equal(s.zk.get(path)[0], b'mine')
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
