@@ -196,7 +196,9 @@ CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
 
 /* Requests that the holder release the lock, by writing to the first znode in
  * the wait queue. Only holders that use Corral or Curator are notified. Fails
- * with NO_NODE if the lock has no holder. */
+ * with NO_NODE if the lock has no holder, or with INVALID_STATE if a contender
+ * is a Curator LeaderLatch, because the request could then leave the election
+ * without a leader. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_revoke_wait(struct corral *client,
@@ -637,9 +639,10 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * so part of the subtree may remain after an error.
  *
  * If the call finds that the znode has been deleted and created again, the call
- * succeeds and leaves the new subtree in place. Individual deletes are not
- * conditional, so they can still delete a new znode at a path that the call had
- * already listed.
+ * succeeds and leaves the new subtree in place. Apache ZooKeeper and Corral
+ * 0.2.0 or older cannot make a delete conditional on the identity of a znode,
+ * so there the call can delete a new znode at a path that it had already
+ * listed.
  *
  * The result's `number` is the count of deleted znodes. An atomic deletion
  * counts the znodes that were listed just before it, and individual deletes are

@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "client-lib/reason.h"
 #include "client-lib/recipes/children_data.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/claim_queue.h"
@@ -27,9 +28,11 @@ struct queue_listing {
 };
 
 /* The suffixes to append to a lock's path to get every parent that may contain
- * contenders or leases. They must match set_znode_paths() in claim_api.c. */
-static const char *const parent_suffixes[] = {"", "-__lock__", "/locks",
-                                              "/leases"};
+ * contenders or leases. They must match set_znode_paths() in claim_api.c. The
+ * path itself comes last, so that a revocation directly follows the listing
+ * that has found no LeaderLatch. */
+static const char *const parent_suffixes[] = {"-__lock__", "/locks", "/leases",
+                                              ""};
 
 enum { PARENT_SUFFIX_COUNT = ARRAY_SIZE(parent_suffixes) };
 
@@ -197,6 +200,18 @@ static void on_contender_data(void *arg, const struct corral_result *result)
     mem_free(listing);
 }
 
+/* A waiting LeaderLatch does not renew its watch after a write to the preceding
+ * znode, and would never notice that the leader has resigned. */
+static bool includes_curator_latch(const struct queue_listing *listing)
+{
+    for (size_t i = 0; i < listing->count; i++) {
+        if (lock_queue_is_curator_latch(recipe_basename(listing->paths[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_children_listed(void *arg, const struct corral_result *result);
 
 static void on_revoked(void *arg, const struct corral_result *result)
@@ -259,6 +274,10 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                            on_contender_data, listing);
     } else if (listing->count == 0) {
         finish_listing(listing, CORRAL_NO_NODE);
+    } else if (includes_curator_latch(listing)) {
+        reason_set("cannot revoke in an election that includes a Curator "
+                   "LeaderLatch (stop the leader instead)");
+        finish_listing(listing, CORRAL_INVALID_STATE);
     } else {
         retry_until_session_lost(client, send_revoke, on_revoked, listing);
     }

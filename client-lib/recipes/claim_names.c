@@ -7,7 +7,7 @@
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/long_queue.h"
 
-enum { NAME_SIZE = 80 };
+enum { NAME_SIZE = 80, UUID_VERSION_AT = 12 };
 
 /* Only CORRAL_LOCK benefits from a pair, because Curator uses other names or
  * other paths for the remaining kinds. */
@@ -54,6 +54,10 @@ static void format_queue_name(const struct corral_claim *claim,
 {
     if (paired) {
         id[0] = LOCK_PAIR_ID_START;
+    }
+    if (claim->kind == CORRAL_LEADER &&
+        claim->layout == CORRAL_LAYOUT_CURATOR) {
+        id[UUID_VERSION_AT] = '0'; /* See lock_queue_is_curator_latch(). */
     }
     format_name(claim, id, node_name_suffix(claim), name);
 }

@@ -66,6 +66,18 @@ struct lock_queue_entry lock_queue_parse_name(const char *name)
     return place;
 }
 
+bool lock_queue_is_curator_latch(const char *name)
+{
+    /* The offsets in "_c_xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx-latch-N". */
+    enum { VERSION_AT = 17, VARIANT_AT = 22, SUFFIX_AT = 40 };
+    const char *suffix = strstr(name, "latch-");
+
+    /* Test the variant too, because the UUIDs of release 0.4.0 are random. */
+    return suffix != NULL && (suffix - name != SUFFIX_AT ||
+                              (name[VERSION_AT] == '4' &&
+                               strchr("89ab", name[VARIANT_AT]) != NULL));
+}
+
 static bool fits_int32(int64_t number)
 {
     return number >= INT32_MIN && number <= INT32_MAX;

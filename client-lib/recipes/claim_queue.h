@@ -64,6 +64,10 @@ bool lock_queue_is_before(int64_t a, int64_t b);
 /* Returns true if the two names are the znodes of one contender. */
 bool lock_queue_is_pair(const char *companion, const char *main_name);
 
+/* Returns true if a znode belongs to Curator's LeaderLatch. libcorral uses the
+ * same names in Curator's layout, but its UUIDs never have version 4. */
+bool lock_queue_is_curator_latch(const char *name);
+
 /* Returns the number of names, counting each pair once. */
 size_t lock_queue_length(const char *const *names, size_t count);
 

@@ -6,6 +6,7 @@ import os
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Contest, each_server
+from harness.corral_cli import Cli
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
 from harness.lock_names import companion
 from harness.padding import PADDING, pad
@@ -144,6 +145,30 @@ def test_each_is_revoked_by_the_other(s):
         equal(java.wait('changed l'), 'CORRAL_REVOKED', 'theirs')
         java.ask('release l')
         equal(java.wait('released l'), 'CORRAL_OK', 'theirs')
+
+
+@each_server
+def test_an_election_with_a_latch_is_not_revoked(s):
+    path = s.path()
+    with curator_agent(s.hosts) as java, s.agent() as a:
+        a.new('e', 'leader', path, 'curator')
+        for _ in range(100):  # Each candidacy has another random name.
+            a.take('e')
+            equal(a.ask('revoke ' + path), 'revoke CORRAL_OK', 'ours alone')
+            equal(a.wait('changed e'), 'CORRAL_REVOKED', 'ours alone')
+            a.give('e')
+        a.take('e')
+        curator_new(java, 'e', 'leader', path)
+        java.ask('acquire e -1')
+        s.wait_children(path, 2)
+        # These round trips give the latch time to set its watch.
+        java.ask('participants ' + path)
+        answer = a.ask('revoke ' + path)
+        status, _, error = Cli(s.hosts).result('revoke', path)
+        a.give('e')
+        equal(java.wait('acquired e', 20), 'CORRAL_OK', 'theirs')
+        equal(answer, 'revoke CORRAL_INVALID_STATE')
+        assert status == 1 and b'LeaderLatch' in error, (status, error)
 
 
 def script_fixture():

@@ -192,8 +192,10 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
     const char *path = args->words[0];
     struct corral_result *line = NULL;
     int listed = corral_claim_line_wait(cli->client, path, &line);
-    int status = cli_fail(cli, corral_claim_revoke_wait(cli->client, path),
-                          "revoke", path);
+    int code = corral_claim_revoke_wait(cli->client, path);
+    int status = code == CORRAL_INVALID_STATE
+                     ? cli_fail_with_text(cli, code, corral_reason(), path)
+                     : cli_fail(cli, code, "revoke", path);
 
     if (status == CLI_OK && listed == CORRAL_OK && line->parts_count > 0 &&
         line->parts[0].data_len > 0) {
