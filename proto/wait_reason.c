@@ -18,22 +18,20 @@ static const struct {
 #include "proto/wait_reasons.def"
 };
 
-/* A list is printed as its label, the server numbers and the hint. */
+/* A list is printed as its label and the server numbers. */
 static const struct {
-    const char *label, *legacy_label, *hint;
+    const char *label, *legacy_label;
 } lists[WAIT_LISTS_COUNT] = {
     [WAIT_LIST_NOT_VOTING] = {"; servers that cannot vote: ",
-                              "; without a vote: ", ""},
+                              "; without a vote: "},
     [WAIT_LIST_ALSO_NOT_VOTING] = {"; other servers that cannot vote: ",
-                                   "; also without a vote: ", ""},
-    [WAIT_LIST_WITH_DATA] = {"; servers with data: ", "; not empty: ", ""},
-    [WAIT_LIST_WITHOUT_DATA] = {"; servers without data: ", "; without data: ",
-                                ""},
-    [WAIT_LIST_UNREACHABLE] = {"; unreachable servers: ", "; no link to: ", ""},
-    [WAIT_LIST_ABSENT] = {"; absent voters: ", "; absent voters: ", ""},
+                                   "; also without a vote: "},
+    [WAIT_LIST_WITH_DATA] = {"; servers with data: ", "; not empty: "},
+    [WAIT_LIST_WITHOUT_DATA] = {"; servers without data: ", "; without data: "},
+    [WAIT_LIST_UNREACHABLE] = {"; unreachable servers: ", "; no link to: "},
+    [WAIT_LIST_ABSENT] = {"; absent voters: ", "; absent voters: "},
     [WAIT_LIST_FOREIGN] = {"; servers with data from a different ensemble: ",
-                           "; with data of another ensemble: ",
-                           " (see corrald --quarantine)"},
+                           "; with data of another ensemble: "},
 };
 
 const char *wait_code_name(enum wait_code code)
@@ -66,9 +64,14 @@ static void append_lists(const struct wait_reason *reason, bool legacy,
 {
     for (size_t i = 0; i < WAIT_LISTS_COUNT; i++) {
         if (reason->code != WAIT_CODE_NONE && reason->lists[i][0] != '\0') {
-            line_printf(line, "%s%s%s",
+            line_printf(line, "%s%s",
                         legacy ? lists[i].legacy_label : lists[i].label,
-                        reason->lists[i], lists[i].hint);
+                        reason->lists[i]);
+            /* A legacy sentence never changes, so it keeps the old option. */
+            if (i == WAIT_LIST_FOREIGN) {
+                line_printf(line, " (see corrald %s)",
+                            legacy ? "--set-aside" : "--quarantine");
+            }
         }
     }
 }

@@ -90,19 +90,21 @@ def diagnosis(program: str, member: Member) -> Any:
     return server
 
 
-def check(member: Member, code: str, sentence: str, advice: str = '') -> None:
+def check(member: Member, code: str, sentence: str, *advice: str) -> None:
     """Waits until the server reports the legacy sentence, and then checks the
-    diagnosis. advice overrides the advice that is expected for the code."""
-    problem, current_advice, released_advice = STATES[code]
+    diagnosis. advice overrides the current and the released advice that are
+    expected for the code."""
+    problem = STATES[code][0]
+    current_advice, released_advice = advice or STATES[code][1:]
     wait_for(lambda: health(member).get('waits') == sentence, sentence, 30)
     equal(health(member).get('wait_code'), None if member.binary else code)
     found = diagnosis(CORRAL, member)
     assert found['problem'].startswith(problem), found
-    assert (advice or current_advice) in found['advice'], found
+    assert current_advice in found['advice'], found
     if RELEASED:
         found = diagnosis(RELEASED_CLI, member)
         equal(found['problem'], sentence)
-        assert (advice or released_advice) in found['advice'], found
+        assert released_advice in found['advice'], found
 
 
 def test_wait_reasons_are_reported_for_bootstrap_and_quorum_loss() -> None:
@@ -204,7 +206,7 @@ def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
         two.start()
         check(one, 'no_quorum', 'no quorum of the voters is connected; no '
               'link to: 2; with data of another ensemble: 2 (see corrald '
-              '--quarantine)', advice='corrald --quarantine')
+              '--set-aside)', 'corrald --quarantine', 'corrald --set-aside')
         two.stop()
         two.wipe()
         two.start()

@@ -14,7 +14,7 @@ static const struct {
     {"elected", "elected, waiting for a quorum to follow (discovery)"},
     {"syncing", "copying from server 12 (syncing)"},
     {"no_quorum", "no quorum of the voters is connected; no link to: 2; with "
-                  "data of another ensemble: 2, 3 (see corrald --quarantine)"},
+                  "data of another ensemble: 2, 3 (see corrald --set-aside)"},
     {"no_quorum_with_data", "no quorum of the voters with data is connected; "
                             "without a vote: 2; no link to: 3"},
     {"corrupt", "the data are damaged"},
