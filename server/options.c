@@ -313,6 +313,9 @@ int options_parse(int argc, char **argv, struct options *options)
 #undef X
             {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'V'},
+        /* Abbreviations that options after 0.4.0 would make ambiguous. */
+        {"n", no_argument, NULL, 'N'},
+        {"s", no_argument, NULL, 'S'},
         {NULL, 0, NULL, 0}};
     int option;
 

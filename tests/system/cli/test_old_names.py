@@ -103,5 +103,11 @@ def test_corrald_accepts_set_aside() -> None:
     assert 'mutually exclusive' in new, new
 
 
+def test_corrald_accepts_the_shortest_released_abbreviations() -> None:
+    for name in '--b --da --do --ep --ex --k --m --n --p --s --y'.split():
+        result = capture([CORRALD, name, '--help', '--help'])
+        assert 'ambiguous' not in result.stderr, result.stderr
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
