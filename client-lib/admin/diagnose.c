@@ -330,8 +330,7 @@ static const char *advice_for_wait(const struct server_state *state)
     if (state->has_foreign_peers) {
         return "on each server whose data you want to discard, run 'corrald "
                "--quarantine ZOO.CFG'; see docs/operate/ensembles.md, "
-               "\"Setting "
-               "up an ensemble\"";
+               "\"Setting up an ensemble\"";
     }
     switch (state->wait_code) {
         case WAIT_CODE_NO_QUORUM:

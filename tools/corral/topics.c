@@ -14,8 +14,8 @@ const struct cli_group cli_groups[] = {
      "barrier wait,barrier enter,barrier leave,member join,member list,"
      "member watch,partition,counter"},
     {"Access control and quotas",
-     "whoami,addauth,getacl,setacl,subtree-acl dry-run,subtree-acl "
-     "set,subtree-acl list,subtree-acl remove,"
+     "whoami,addauth,getacl,setacl,subtree-acl dry-run,subtree-acl set,"
+     "subtree-acl list,subtree-acl remove,"
      "quota set,quota list,quota delete"},
     {"Certificates", "cert init,cert server,cert client,cert renew,cert list"},
     {"Monitoring", "status,top,usage,sessions,session close,4lw,web"},
@@ -38,6 +38,11 @@ static const char options_text[] =
     "there.\n";
 
 static const char options_details[] =
+    "In the file of --auth-file and in CORRAL_AUTH, a line that starts with # "
+    "is a comment, and trailing whitespace is part of a credential. If you "
+    "combine --auth, --auth-file and CORRAL_AUTH, corral sends the credentials "
+    "from all of them.\n"
+    "\n"
     "To catch a misplaced -s, 'create' and 'set' print a warning if the data "
     "argument follows -s and looks like HOST:PORT. If standard input also "
     "supplies data within two seconds, the command fails without writing "
@@ -68,7 +73,12 @@ static const char operator_text[] =
     "socket to appear.\n";
 
 static const char operator_details[] =
-    "Administrative commands use the socket of the server at " CLI_DEFAULT_HOSTS
+    "To run an administrative command on another machine, authenticate as a "
+    "user who is listed under 'administrators' in zoo.cfg, or pass a server's "
+    "DATADIR/operator.auth to --auth-file.\n"
+    "\n"
+    "By default, administrative commands use the socket of the server "
+    "at " CLI_DEFAULT_HOSTS
     ". If nothing listens at that address, a command that changes nothing uses "
     "the only socket in /run/corral and prints a notice, unless you specify "
     "--timeout or --wait. Without such a socket, they connect over TCP like "

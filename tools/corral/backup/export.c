@@ -510,7 +510,8 @@ const struct cli_command cli_copy_commands[] = {
          "the superuser can import subtree ACLs.\n"
          "\n"
          "If the import is interrupted, run it again with --skip-existing, or "
-         "with --overwrite if the first run had that option.\n"},
+         "with --overwrite if the first run had that option. With ZooKeeper or "
+         "Corral 0.4.0 and older, the second run can fail.\n"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},

@@ -549,39 +549,33 @@ const struct cli_command cli_cert_commands[] = {
      .notes =
          "Writes a new certificate authority (CA) to DIR/ca, and the client "
          "certificate with the subject CN=admin to DIR/clients/admin. Anyone "
-         "who "
-         "can read DIR/ca/ca.key can issue certificates.\n"},
+         "who can read DIR/ca/ca.key can issue certificates.\n"},
     {"cert server", "[--dir DIR] [--valid-for DURATION] HOST [NAME...]",
      "Issue a certificate for a server.", issue_options, 1, -1, run_server,
      CLI_LOCAL, .example = "cert server alpha.example 192.0.2.1",
-     .notes =
-         "Writes DIR/servers/HOST, which the server uses as its 'tlsDir'. The "
-         "certificate is valid for HOST, for each NAME, and for localhost, "
-         "127.0.0.1 and ::1. List every host name and IP address that clients "
-         "and "
-         "other servers use to reach this server. A NAME can also be a "
-         "wildcard "
-         "such as '*.example.com'. Run the command once for each server.\n"},
+     .notes = "Writes DIR/servers/HOST, which the server uses as its 'tlsDir'. "
+              "The certificate is valid for HOST, for each NAME, and for "
+              "localhost, 127.0.0.1 and ::1. List every host name and IP "
+              "address that clients and other servers use to reach this "
+              "server. A NAME can also be a wildcard such as '*.example.com'. "
+              "Run the command once for each server.\n"},
     {"cert client", "[--dir DIR] [--valid-for DURATION] NAME",
      "Issue a certificate for an application or a user.", issue_options, 1, 1,
      run_client, CLI_LOCAL, .example = "cert client billing",
-     .notes = "Writes DIR/clients/NAME, which you can pass to --tls-dir. In "
-              "ACLs, the "
-              "client is x509:CN=NAME. The directory also contains the key and "
-              "certificate as tls-combined.pem for Java, and as tls.p12 for "
-              "browsers. "
-              "The password of tls.p12 is in tls.p12.password.\n"},
+     .notes =
+         "Writes DIR/clients/NAME, which you can pass to --tls-dir. In ACLs, "
+         "the client is x509:CN=NAME. The directory also contains the key and "
+         "certificate as tls-combined.pem for Java, and as tls.p12 for "
+         "browsers. The password of tls.p12 is in tls.p12.password.\n"},
     {"cert renew", "[--dir DIR] [--valid-for DURATION] [--ca | NAME...]",
      "Extend the validity of certificates.", renew_options, 0, -1, run_renew,
      CLI_LOCAL, .example = "cert renew alpha.example admin",
      .notes =
          "Renews the certificates of the named servers and clients, or all of "
-         "them "
-         "by default. A client is renewed only by name if its certificate has "
-         "expired, or if it was issued for less than 730 days and --valid-for "
-         "is "
-         "not specified. Keys and names stay the same, so old and renewed "
-         "certificates work together, even after --ca.\n"},
+         "them by default. A client is renewed only by name if its certificate "
+         "has expired, or if it was issued for less than 730 days and "
+         "--valid-for is not specified. Keys and names stay the same, so old "
+         "and renewed certificates work together, even after --ca.\n"},
     {"cert list", "[--dir DIR]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},

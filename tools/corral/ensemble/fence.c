@@ -104,10 +104,8 @@ static const char *describe_fence_change(const struct fence_change *change)
             return "dry-run ACL is now enforced";
         case FENCE_TRY:
             return "dry run started ('corral subtree-acl list' shows the "
-                   "requests "
-                   "that would be denied; 'corral subtree-acl set' without an "
-                   "ACL "
-                   "enforces it)";
+                   "requests that would be denied; 'corral subtree-acl set' "
+                   "without an ACL enforces it)";
         case FENCE_REMOVE:
         case FENCE_REMOVE_TRIAL:
             break;
@@ -332,7 +330,8 @@ const struct cli_command cli_fence_commands[] = {
      NULL, 1, -1, run_set, CLI_ADMIN,
      .example = "subtree-acl set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
-     "\nIf you omit the ACL, the path's dry-run ACL is enforced.\n",
+     "\nThe command replaces the path's subtree ACL and removes its dry-run "
+     "ACL. If you omit the ACL, the dry-run ACL is enforced.\n",
      .old_name = "fence set"},
     {"subtree-acl dry-run", "PATH ACL...",
      "Test a subtree ACL without denying requests.", NULL, 2, -1,

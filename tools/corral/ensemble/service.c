@@ -378,8 +378,8 @@ static const struct cli_option web_options[] = {
     {'l', "listen", "ADDRESS:PORT",
      .help = "Listen address (default: 127.0.0.1:8080)"},
     {'N', "names", "NAMES",
-     .help =
-         "Additional host names that browsers may use,\nseparated by commas"},
+     .help = "Additional host names that browsers may use, separated by "
+             "commas, or '*' for any name"},
     {0}};
 
 static int run_web(struct cli *cli, const struct cli_args *args)
@@ -408,7 +408,7 @@ const struct cli_command cli_admin_commands[] = {
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or\ndoes not reply, and 7 if the ensemble is "
               "unavailable. A condition that would\ndefeat a failover counts "
-              "as a problem.\n"},
+              "as a problem. The command also works with Apache ZooKeeper.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
      run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami",
      .notes =

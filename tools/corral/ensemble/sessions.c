@@ -551,7 +551,10 @@ const struct cli_command cli_session_commands[] = {
      .notes = "An ID selects that session, and a PATH selects the session that "
               "owns that ephemeral znode. Only administrators can use this "
               "command. The exit status is 1 if some servers did not respond, "
-              "and 7 if no server responded.\n"},
+              "and 7 if no server responded.\n"
+              "\n"
+              "AGE is the age of the connection, and IDLE is the time since "
+              "the client's last activity.\n"},
     {"session close", "ID...",
      "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
      run_session_close, CLI_ADMIN, .example = "session close 0x100000000000001",

@@ -486,10 +486,14 @@ const struct cli_command cli_claim_commands[] = {
               "holds the lock until it receives SIGINT or SIGTERM.\n"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
      "Run a command while holding a semaphore lease.", semaphore_options, 1, 1,
-     run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make"},
+     run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make",
+     .notes = "COMMAND is optional, and runs under the same rules as with "
+              "'corral lock'.\n"},
     {"elect", CLAIM_USAGE, "Wait to be elected leader, then run a command.",
      elect_options, 1, 1, run_elect, CLI_RUNS,
-     .example = "elect /leader -- ./serve"},
+     .example = "elect /leader -- ./serve",
+     .notes = "COMMAND is optional, and runs under the same rules as with "
+              "'corral lock'.\n"},
     {"contenders", "PATH", "List the holders and waiters of a lock, in order.",
      NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT,
      .example = "contenders /locks/deploy", .old_name = "line"},

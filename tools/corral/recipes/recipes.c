@@ -24,7 +24,8 @@ static const struct cli_option put_options[] = {
 static const struct cli_option take_options[] = {
     CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"),
     {CLI_OPTION_REPEAT, "repeat",
-     .help = "keep taking items until interrupted or an error occurs"},
+     .help = "keep taking items until corral is interrupted, COMMAND fails or "
+             "another error occurs"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option barrier_options[] = {
@@ -620,8 +621,10 @@ const struct cli_command cli_recipe_commands[] = {
      .example = "queue take --repeat /jobs -- ./worker",
      .notes = "COMMAND receives the item on standard input, and the name of "
               "the item in CORRAL_ITEM. The item is removed if COMMAND "
-              "succeeds, and is returned to the queue otherwise. If you omit "
-              "COMMAND, corral removes the first item and prints it.\n"},
+              "succeeds. If COMMAND fails or a signal terminates it, the item "
+              "returns to its position in the queue. If you omit COMMAND, "
+              "corral removes the first item and prints it. If --wait expires "
+              "while no server is reachable, the exit status is 7.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      run_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
@@ -656,8 +659,9 @@ const struct cli_command cli_recipe_commands[] = {
      .example = "member join --data 'port 8080' /workers alpha -- ./worker",
      .notes =
          "corral remains a member until you interrupt it or COMMAND exits. If "
-         "the session expires while COMMAND is running, corral rejoins in a "
-         "new session. Without COMMAND, corral exits with status 7 instead.\n"},
+         "the servers are unreachable or the session expires, COMMAND keeps "
+         "running, and corral rejoins the group as soon as it can. If you omit "
+         "COMMAND, corral exits with status 7 when the session expires.\n"},
     {"member list", "[PATH]", "List the members of a group and their data.",
      NULL, 0, 1, run_member_list, .example = "member list /workers",
      .notes = "Without PATH, this command is an alias of 'server list'.\n"},
@@ -669,8 +673,8 @@ const struct cli_command cli_recipe_commands[] = {
      "Run a command for each partition this member owns.", join_options, 2, 2,
      cli_partition, CLI_RUNS, .example = "partition /jobs/mail 8 -- ./worker",
      .notes = "The COUNT partitions are divided among the group's members. "
-              "COMMAND receives its partition number in CORRAL_SHARE, and is "
-              "restarted if it exits.\n"
+              "COMMAND receives its partition number, starting from 0, in "
+              "CORRAL_SHARE, and is restarted if it exits.\n"
               "\n"
               "If the session expires or is closed, corral stops all instances "
               "of COMMAND and exits with status 7, so you should run corral "
