@@ -5,7 +5,6 @@ name: release
 on:
   push:
     tags: ['v*']
-  workflow_dispatch:
 
 permissions:
   contents: read
@@ -25,6 +24,10 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - name: Prepare
+        run: |
+          grep -F "AC_INIT([corral], [${GITHUB_REF_NAME#v}]" configure.ac
+          apt-get update && apt-get -y upgrade
       - name: Build
         env:
           SECRET_KEY: ${{ secrets.RELEASE_SECRET_KEY }}

@@ -14,6 +14,7 @@ from typing import Any, Callable, List, Union
 
 ROOT = Path(__file__).resolve().parents[2]
 ARCHITECTURES = 'x86_64', 'aarch64'
+HEADER = 'client-lib/corral/corral.h'
 INFO = 'RELEASE'
 CHECKSUMS = 'SHA256SUMS'
 SIGNATURE = 'SHA256SUMS.asc'
@@ -68,11 +69,15 @@ def source_version(tree: Path) -> str:
 
     version, = find('configure.ac', r'^AC_INIT\(\[corral\], \[(.*?)\]')
     for path, pattern in (
+            (HEADER, r'^#define CORRAL_VERSION_(?:MAJOR|MINOR|PATCH) (\d+)'),
             ('debian/changelog', r'\Acorral \((.*?)\)'),
             ('contrib/kubernetes/chart/Chart.yaml', r'^\w*[vV]ersion: (\d.*)'),
             ('docs/install.md', r'\bcorral[\w-]*[-_:](\d+\.\d+\.\d+)'),
             ('docs/releases.md', r'^\|---.*\n\| (\S+)')):
-        if set(find(path, pattern)) != {version}:
+        found = find(path, pattern)
+        if path == HEADER:
+            found = ['.'.join(found)]
+        if set(found) != {version}:
             raise Failure('the version in %s differs from %s, the version in '
                           'configure.ac (update the file)' % (path, version))
     return version

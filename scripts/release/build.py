@@ -187,6 +187,11 @@ class Builder:
     def sign(self, key: Optional[Key]) -> None:
         """Signs the RPMs first, because their signatures change the files."""
         release = self.release
+        # Both architectures share one archive of the libraries' sources.
+        if len({str(release.libraries(name)) for name in ARCHITECTURES
+                if release.static(name).exists()}) > 1:
+            raise Failure('the static tarballs contain different versions of '
+                          'their libraries (rebuild both, and the RPMs)')
         if key and release.rpms():
             run('rpmsign', '--addsign', '--define=__gpg ' + str(
                 shutil.which('gpg')), '--define=_gpg_name ' + key.fingerprint,

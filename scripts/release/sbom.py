@@ -5,6 +5,7 @@ software that the artifact contains."""
 import email
 import io
 import json
+import platform
 import tarfile
 import time
 import urllib.parse
@@ -32,6 +33,7 @@ def linked_libraries(release: Release, architecture: str) -> List[Component]:
 def image_packages(archive: Path) -> List[Component]:
     """Returns the Debian packages from which the image has files."""
     components = []
+    distribution = 'debian-' + platform.freedesktop_os_release()['VERSION_ID']
     with tarfile.open(fileobj=io.BytesIO(member(archive, 'layer.tar'))) as tar:
         for entry in tar:
             file = entry.name.startswith('var/lib/dpkg/status.d/') and \
@@ -40,9 +42,9 @@ def image_packages(archive: Path) -> List[Component]:
                 status = email.message_from_bytes(file.read())
                 name, version = status['Package'], status['Version']
                 components.append(library(
-                    name, version, 'pkg:deb/debian/%s@%s?arch=%s' % (
+                    name, version, 'pkg:deb/debian/%s@%s?arch=%s&distro=%s' % (
                         urllib.parse.quote(name), urllib.parse.quote(version),
-                        status['Architecture'])))
+                        status['Architecture'], distribution)))
     return components
 
 

@@ -125,6 +125,9 @@ def script(name: str, *arguments: Word) -> None:
 
 
 def check_static(release: Release, architecture: str) -> None:
+    if not release.lgpl_sources.exists():
+        raise Failure('%s is missing (rebuild the static tarballs)' %
+                      release.lgpl_sources.name)
     script('verify_static.py', release.static(architecture))
 
 

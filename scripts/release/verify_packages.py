@@ -158,9 +158,8 @@ def check_rpm(release: Release, key: Optional[Path]) -> None:
     files = '/srv/*.x86_64.rpm'
     with booted() as machine:
         for architecture in ARCHITECTURES:
-            if release.rpms(architecture):
-                machine.copy(release.rpms(architecture), '/srv')
-                check_rpm_contents(machine, release, architecture)
+            machine.copy(release.rpms(architecture), '/srv')
+            check_rpm_contents(machine, release, architecture)
         if key:
             machine.copy([key], '/root/key')
             machine.run('''rpm --import /root/key/*

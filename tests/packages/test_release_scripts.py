@@ -15,9 +15,10 @@ from harness import SOURCE, named_tests
 from harness.processes import capture
 
 PUBLISHER = 'Publisher <publisher@corral.example>'
-FILES = ('configure.ac', 'contrib/kubernetes/chart', 'debian/changelog',
-         'docs/install.md', 'docs/releases.md', 'scripts/common.sh',
-         'scripts/packages', 'scripts/release')
+FILES = ('client-lib/corral/corral.h', 'configure.ac',
+         'contrib/kubernetes/chart', 'debian/changelog', 'docs/install.md',
+         'docs/releases.md', 'scripts/common.sh', 'scripts/packages',
+         'scripts/release')
 KEY: str = named_tests.UNSET
 
 

@@ -93,6 +93,10 @@ def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
             machine.run(install % 'old')
             machine.check_service(PREVIOUS_VERSION)
             machine.upgrade(install % 'new', release.version, edit)
+            if edit:  # A rollback must not prompt either.
+                machine.run('corral delete /kept')
+                machine.upgrade(install % 'old' + ' --allow-downgrades',
+                                PREVIOUS_VERSION, edit=True)
             machine.purge()
 
 
@@ -101,8 +105,8 @@ def test_the_static_tarball_becomes_a_service_as_documented() -> None:
     tarball = release.static('x86_64')
     commands, = re.findall(r'^    cd corral-.*-linux-.*\n(?:    .*\n)+',
                            Path(SOURCE, 'docs/install.md').read_text(), re.M)
-    install = 'cd /srv; tar -xf %s\n%s' % (tarball.name,
-                                           commands.replace('sudo ', ''))
+    install = 'umask 077; cd /srv; tar -xpf %s\n%s' % (
+        tarball.name, commands.replace('sudo ', ''))
     with verify_packages.booted() as machine:
         machine.copy([tarball], '/srv')
         machine.run(install)
