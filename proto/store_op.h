@@ -74,6 +74,16 @@ struct store_members {
     struct blob *payload; /* NULL if there is no record */
 };
 
+/* Asks the store to release old data early. A zxid of 0 requests nothing. */
+struct store_cleanup {
+    /* The log should contain no record up to this zxid. CHECKPOINT then makes
+     * the checkpoint durable, and PURGE finishes the active segment. */
+    zxid_t log;
+    /* The checkpoint files should contain no record that was obsolete at this
+     * zxid. CHECKPOINT then starts or advances a merge. */
+    zxid_t checkpoint;
+};
+
 struct store_op {
     enum store_op_type type;
     enum store_owner owner;
@@ -107,6 +117,8 @@ struct store_op {
     /* CHECKPOINT: the checkpoint is the result of a restore, and is durable
      * when its last part has been written. */
     bool restored;
+    /* For PURGE, and for the last part of a CHECKPOINT. */
+    struct store_cleanup cleanup;
 };
 
 struct store_result {
@@ -114,7 +126,10 @@ struct store_result {
     enum store_owner owner;
     uint64_t seq, reader_id;
     bool last; /* for reads, true if this is the last chunk */
-    int err;   /* 0, ERR_IO, ERR_CORRUPT or ERR_NOT_FOUND */
+    /* True if CHECKPOINT has not reached cleanup.checkpoint, or PURGE has not
+     * reached cleanup.log. */
+    bool cleanup_unfinished;
+    int err; /* 0, ERR_IO, ERR_CORRUPT or ERR_NOT_FOUND */
     /* The data that was read, if any. The receiver owns the reference. */
     struct blob *payload;
     /* For READ_LOG, the zxid of the last record returned. For READ_SNAP, the

@@ -11,6 +11,7 @@ replica_libreplica_a_SOURCES = \
 	replica/clients/audit.c \
 	replica/snapshot/backup.c \
 	replica/snapshot/checkpoint.c \
+	replica/snapshot/cleanup.c \
 	replica/clients/dispatch.c \
 	replica/clients/drain.c replica/clients/drain.h \
 	replica/clients/confirm.c replica/clients/confirm.h \

@@ -284,6 +284,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     space_update_limit(r);
     status_tick(r);
     backup_tick(r);
+    cleanup_tick(r);
     find_tick(r);
     fences_tick(r);
     report_missed_events(r);

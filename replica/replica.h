@@ -102,6 +102,9 @@ struct replica_config {
     /* The number of bytes of log that triggers a checkpoint, or 0 for no
      * limit. */
     uint64_t checkpoint_log_bytes;
+    /* The time after which a transaction is purged from the log so that it can
+     * be archived, or 0 if the server has no archive. */
+    uint32_t archive_ms;
     /* Where the replica keeps the zxid of the transaction that it is applying,
      * or 0 while any other code runs, so that a crash can be attributed to the
      * transaction. The replica never reads the value. May be NULL. */

@@ -160,6 +160,7 @@ struct replica {
     struct slow *slow;
     struct load load;
     struct checkpoint checkpoint;
+    struct cleanup cleanup;
     struct backup *backups;
     struct finds *finds;
     struct restore *restore;

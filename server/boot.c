@@ -244,6 +244,8 @@ static void fill_replica_config(const struct config *config,
         replica->ensemble_name = SLICE_LITERAL(""); /* Accept every name. */
     }
     replica->audit_user = audit_user();
+    replica->archive_ms =
+        config->archive_dir == NULL ? 0 : config->archive_seconds * 1000;
     replica->lazy_after_ms = LAZY_AFTER_MS;
     replica->commit_wait_ms = COMMIT_WAIT_MS;
 }
@@ -286,9 +288,7 @@ static int open_store(const struct config *config, bool replaced,
         .segment_size = config->segment_size,
         .reserve_size = config->disk_reserve,
         .sync = config->force_sync,
-        .archive_ms = config->archive_dir == NULL
-                          ? 0
-                          : (int64_t)config->archive_seconds * 1000,
+        .archive = config->archive_dir != NULL,
         .history = config->history_bytes != 0,
         .quarantine = replaced || has_other_voters(config),
         .finish_quarantine = config->ensemble,

@@ -15,6 +15,8 @@
  * of the checkpoint files. */
 #define SPARSE_SHARE 2
 #define SPARSE_BYTES_MIN ((uint64_t)1 << 20)
+/* The number of bytes by which checkpoint_merge_up_to() advances a merge. */
+#define CLEANUP_STEP_BYTES ((uint64_t)16 << 20)
 
 bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint)
 {
@@ -53,9 +55,9 @@ static bool is_mostly_current(const struct checkpoint *checkpoint)
 }
 
 /* Returns true if the deltas are large enough to be merged, the merge is worth
- * its writes, and the result is certain to fit into the available disk
- * space. */
-static bool merge_is_due(const struct checkpoint *checkpoint)
+ * its writes, and the result is certain to fit into the available disk space.
+ * If `forced` is true, only the disk space matters. */
+static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
 {
     const struct checkpoint_files *live = &checkpoint->live;
     uint64_t deltas = 0;
@@ -63,10 +65,12 @@ static bool merge_is_due(const struct checkpoint *checkpoint)
     for (size_t i = 1; i < live->count; i++) {
         deltas += live->runs[i]->size;
     }
-    return deltas > 0 && deltas >= live->runs[0]->size / MERGE_SHARE &&
-           (live->count >= POSTPONE_RUNS_MAX ||
-            !is_mostly_current(checkpoint)) &&
-           live->runs[0]->size + deltas <= checkpoint->merge_space;
+    if (deltas == 0 || live->runs[0]->size + deltas > checkpoint->merge_space) {
+        return false;
+    }
+    return forced || (deltas >= live->runs[0]->size / MERGE_SHARE &&
+                      (live->count >= POSTPONE_RUNS_MAX ||
+                       !is_mostly_current(checkpoint)));
 }
 
 static int begin_merge(struct checkpoint *checkpoint, bool sparse)
@@ -120,7 +124,10 @@ static int finish_merge(struct checkpoint *checkpoint)
                                    run);
 }
 
-int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
+/* Implements checkpoint_merge(). If `forced` is true, starts a merge even if
+ * none is due. */
+static int advance_merge(struct checkpoint *checkpoint, uint64_t bytes,
+                         bool forced)
 {
     struct checkpoint_merge *merge = &checkpoint->merge;
     const struct run_entry *entry;
@@ -132,7 +139,7 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
         bool sparse = checkpoint->live.count > 1 &&
                       checkpoint_is_mostly_obsolete(checkpoint);
 
-        if (!sparse && !merge_is_due(checkpoint)) {
+        if (!sparse && !merge_is_due(checkpoint, forced)) {
             return 0;
         }
         err = begin_merge(checkpoint, sparse);
@@ -160,4 +167,24 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
     /* Running out of space is not an error, because the old runs are still
      * valid. */
     return err == ERR_BUSY ? 0 : err;
+}
+
+int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
+{
+    return advance_merge(checkpoint, bytes, false);
+}
+
+int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
+                           bool *unfinished)
+{
+    struct checkpoint_files base = checkpoint->live;
+    int err;
+
+    base.count = min_size(base.count, 1);
+    base.marker.zxid = 0;
+    err = checkpoint_read_marker(&base, checkpoint->fs);
+    *unfinished = err != 0 || base.marker.zxid < zxid;
+    return err == 0 && *unfinished
+               ? advance_merge(checkpoint, CLEANUP_STEP_BYTES, true)
+               : err;
 }

@@ -51,6 +51,28 @@ static int stage_chunk(struct checkpoint *checkpoint, struct slice records)
     return err;
 }
 
+static int write_checkpoint(struct checkpoint *checkpoint,
+                            const struct store_op *op,
+                            struct store_result *result)
+{
+    int err;
+
+    checkpoint->tree_bytes = op->tree_bytes;
+    checkpoint->flush_requested |=
+        op->restored || (op->cleanup.log != 0 &&
+                         op->zxid > checkpoint_durable_zxid(checkpoint));
+    if (op->more) {
+        return checkpoint_write_part(checkpoint, blob_bytes(op->payload));
+    }
+    result->cleanup_unfinished = op->cleanup.checkpoint != 0;
+    err = checkpoint_write(checkpoint, op->zxid, blob_bytes(op->payload));
+    if (err != 0 || op->cleanup.checkpoint == 0) {
+        return err;
+    }
+    return checkpoint_merge_up_to(checkpoint, op->cleanup.checkpoint,
+                                  &result->cleanup_unfinished);
+}
+
 static bool writes_acl_record(const struct store_op *op)
 {
     struct record_entry entry;
@@ -90,13 +112,7 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
     }
     switch (op->type) {
         case STORE_CHECKPOINT:
-            checkpoint->tree_bytes = op->tree_bytes;
-            checkpoint->flush_requested |= op->restored;
-            result->err =
-                op->more
-                    ? checkpoint_write_part(checkpoint, blob_bytes(op->payload))
-                    : checkpoint_write(checkpoint, op->zxid,
-                                       blob_bytes(op->payload));
+            result->err = write_checkpoint(checkpoint, op, result);
             break;
         case STORE_SNAP_CHUNK:
             result->err = stage_chunk(checkpoint, blob_bytes(op->payload));

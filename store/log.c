@@ -10,7 +10,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/restore_part.h"
@@ -70,14 +69,6 @@ void log_close(struct log *log)
     log->epoch_ends = NULL;
     log->members = NULL;
     buf_deinit(&log->staging);
-}
-
-/* Returns true if archiving is enabled and the last segment is at least ms
- * milliseconds old. Old segments are finished before they are full, so that
- * they can be archived. */
-static bool segment_is_older_than(const struct log *log, int64_t ms)
-{
-    return log->archive_ms > 0 && clock_monotonic_ms() - log->began_ms >= ms;
 }
 
 /* Adds the current batch to the moving average that detects heavy load. An
@@ -246,15 +237,15 @@ static int start_new_segment(struct log *log, zxid_t first, uint64_t size)
         return store_fs_report_errno(log->fs, "rename", path);
     }
     close_last_segment(log);
-    log->began_ms = clock_monotonic_ms();
     log->fd = log->next_fd;
     log->next_fd = -1;
     return file_sync_dir(log->fs, log->fs->log_dir);
 }
 
-/* Prepares the last segment for a record if a torn write has left it without
- * any. The segment is still named after the lost record. If it were left like
- * that, a later segment could get the same name or one that sorts before it. */
+/* Prepares the last segment for a record if it has none, after a torn write or
+ * log_finish_segment(). The segment may be named after another zxid. If it were
+ * left like that, a later segment could get the same name or one that sorts
+ * before it. */
 static int reuse_empty_segment(struct log *log, struct segment *last,
                                zxid_t first, uint64_t size)
 {
@@ -274,7 +265,6 @@ static int reuse_empty_segment(struct log *log, struct segment *last,
         }
         last->size = last->end + size;
     }
-    log->began_ms = clock_monotonic_ms();
     if (last->first == first) {
         return 0;
     }
@@ -307,7 +297,6 @@ static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
     /* End the segment after a restore, so that the restore is archived without
      * delay, and so that a downgrade can remove the restore from the log. */
     if (last != NULL && log->fd >= 0 && log->staged != log->restore &&
-        !segment_is_older_than(log, log->archive_ms) &&
         last->end + log->staging.len + need <= last->size) {
         return 0;
     }
@@ -381,14 +370,33 @@ int log_append_empty_batch(struct log *log)
     return log_commit(log);
 }
 
+int log_finish_segment(struct log *log, zxid_t zxid)
+{
+    const struct segment *last = last_segment(log);
+    int err;
+
+    CHECK(log->staging.len == 0);
+    if (last == NULL || log->fd < 0 || last->before >= zxid ||
+        last->before == log->last) {
+        return 0;
+    }
+    err = start_new_segment(log, log->last + 1, EMPTY_BATCH_SPACE);
+    if (err != 0) {
+        return err == ERR_BUSY ? 0 : err;
+    }
+    /* The batch header records where the log continues once the older segments
+     * have been purged. */
+    begin_batch(log);
+    return log_commit(log);
+}
+
 int log_preallocate_segment(struct log *log)
 {
     const struct segment *last = last_segment(log);
     int err;
 
     if (log->next_fd >= 0 ||
-        (last != NULL && last->end < last->size / 2 && !log->disk_full &&
-         !segment_is_older_than(log, log->archive_ms / 2))) {
+        (last != NULL && last->end < last->size / 2 && !log->disk_full)) {
         return 0;
     }
     err = preallocate_segment(log, log->segment_size);
@@ -534,7 +542,7 @@ static int retire_segment(struct log *log, const struct segment *segment)
 
     retain_for_history(log, segment);
     log_segment_path(log, segment, path);
-    if (log->archive_ms == 0) {
+    if (!log->archive) {
         err = file_unlink(log->fs, path);
     } else {
         (void)snprintf(name, sizeof(name), "kept.%" PRIu32 ".%" PRIx64,

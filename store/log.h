@@ -101,9 +101,7 @@ struct log {
     /* During the scan, true if the unused part of the preceding segment
      * contains nonzero bytes. */
     bool previous_tail_dirty;
-    int64_t archive_ms; /* A copy of store_options.archive_ms. */
-    /* The monotonic time at which the last segment was started. */
-    int64_t began_ms;
+    bool archive;               /* A copy of store_options.archive. */
     char path[STORE_PATH_SIZE]; /* The path of the last segment. */
     struct log_cursor cursors[LOG_CURSORS];
     /* The index of the oldest cursor, which is replaced next. */
@@ -155,6 +153,10 @@ int log_commit(struct log *log);
  * zxid has changed. The empty batch proves to a later scan that the preceding
  * records were durable. */
 int log_append_empty_batch(struct log *log);
+/* Starts a new segment without records if the last segment contains a record up
+ * to zxid, so that the record can be purged. Does nothing if the disk is full.
+ * Returns 0 or ERR_IO. */
+int log_finish_segment(struct log *log, zxid_t zxid);
 /* Preallocates the next segment if it will be needed soon. Returns 0 or ERR_IO.
  * A full disk is not an error, but sets log->disk_full. */
 int log_preallocate_segment(struct log *log);

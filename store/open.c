@@ -216,7 +216,7 @@ static int prepare_for_writing(struct store *store)
         err = checkpoint_remove_stray_files(&store->checkpoint.live, fs);
     }
     if (err == 0) {
-        store->log.archive_ms = store->options.archive_ms;
+        store->log.archive = store->options.archive;
         store->log.segment_size = reserve_limit_to_disk_share(
             fs->log_dir, store->options.segment_size, SEGMENT_SHARE);
     }

@@ -233,8 +233,11 @@ static int run_log_op(struct store *store, const struct store_op *op)
 static int purge_log(struct store *store, const struct store_op *op)
 {
     zxid_t durable = store->log.checkpoint;
+    int err = log_finish_segment(&store->log, op->cleanup.log);
 
-    return log_purge(&store->log, op->zxid < durable ? op->zxid : durable);
+    return err != 0 ? err
+                    : log_purge(&store->log,
+                                op->zxid < durable ? op->zxid : durable);
 }
 
 static int begin_snapshot(struct store *store, const struct store_op *op)
@@ -311,6 +314,7 @@ static void run_background_op(struct store *store, const struct store_op *op,
         case STORE_PURGE:
             result->err = purge_log(store, op);
             result->zxid = store->log.floor;
+            result->cleanup_unfinished = store->log.floor < op->cleanup.log;
             break;
         case STORE_READ_LOG:
             result->err =

@@ -41,10 +41,9 @@ struct store_options {
     /* If true, a log that ends earlier than the checkpoint or the state files
      * require is not an error. See store_log_is_outdated(). */
     bool accept_outdated_log;
-    /* The age at which a log segment is finished even if it is not full. If
-     * nonzero, purged segments are kept for the archive (archive.h). If 0, they
-     * are deleted. */
-    int64_t archive_ms;
+    /* If true, purged segments are kept for the archive (archive.h) instead of
+     * being deleted. */
+    bool archive;
     bool history; /* Retain files for the history (see chapters.h). */
 };
 

@@ -539,6 +539,9 @@ struct conn_redaction {
 bool redaction_replicate(struct replica *r, struct conn *conn,
                          const struct zk_history_request *request,
                          struct client_reply *reply);
+/* Returns the zxid of the transaction that replicated the latest redaction, or
+ * 0 if there is none. */
+zxid_t redactions_last_zxid(const struct replica *r);
 /* Copies the znodes that store redactions from the current tree into `tree`,
  * and appends their checkpoint records to list. */
 void redactions_copy_to_tree(const struct replica *r, struct tree *tree,

@@ -30,6 +30,18 @@ struct checkpoint {
     int64_t dirty_since_ms;
 };
 
+/* The removal of old data from the store's files (cleanup.c). */
+struct cleanup {
+    struct store_cleanup targets;
+    bool active; /* True until the store has reached the targets. */
+    /* The sequence number of the store operation whose result the current round
+     * is waiting for, or 0 if the round cannot finish the cleanup. */
+    uint64_t seq;
+    int64_t round_due_ms; /* The earliest time for the next round. */
+    /* When the targets will be raised, or 0 if there is no reason yet. */
+    int64_t redaction_due_ms, archive_due_ms;
+};
+
 enum restore_phase {
     RESTORE_STAGING,  /* The tree is not being replaced. */
     RESTORE_DELETING, /* Adding deletions of the old tree to the checkpoint. */
@@ -71,6 +83,16 @@ void checkpoint_on_store_result(struct replica *r,
 /* Submits a store operation on behalf of the replica instead of zab. Its
  * sequence number is left in checkpoint.store_seq. */
 void disk_submit_op(struct replica *r, struct store_op *op);
+
+/* ---- cleanup.c */
+void cleanup_tick(struct replica *r);
+/* These functions add the cleanup's targets to an operation if a round is due
+ * or in progress. The caller must submit that operation next. */
+void cleanup_begin_round(struct replica *r, struct store_op *checkpoint);
+void cleanup_continue_round(struct replica *r,
+                            const struct store_result *checkpoint,
+                            struct store_op *purge);
+void cleanup_end_round(struct replica *r, const struct store_result *purge);
 
 /* ---- backup.c */
 void backup_init(struct replica *r);

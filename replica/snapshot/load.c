@@ -20,6 +20,7 @@ void load_clear_tree(struct replica *r)
     r->checkpoint.dirty_since_ms = 0;
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
+    r->cleanup = (struct cleanup){0};
     tree_load_begin(r->tree);
     session_load_begin(r->sessions);
 }

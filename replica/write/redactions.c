@@ -57,6 +57,13 @@ zxid_t inspect_redactions_version(const struct replica *replica)
     return parent == NULL ? 0 : znode_pzxid(parent) + znode_sequence(parent);
 }
 
+zxid_t redactions_last_zxid(const struct replica *r)
+{
+    const struct znode *parent = find_redactions_parent(r);
+
+    return parent == NULL ? 0 : znode_pzxid(parent);
+}
+
 struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena)
 {

@@ -22,9 +22,7 @@ int downgrade_run(const struct config *config)
         .reserve_size = config->disk_reserve,
         .sync = true,
         /* Keep the log segments that the downgrade removes for the archive. */
-        .archive_ms = config->archive_dir == NULL
-                          ? 0
-                          : (int64_t)config->archive_seconds * 1000,
+        .archive = config->archive_dir != NULL,
         .server_id = config->ensemble ? config->my_id : 0,
     };
     char error[512] = "no data found in dataDir";

@@ -86,7 +86,7 @@ static void create_empty_disk(struct real_store *real)
     bool short_io = below(real, 2) == 0;
 
     real->fs = simfs_create(prng_next(&real->prng), short_io);
-    if (real->options.archive_ms > 0) {
+    if (real->options.archive) {
         real->archive = archive_check_create();
         enter(real);
         CHECK(mkdir(ARCHIVE_DIR, 0700) == 0);
@@ -110,8 +110,9 @@ struct real_store *real_store_create(struct sim *sim, struct disk_model *model)
     options->segment_size = UINT64_C(2048) << below(real, 7);
     options->reserve_size = below(real, 4) << 16;
     options->history = below(real, 2) == 0;
-    if (below(real, 3) == 0) {
-        options->archive_ms = INT64_C(500) << below(real, 6);
+    options->archive = below(real, 3) == 0;
+    if (options->archive) {
+        sim->config.archive_ms = UINT32_C(500) << below(real, 6);
     }
     if (below(real, 2) == 0) {
         real->spill_bytes = (size_t)256 << below(real, 6);

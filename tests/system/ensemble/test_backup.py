@@ -292,7 +292,7 @@ def test_a_point_in_time_restore_stops_at_the_zxid_or_time() -> None:
     zk.create('/pit/gone')
     zk.delete('/pit/gone')
     last = zk.get('/pit')[1].pzxid
-    archived(zk, last)
+    archived(last)
     for at, data in (('0x%x' % first.mzxid, b'1'),
                      ('0x%x' % second.mzxid, b'2'),
                      (stamp(first.mtime), b'1'),
@@ -304,7 +304,7 @@ def test_a_point_in_time_restore_stops_at_the_zxid_or_time() -> None:
         equal((at, found), (at, data))
         equal(stat.children_count, 0)
     restored = zk.get('/zookeeper/config')[1].czxid
-    archived(zk, restored)
+    archived(restored)
     status, _, error = CLI.result('restore', '--yes', '--archive', ARCHIVE,
                                   '--at', '0x%x' % restored, name)
     equal((status, b'a backup was restored' in error), (1, True))
@@ -321,15 +321,11 @@ def stamp(ms: int) -> str:
                                        time.gmtime(ms // 1000)), ms % 1000)
 
 
-def archived(zk: Kazoo, zxid: int) -> None:
-    """Waits until the archive contains the zxid. Keeps writing, because only a
-    write completes a log segment."""
-    def has() -> bool:
-        zk.set('/', b'')
-        return any(int(name.split('-')[1], 16) > zxid
-                   for name in os.listdir(ARCHIVE) if name[:4] == 'log.')
-
-    wait_for(has, 'the archive', 30.0)
+def archived(zxid: int) -> None:
+    """Waits until the archive contains the zxid, without any further write."""
+    wait_for(lambda: any(int(name.split('-')[1], 16) >= zxid
+                         for name in os.listdir(ARCHIVE)
+                         if name[:4] == 'log.'), 'the archive', 30.0)
 
 
 def test_a_backup_can_be_restored_into_a_new_ensemble() -> None:

@@ -220,7 +220,7 @@ Test(store_faults, the_archive_accepts_a_segment_without_records)
         .data_dir = DATA_DIR, .log_dir = DATA_DIR, .dir = "/tmp"};
 
     create_segment_without_records(E1 + 4);
-    options.archive_ms = 1000;
+    options.archive = true;
     cr_assert_eq(restart(), E1 + 3);
     cr_assert_eq(log_retire_all(&store->log), 0);
     cr_assert_eq(archive_next_segment(&archive), 1, "%s", archive.error);
@@ -428,7 +428,7 @@ Test(store_faults, an_io_error_does_not_overwrite_the_old_ensembles_archive)
         struct buf bytes = {0};
 
         create_log(call, 3);
-        options.archive_ms = 1000;
+        options.archive = true;
         (void)restart();
         bytes_store64(epochs.cluster_id + CLUSTER_ID_PREFIX_SIZE, 1);
         cr_assert_eq(run(epochs), 0);

@@ -17,7 +17,7 @@ static struct archive archive;
 static void start(void)
 {
     bench_init(&bench);
-    bench.options.archive_ms = 3600000;
+    bench.options.archive = true;
     (void)snprintf(dir, sizeof(dir), "%s/archive", bench.dir);
     archive = (struct archive){
         .data_dir = bench.dir, .log_dir = bench.dir, .dir = dir};
@@ -168,17 +168,24 @@ Test(store_archive,
     cr_assert_eq(archive_next_segment(&archive), 0);
 }
 
-Test(store_archive, segment_is_rolled_after_the_archive_interval)
+Test(store_archive, cleanup_releases_the_last_segment_without_another_write)
 {
-    bench.options.archive_ms = 1;
+    struct store_op purge = {
+        .type = STORE_PURGE, .zxid = E1 + 2, .cleanup.log = E1 + 2};
+    struct store_result result;
+
+    bench.options.archive = true;
     bench_open(&bench);
     put(&bench, E1 + 1);
-    (void)usleep(2000); /* exceeds archive_ms */
     put(&bench, E1 + 2);
+    store_run(bench.store, &purge, 1, &result);
+    cr_assert(result.cleanup_unfinished, "no checkpoint covers the segment");
     cr_assert_eq(checkpoint(&bench, E1 + 2, 1), 0);
-    cr_assert_eq(run_zxid(&bench, STORE_PURGE, E1 + 2), 0);
+    store_run(bench.store, &purge, 1, &result);
+    cr_assert_not(result.cleanup_unfinished);
     cr_assert(has_file(&bench, "kept.1.100000001"));
-    expect_log(&bench, E1 + 1, E1 + 2, E1 + 2);
+    put(&bench, E1 + 3);
+    expect_log(&bench, E1 + 2, E1 + 3, E1 + 3);
 }
 
 Test(store_archive, archive_expiry_deletes_only_archive_files)

@@ -67,8 +67,9 @@ static void print_redaction_reports(const struct cli *cli,
         (void)printf(": %s%s%s\n",
                      report->code == CORRAL_OK ? "redacted" : "NOT redacted",
                      (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
-                         ? "; the values remain in its transaction log or "
-                           "checkpoint until that file is replaced"
+                         ? "; the values have yet to be removed from its "
+                           "transaction log or checkpoint, which normally "
+                           "takes less than a minute"
                          : "",
                      (report->notes & CORRAL_PAGE_HAS_ARCHIVE) != 0
                          ? "; the values remain in its archiveDir"

@@ -1,0 +1,106 @@
+/* Makes the store release old data that ordinary checkpoints and purges would
+ * keep indefinitely on a quiet server. The active log segment must be finished
+ * so that it can be archived. After a redaction, the log and the checkpoint
+ * files that may contain the redacted values must be replaced too.
+ *
+ * A cleanup consists of rounds. Each round is a checkpoint and the purge that
+ * follows it, both of which carry the cleanup's targets (struct store_cleanup).
+ * The rounds continue until the store reports that it has reached the targets.
+ * No state is saved, because the targets are derived from the tree, and the
+ * store compares them with its files. */
+#include "replica/replica_internal.h"
+
+/* The delay between a redaction and the cleanup, in checkpoint intervals of at
+ * most INTERVAL_MS_MAX. A cleanup rewrites the whole checkpoint, so it should
+ * cover all redactions of a series. */
+#define REDACTION_DELAY_INTERVALS 30
+#define INTERVAL_MS_MAX 1000
+
+/* Returns true once `needed` has been true for delay_ms. */
+static bool timer_expires(const struct replica *r, int64_t *due_ms, bool needed,
+                          int64_t delay_ms)
+{
+    if (!needed) {
+        *due_ms = 0;
+    } else if (*due_ms == 0) {
+        *due_ms = r->now_ms + delay_ms;
+    } else if (r->now_ms >= *due_ms) {
+        *due_ms = 0;
+        return true;
+    }
+    return false;
+}
+
+static void raise_log_target(struct cleanup *cleanup, zxid_t zxid)
+{
+    if (zxid > cleanup->targets.log) {
+        cleanup->targets.log = zxid;
+    }
+    cleanup->active = true;
+    cleanup->seq = 0; /* The current round has the old targets. */
+}
+
+void cleanup_tick(struct replica *r)
+{
+    struct cleanup *cleanup = &r->cleanup;
+    int64_t interval_ms =
+        (int64_t)min_size(r->config.checkpoint_ms, INTERVAL_MS_MAX);
+    zxid_t redacted;
+
+    /* Wait while the disk is low on space, because a cleanup writes new files
+     * before it deletes the old files. */
+    if (r->load.active || r->load.tree_outdated || restore_is_staged(r) ||
+        r->server.disk_low) {
+        return;
+    }
+    redacted = redactions_last_zxid(r);
+    if (timer_expires(r, &cleanup->redaction_due_ms,
+                      redacted > cleanup->targets.checkpoint,
+                      REDACTION_DELAY_INTERVALS * interval_ms)) {
+        cleanup->targets.checkpoint = redacted;
+        raise_log_target(cleanup, redacted);
+    }
+    if (timer_expires(r, &cleanup->archive_due_ms,
+                      r->config.archive_ms != 0 &&
+                          r->zxid_delivered > cleanup->targets.log,
+                      r->config.archive_ms)) {
+        raise_log_target(cleanup, r->zxid_delivered);
+    }
+    /* Schedule a checkpoint even if nothing has changed. */
+    if (cleanup->active && r->checkpoint.dirty_since_ms == 0 &&
+        r->checkpoint.seq == 0) {
+        r->checkpoint.dirty_since_ms = r->now_ms;
+    }
+}
+
+void cleanup_begin_round(struct replica *r, struct store_op *checkpoint)
+{
+    struct cleanup *cleanup = &r->cleanup;
+
+    if (cleanup->active && !r->server.disk_low &&
+        r->now_ms >= cleanup->round_due_ms) {
+        cleanup->round_due_ms = r->now_ms + r->config.checkpoint_ms;
+        cleanup->seq = r->checkpoint.store_seq + 1;
+        checkpoint->cleanup = cleanup->targets;
+    }
+}
+
+void cleanup_continue_round(struct replica *r,
+                            const struct store_result *checkpoint,
+                            struct store_op *purge)
+{
+    struct cleanup *cleanup = &r->cleanup;
+
+    if (checkpoint->seq == cleanup->seq) {
+        purge->cleanup = cleanup->targets;
+        cleanup->seq =
+            checkpoint->cleanup_unfinished ? 0 : r->checkpoint.store_seq + 1;
+    }
+}
+
+void cleanup_end_round(struct replica *r, const struct store_result *purge)
+{
+    if (purge->seq == r->cleanup.seq && !purge->cleanup_unfinished) {
+        r->cleanup.active = false;
+    }
+}
