@@ -344,12 +344,15 @@ history_thread_start(struct event_base *base, const struct config *config,
                      history_charge_fn *charge, struct loop *loop)
 {
     struct history_thread *thread = MEM_NEW(struct history_thread);
+    const struct durable_state *durable = store_durable_state(store);
     struct history_options options = {
         .data_dir = config->data_dir,
         .log_dir = config->log_dir,
         .store = store_chapters(store),
         .bytes_max = config->history_bytes,
         .days_max = config->history_days,
+        .startup_zxid = durable->zxid_last != 0 ? durable->zxid_last
+                                                : durable->zxid_checkpoint,
         .index_in_advance = config->history_index_in_advance,
         .report_memory = queue_memory_report,
         .report_arg = thread,

@@ -268,6 +268,8 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason)
     if (has_valid_checksum(path)) {
         (void)unlink(path);
     }
+    store_fs_join_path(path, chapters->data_dir, CHAPTERS_REPLICATED);
+    (void)unlink(path);
     for (int i = 0; i < 2; i++) {
         const char *dir = i == 0 ? chapters->data_dir : chapters->log_dir;
 

@@ -147,8 +147,10 @@ bool history_do_background_work(struct history *history)
 {
     struct query_sources *sources = &history->sources;
     struct retention *retention = &sources->retention;
-    int err = redactor_erase_next_file(&sources->redactor, retention);
+    int err;
 
+    redactor_rebuild(&sources->redactor, retention);
+    err = redactor_erase_next_file(&sources->redactor, retention);
     if (err == ERR_BUSY) {
         return true;
     }

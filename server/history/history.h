@@ -31,6 +31,7 @@ struct history_options {
     uint64_t bytes_max;
     uint32_t days_max; /* The maximum age in days, or 0 for no limit. */
     uint64_t hash_seed;
+    zxid_t startup_zxid; /* The last zxid in the store when it was opened. */
     /* Called when a subscription is added or expires. May be NULL. */
     history_memory_fn *report_memory;
     void *report_arg;

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -25,6 +26,9 @@
 #define RETRY_MS 10000
 #define REDACTIONS_BYTES_MAX (UINT64_C(1) << 30)
 #define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
+
+static const char corrupt_reason[] =
+    "dataDir/history/forgotten is corrupt, and the server is rebuilding it";
 
 /* The state of searching or rewriting one file. */
 struct eraser {
@@ -85,7 +89,9 @@ static void apply_replicated_redactions(struct redactor *redactor,
     for (size_t i = 0; i < list->count; i++) {
         add_redaction(redactor, retention, &list->items[i]);
     }
-    redactor->unsaved |= redactor->set.next_sequence != list->next;
+    redactor->unsaved |= redactor->set.next_sequence != list->next ||
+                         redactor->file_is_replicated !=
+                             redactions_are_in_list(&redactor->set, list);
     redactor->set.next_sequence = list->next;
 }
 
@@ -103,6 +109,7 @@ void redactor_init(struct redactor *redactor,
                    const struct history_options *options)
 {
     *redactor = (struct redactor){.sync = options->sync,
+                                  .startup_zxid = options->startup_zxid,
                                   .prune_count = PRUNE_COUNT_MIN};
     redactions_init(&redactor->set, options->hash_seed);
 }
@@ -134,9 +141,23 @@ static const char *read_redactions_file(struct redactor *redactor,
     if (err != 0) {
         return unreadable;
     }
-    return valid ? NULL
-                 : "dataDir/history/forgotten is corrupt: copy it from another "
-                   "server, or delete it and redact the values again";
+    return valid ? NULL : corrupt_reason;
+}
+
+/* Returns true if CHAPTERS_REPLICATED is a hard link to the file at path. The
+ * link survives corruption of the file's contents. However, the link does not
+ * apply to a file that has replaced the original, even if an older release or
+ * an operator wrote that file. */
+static bool has_replicated_link(const struct retention *retention,
+                                const char *path)
+{
+    char link_path[STORE_PATH_SIZE];
+    struct stat file, linked;
+
+    store_fs_join_path(link_path, retention->store->data_dir,
+                       CHAPTERS_REPLICATED);
+    return stat(path, &file) == 0 && stat(link_path, &linked) == 0 &&
+           file.st_dev == linked.st_dev && file.st_ino == linked.st_ino;
 }
 
 void redactor_load(struct redactor *redactor, struct retention *retention)
@@ -146,6 +167,7 @@ void redactor_load(struct redactor *redactor, struct retention *retention)
 
     store_fs_join_path(path, retention->store->data_dir, REDACTIONS_NAME);
     redactor->disabled_reason = read_redactions_file(redactor, retention, path);
+    redactor->file_is_replicated = has_replicated_link(retention, path);
     if (redactor->disabled_reason != NULL &&
         redactor->disabled_reason != before) {
         log_single_field(LOG_WARN, "history_orders_damaged", "file", path);
@@ -232,12 +254,69 @@ static int write_redactions_file(const struct redactor *redactor,
     return eraser_destroy(eraser, err);
 }
 
+/* Creates a second name for the file of redactions. Errors are ignored, because
+ * a missing link never makes a redacted value readable. */
+static void link_redactions_file(const struct retention *retention,
+                                 const char *name)
+{
+    char from[STORE_PATH_SIZE], to[STORE_PATH_SIZE];
+
+    store_fs_join_path(from, retention->store->data_dir, REDACTIONS_NAME);
+    store_fs_join_path(to, retention->store->data_dir, name);
+    (void)unlink(to);
+    (void)!link(from, to);
+}
+
 static int save_if_changed(struct redactor *redactor,
                            struct retention *retention)
 {
-    redactor->unsaved =
-        redactor->unsaved && write_redactions_file(redactor, retention) != 0;
-    return redactor->unsaved ? ERR_IO : 0;
+    if (!redactor->unsaved) {
+        return 0;
+    }
+    if (write_redactions_file(redactor, retention) != 0) {
+        return ERR_IO;
+    }
+    redactor->unsaved = false;
+    redactor->file_is_replicated =
+        redactions_are_in_list(&redactor->set, &redactor->replicated);
+    if (redactor->file_is_replicated) {
+        link_redactions_file(retention, CHAPTERS_REPLICATED);
+    }
+    return 0;
+}
+
+void redactor_rebuild(struct redactor *redactor, struct retention *retention)
+{
+    const struct redaction_list *list = &redactor->replicated;
+    const struct chapter *live;
+    zxid_t now = retention->now.zxid;
+
+    /* Wait until the tree is at least as new as the file can be. */
+    if (redactor->disabled_reason != corrupt_reason || now == 0 ||
+        now < redactor->startup_zxid || now < retention->last_base) {
+        return;
+    }
+    if (!redactor->deleted_chapters) {
+        redactor->deleted_chapters = true;
+        if (!redactor->file_is_replicated || list->count == 0) {
+            retention_delete_before(retention, now);
+        } else if (list->first > 0) {
+            retention_delete_before(retention, list->first_czxid);
+        }
+    }
+    /* Keep the corrupt file until a safe chapter exists. Otherwise, a restart
+     * could begin a chapter at an older checkpoint. */
+    live = retention_current_chapter(retention);
+    if (live == NULL || live->head.base < retention->base_min) {
+        return;
+    }
+    /* Keep the contents, because another program may have created the file. */
+    link_redactions_file(retention, CHAPTERS_CORRUPT);
+    redactor->disabled_reason = NULL;
+    redactor->unsaved = true;
+    apply_replicated_redactions(redactor, retention);
+    /* After a failure, which is logged, the next start rebuilds the file. */
+    (void)save_if_changed(redactor, retention);
 }
 
 int redactor_add(struct redactor *redactor, struct retention *retention,

@@ -19,6 +19,13 @@ struct redactor {
      * it is set, the history rejects all queries, because any value might be
      * redacted. */
     const char *disabled_reason;
+    /* True if the tree contained every redaction in the file when the file was
+     * written. */
+    bool file_is_replicated;
+    zxid_t startup_zxid; /* A copy of history_options.startup_zxid. */
+    /* While a corrupt file is being rebuilt, true once the chapters that the
+     * rebuilt file may not protect have been deleted. */
+    bool deleted_chapters;
     /* The redactions that are stored in the tree. The list is allocated in the
      * arena. */
     struct redaction_list replicated;
@@ -32,6 +39,10 @@ void redactor_init(struct redactor *redactor,
 /* Loads the saved redactions from their file. May be called again after a
  * failure. */
 void redactor_load(struct redactor *redactor, struct retention *retention);
+/* Replaces a corrupt file with the redactions that are stored in the tree, and
+ * deletes the chapters that other redactions in the file may have covered. Does
+ * nothing if the file is intact. May need several calls. */
+void redactor_rebuild(struct redactor *redactor, struct retention *retention);
 void redactor_deinit(struct redactor *redactor);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */
 int redactor_add(struct redactor *redactor, struct retention *retention,

@@ -129,6 +129,25 @@ void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid)
     }
 }
 
+bool redactions_are_in_list(struct redactions *set,
+                            const struct redaction_list *list)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct redaction *item = &list->items[i];
+        struct redaction_entry *entry = redaction_entry_from_link(
+            map_find_bytes(&set->by_path[item->subtree], item->path));
+
+        if (entry != NULL && !entry->marked && entry->zxid <= item->zxid) {
+            entry->marked = true;
+            found++;
+        }
+    }
+    redactions_sweep(set, false);
+    return found == redactions_count(set);
+}
+
 static void encode_redaction(struct buf *out, struct slice path, bool subtree,
                              zxid_t zxid)
 {

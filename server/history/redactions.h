@@ -36,6 +36,10 @@ void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid);
 /* Clears all marks. If `removes` is true, also removes unmarked redactions. */
 void redactions_sweep(struct redactions *set, bool removes);
 
+/* Returns true if the list contains every redaction of the set. */
+bool redactions_are_in_list(struct redactions *set,
+                            const struct redaction_list *list);
+
 /* Appends the set to out in the file format that docs/internals/disk-format.md
  * describes. */
 void redactions_encode(const struct redactions *set, struct buf *out);

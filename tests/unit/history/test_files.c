@@ -629,11 +629,33 @@ static void close_orders(void)
     set_mode("history/forgotten", 0);
 }
 
-static void forget_and_damage(void (*damage)(void))
+/* Passes the redaction of /key to the history as if the tree contained it.
+ * `first` is the number of older redactions that the tree no longer has. */
+static void replicate_redaction(uint64_t first)
 {
-    change("create /key hunter2");
-    change("set /key good");
+    static const struct redaction item = {
+        {(const uint8_t *)"/key", 4}, true, 1};
+
+    history_apply_redactions(past.history,
+                             (struct redaction_list){.items = &item,
+                                                     .count = 1,
+                                                     .first = first,
+                                                     .next = first + 1,
+                                                     .first_czxid = 2},
+                             arena_create(64));
+}
+
+static void write_and_redact(void)
+{
+    change("create /key hunter2; create /other hunter3");
+    change("set /key good; set /other good");
     expect_text(forget("/key", 1), "");
+    replicate_redaction(0);
+    (void)history_do_background_work(past.history);
+}
+
+static void reopen_with_damage(void (*damage)(void))
+{
     past_reopen(damage);
     expect_text(state_of("/key", 1), "off");
     expect_text(forget("/other", 1), "off");
@@ -641,18 +663,62 @@ static void forget_and_damage(void (*damage)(void))
     cr_expect_not_null(strstr(status().reason, "history/forgotten"));
 }
 
-Test(history_files, corrupt_redaction_file_pauses_the_history_until_removed)
+Test(history_files, corrupt_redaction_file_is_rebuilt_from_the_tree)
 {
-    forget_and_damage(flip_orders);
-    remove_file("history/forgotten");
+    write_and_redact();
+    reopen_with_damage(flip_orders);
+    replicate_redaction(0);
     settle();
-    cr_expect_eq(status().state, HISTORY_ON);
-    expect_text(state_of("/key", 2), "/key=good");
+    past_reopen(NULL);
+    expect_text(state_of("/key", 1), "/key forgotten");
+    expect_text(state_of("/other", 1), "/other=hunter3");
+}
+
+Test(history_files, rebuild_waits_until_the_tree_has_caught_up)
+{
+    write_and_redact();
+    past.options.startup_zxid = 3;
+    reopen_with_damage(flip_orders);
+    settle();
+    expect_text(state_of("/key", 1), "off");
+    change("create /later");
+    replicate_redaction(0);
+    settle();
+    expect_text(state_of("/key", 1), "/key forgotten");
+}
+
+static void expect_rebuild_to_drop_the_past(uint64_t first)
+{
+    reopen_with_damage(flip_orders);
+    replicate_redaction(first);
+    /* Restart after the chapters have been deleted, and before a new chapter
+     * has begun. */
+    (void)history_do_background_work(past.history);
+    past_reopen(restart_store);
+    expect_text(state_of("/other", 1), "off");
+    replicate_redaction(first);
+    settle();
+    expect_text(state_of("/other", 1), "unknown");
+    expect_text(state_of("/other", 2), "/other=good");
+}
+
+Test(history_files, rebuild_deletes_the_history_if_a_redaction_was_only_local)
+{
+    write_and_redact();
+    expect_text(forget("/other", 1), "");
+    expect_rebuild_to_drop_the_past(0);
+}
+
+Test(history_files, rebuild_deletes_chapters_older_than_the_stored_redactions)
+{
+    write_and_redact();
+    expect_rebuild_to_drop_the_past(5);
 }
 
 Test(history_files, redactions_apply_once_their_file_is_readable_again)
 {
-    forget_and_damage(close_orders);
+    write_and_redact();
+    reopen_with_damage(close_orders);
     set_mode("history/forgotten", 0600);
     settle();
     expect_text(state_of("/key", 1), "/key forgotten");
