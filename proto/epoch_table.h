@@ -9,6 +9,9 @@
  * uses of the same epoch number. The entries are in ascending order and have no
  * gaps: an epoch that is missing between two entries has no transactions.
  *
+ * The tag also serves as a key (server/history/cursor_tags.h), so servers must
+ * not reveal it to clients.
+ *
  * Checkpoints and messages contain the entries in the same encoding. The
  * functions that take a slice accept any bytes. */
 #ifndef CORRAL_PROTO_EPOCH_TABLE_H

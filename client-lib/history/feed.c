@@ -3,12 +3,17 @@
  * When a znode with children becomes readable, the feed suspends the current
  * page of changes and reads the state of that subtree.
  *
- * A cursor has the form CLUSTER[EPOCH][TAG]-ZXID, with all fields in
- * hexadecimal. The length of CLUSTER is a multiple of eight digits. EPOCH is
+ * A cursor has the form CLUSTER[EPOCH[PASSWORDS]][NAMES]-ZXID, with all fields
+ * in hexadecimal. The length of CLUSTER is a multiple of eight digits. EPOCH is
  * the 16-digit tag of the zxid's epoch (proto/epoch_table.h), and is omitted if
  * the tag is unknown. Releases up to 0.4.0 read EPOCH as part of CLUSTER, and
- * therefore report the cursor as unknown. TAG is the four-digit sum of the tags
- * of the subscriber's credentials, and is omitted if the sum is 0. */
+ * therefore report the cursor as unknown.
+ *
+ * NAMES is the four-digit sum of the tags of the subscriber's user names.
+ * PASSWORDS is the same for the tags that the server derives from the
+ * subscriber's passwords with a secret key (server/history/cursor_tags.h). Both
+ * are omitted if they are 0, except that PASSWORDS is always followed by NAMES.
+ * In the cursors of releases up to 0.4.0, NAMES also covers the passwords. */
 #include "client-lib/history/feed.h"
 
 #include <inttypes.h>
@@ -17,6 +22,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/history/history.h"
 #include "client-lib/history/moment_text.h"
 #include "client-lib/history/page.h"
 #include "proto/cluster_id.h"
@@ -55,6 +61,9 @@ struct feed {
     /* A hash of the credentials that the events so far were read with. The
      * server omits changes that these credentials may not read. */
     uint16_t tag;
+    /* The fields NAMES and PASSWORDS for a cursor at `zxid`. Cursors never
+     * contain `tag`, which could be used to test password guesses. */
+    uint16_t names_tag, passwords_tag;
     struct page_reader changes;
 
     /* The root of the subtree whose state is being read, or NULL. */
@@ -116,6 +125,38 @@ const char *feed_event_name(const struct corral_feed_event *event)
                                                  : names[event->type];
 }
 
+static uint64_t parse_hex_field(const char *text, int digits)
+{
+    char field[EPOCH_DIGITS + 1];
+
+    (void)snprintf(field, sizeof(field), "%.*s", digits, text);
+    return strtoull(field, NULL, 16);
+}
+
+static void start_from_cursor(struct feed *feed, const char *cursor)
+{
+    const size_t epoch_end = CLUSTER_DIGITS + EPOCH_DIGITS;
+    size_t len = strspn(cursor, HEX);
+    bool has_passwords = len == epoch_end + TAG_DIGITS + TAG_DIGITS;
+
+    feed->moment = CORRAL_AT_ZXID;
+    feed->at = strtoll(cursor + len + 1, NULL, 16);
+    if (has_passwords || len % 8 == TAG_DIGITS) {
+        len -= TAG_DIGITS;
+        feed->tag = (uint16_t)parse_hex_field(cursor + len, TAG_DIGITS);
+    }
+    if (has_passwords) {
+        len -= TAG_DIGITS;
+        feed->passwords_tag =
+            (uint16_t)parse_hex_field(cursor + len, TAG_DIGITS);
+    }
+    if (len == epoch_end) {
+        len -= EPOCH_DIGITS;
+        feed->epoch_tag = parse_hex_field(cursor + len, EPOCH_DIGITS);
+    }
+    memcpy(feed->cluster, cursor, len);
+}
+
 struct feed *feed_create(const char *path,
                          const struct corral_follow_options *options)
 {
@@ -126,20 +167,7 @@ struct feed *feed_create(const char *path,
     feed->at = options->at;
     feed->with_state = options->with_state != 0;
     if (options->id != NULL) {
-        size_t len = strspn(options->id, HEX);
-        size_t tag_at = len % 8 == TAG_DIGITS ? len - TAG_DIGITS : len;
-
-        memcpy(feed->cluster, options->id, tag_at);
-        if (tag_at == CLUSTER_DIGITS + EPOCH_DIGITS) {
-            feed->epoch_tag =
-                strtoull(feed->cluster + CLUSTER_DIGITS, NULL, 16);
-            feed->cluster[CLUSTER_DIGITS] = '\0';
-        }
-        if (tag_at < len) {
-            feed->tag = (uint16_t)strtoul(options->id + tag_at, NULL, 16);
-        }
-        feed->moment = CORRAL_AT_ZXID;
-        feed->at = strtoll(options->id + len + 1, NULL, 16);
+        start_from_cursor(feed, options->id);
     }
     return feed;
 }
@@ -172,11 +200,25 @@ make_event(struct feed *feed, enum corral_feed_type type,
     return &feed->event;
 }
 
+static uint16_t sum_tags(const struct credential_tags *tags)
+{
+    uint16_t sum = 0;
+
+    for (size_t i = 0; i < tags->count; i++) {
+        sum = (uint16_t)(sum + tags->items[i]);
+    }
+    return sum;
+}
+
 /* Advances the feed's position to a zxid that the current page of changes
  * covers. */
 static void advance_position(struct feed *feed, int64_t zxid)
 {
+    struct credential_tags passwords;
+
     if (zxid != feed->zxid) {
+        history_page_password_tags(feed->changes.page, zxid, &passwords);
+        feed->passwords_tag = sum_tags(&passwords);
         feed->zxid = zxid;
         feed->epoch_tag = epoch_table_find_tag(
             history_page_epochs(feed->changes.page), (zxid_t)zxid);
@@ -189,14 +231,18 @@ static const struct corral_feed_event *
 make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
                        const struct corral_entry *entry, int64_t zxid)
 {
-    char tag[TAG_DIGITS + 1] = "", epoch[EPOCH_DIGITS + 1] = "";
+    char tag[2 * TAG_DIGITS + 1] = "", epoch[EPOCH_DIGITS + 1] = "";
 
     advance_position(feed, zxid);
     if (feed->epoch_tag != 0) {
         (void)snprintf(epoch, sizeof(epoch), "%016" PRIx64, feed->epoch_tag);
     }
-    if (feed->tag != 0) {
-        (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->tag);
+    if (feed->epoch_tag != 0 && feed->passwords_tag != 0) {
+        (void)snprintf(tag, sizeof(tag), "%04x%04x",
+                       (unsigned)feed->passwords_tag,
+                       (unsigned)feed->names_tag);
+    } else if (feed->names_tag != 0) {
+        (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->names_tag);
     }
     feed->partial_zxid = 0;
     feed->begun = true;
@@ -442,30 +488,49 @@ static bool error_means_empty_subtree(const struct feed *feed, int code)
             (code == CORRAL_NO_AUTH && feed->appeared != NULL));
 }
 
-/* Accepts the given credentials if they include all those that earlier events
- * were read with. Additional credentials are harmless, because they cannot hide
- * a change. */
-bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
-                              size_t count)
+/* Returns true if `wanted` is the sum of some of the tags. */
+static bool tags_include(const struct credential_tags *tags, uint16_t wanted)
 {
-    size_t combined = min_size(count, COMBINED_TAGS_MAX);
-    bool included = feed->tag == 0;
-    uint16_t all = 0;
+    size_t combined = min_size(tags->count, COMBINED_TAGS_MAX);
+    bool included = wanted == 0 || wanted == sum_tags(tags);
 
-    for (size_t i = 0; i < count; i++) {
-        all = (uint16_t)(all + tags[i]);
-    }
-    included = included || all == feed->tag;
     for (unsigned subset = 1; !included && subset < 1U << combined; subset++) {
         uint16_t sum = 0;
 
         for (size_t i = 0; i < combined; i++) {
-            sum = (uint16_t)(sum + (subset >> i & 1U) * tags[i]);
+            sum = (uint16_t)(sum + (subset >> i & 1U) * tags->items[i]);
         }
-        included = sum == feed->tag;
+        included = sum == wanted;
     }
-    feed->tag = included ? all : feed->tag;
     return included;
+}
+
+/* Accepts the given credentials if they include all those that earlier events
+ * were read with. Additional credentials are harmless, because they cannot hide
+ * a change. */
+bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
+                              const struct credential_tags *names,
+                              const struct credential_tags *full)
+{
+    uint64_t epoch_tag =
+        epoch_table_find_tag(history_page_epochs(page), (zxid_t)feed->zxid);
+    struct credential_tags passwords;
+
+    if (!tags_include(full, feed->tag) && !tags_include(names, feed->tag)) {
+        return false;
+    }
+    /* Compare the passwords only if the server has the key of the cursor. */
+    if (epoch_tag != 0 &&
+        (feed->epoch_tag == 0 || feed->epoch_tag == epoch_tag)) {
+        history_page_password_tags(page, feed->zxid, &passwords);
+        if (!tags_include(&passwords, feed->passwords_tag)) {
+            return false;
+        }
+        feed->passwords_tag = sum_tags(&passwords);
+    }
+    feed->tag = sum_tags(full);
+    feed->names_tag = sum_tags(names);
+    return true;
 }
 
 /* Returns false if the server's history lacks the transaction at the feed's

@@ -8,6 +8,7 @@
 
 #include <corral/follow.h>
 
+struct credential_tags;
 struct feed;
 
 /* Returns true if text has the format of a change feed cursor. */
@@ -40,12 +41,13 @@ const char *feed_next_query(const struct feed *feed,
                             struct corral_history_options *options);
 
 /* Sets the credentials of the feed. Call this function before
- * feed_handle_page(), with the tags from client_history_credential_hashes().
+ * feed_handle_page(), with the tags from client_history_credential_tags().
  * Returns false if earlier events were read with credentials that the client
  * does not have, because the server would then omit changes to znodes that the
  * subscriber has already seen. */
-bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
-                              size_t count);
+bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
+                              const struct credential_tags *names,
+                              const struct credential_tags *full);
 
 enum feed_outcome {
     FEED_ACCEPTED,

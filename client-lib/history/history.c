@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/parse.h"
 #include "client-lib/auth/sasl.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/client.h"
@@ -186,31 +187,39 @@ static uint16_t hash_credential(struct slice scheme, struct slice credential)
     return (uint16_t)(1 + stable_hash(hash, credential) % UINT16_MAX);
 }
 
-size_t client_history_credential_hashes(const struct corral *client,
-                                        uint16_t *tags, size_t max)
+static void add_tag(struct credential_tags *tags, struct slice scheme,
+                    struct slice credential)
+{
+    if (tags->count < CREDENTIAL_TAGS_MAX) {
+        tags->items[tags->count++] = hash_credential(scheme, credential);
+    }
+}
+
+void client_history_credential_tags(const struct corral *client,
+                                    struct credential_tags *names,
+                                    struct credential_tags *full)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
-    size_t count = 0;
 
-    if (client->conn.user != NULL && count < max) {
-        tags[count++] =
-            hash_credential(SLICE_LITERAL("sasl"),
-                            slice_from_text(sasl_user_name(client->conn.user)));
+    names->count = 0;
+    if (client->conn.user != NULL) {
+        add_tag(names, SLICE_LITERAL("sasl"),
+                slice_from_text(sasl_user_name(client->conn.user)));
     }
+    *full = *names;
     LIST_EACH (&client->conn.session.auths, at, after) {
         struct slice frame =
             buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame);
         struct client_request request;
 
-        if (count < max &&
-            client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
+        if (client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
                                   &request) == 0) {
-            tags[count++] =
-                hash_credential(request.auth.scheme, request.auth.auth);
+            add_tag(names, request.auth.scheme,
+                    parse_until(request.auth.auth, ':'));
+            add_tag(full, request.auth.scheme, request.auth.auth);
         }
     }
     arena_destroy(arena);
-    return count;
 }
 
 /* ---- on any thread ------------------------------------------------------- */

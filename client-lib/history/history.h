@@ -52,11 +52,19 @@ const char *client_history_cluster_id(const struct corral *client);
  * determine what the client can see in the history. Must be called on the
  * client's thread. */
 uint64_t client_history_auth_hash(const struct corral *client);
-/* Writes a tag for each of the client's first `max` credentials, and returns
- * the number of tags. Tags become part of change feed cursors, so a tag is a
- * stable hash that reveals only 16 bits of information about a password. Must
- * be called on the client's thread. */
-size_t client_history_credential_hashes(const struct corral *client,
-                                        uint16_t *tags, size_t max);
+
+/* A 16-bit hash for each of a client's credentials. */
+#define CREDENTIAL_TAGS_MAX 32
+struct credential_tags {
+    uint16_t items[CREDENTIAL_TAGS_MAX];
+    size_t count;
+};
+/* Hashes the client's credentials without their passwords into `names`, and
+ * with their passwords into `full`. The tags in `full` must not leave the
+ * process, because they can be used to test password guesses. Must be called on
+ * the client's thread. */
+void client_history_credential_tags(const struct corral *client,
+                                    struct credential_tags *names,
+                                    struct credential_tags *full);
 
 #endif

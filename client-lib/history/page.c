@@ -10,7 +10,9 @@
 #include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/parse.h"
+#include "client-lib/history/history.h"
 #include "client-lib/result.h"
+#include "proto/epoch_table.h"
 #include "proto/txn.h"
 
 #define SAME(ours, theirs)                       \
@@ -30,7 +32,7 @@ SAME(CORRAL_PAGE_HAS_ARCHIVE, ZK_HISTORY_HAS_ARCHIVE);
 struct owned_page {
     struct corral_page page;
     atomic_int refs;
-    struct slice epochs;
+    struct slice epochs, credential_epochs;
     struct arena *arena; /* holds the page's data and this struct */
 };
 
@@ -194,7 +196,7 @@ static struct owned_page *page_create(int code, struct slice reason)
                              .reason = result_copy_string(reason, arena),
                              .cluster = ""};
     atomic_init(&owned->refs, 1);
-    owned->epochs = (struct slice){0};
+    owned->epochs = owned->credential_epochs = (struct slice){0};
     owned->arena = arena;
     return owned;
 }
@@ -243,6 +245,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
         };
     }
     owned->epochs = arena_copy(arena, from->epochs);
+    owned->credential_epochs = arena_copy(arena, from->credential_epochs);
     page->notes = from->notes;
     page->zxid = (int64_t)from->zxid;
     page->cluster = encode_hex(from->cluster, arena);
@@ -264,6 +267,23 @@ struct corral_page *history_page_create_error(int code, const char *reason)
 struct slice history_page_epochs(const struct corral_page *page)
 {
     return ((const struct owned_page *)page)->epochs;
+}
+
+void history_page_password_tags(const struct corral_page *page, int64_t zxid,
+                                struct credential_tags *tags)
+{
+    const struct owned_page *owned = (const struct owned_page *)page;
+    struct slice rest = owned->credential_epochs;
+    size_t size = owned->epochs.len;
+
+    tags->count = 0;
+    while (size > 0 && rest.len >= size && tags->count < CREDENTIAL_TAGS_MAX) {
+        uint64_t tag =
+            epoch_table_find_tag(slice_make(rest.ptr, size), (zxid_t)zxid);
+
+        tags->items[tags->count++] = (uint16_t)(tag >> 48);
+        rest = slice_after(rest, size);
+    }
 }
 
 struct corral_page *corral_page_keep(const struct corral_page *page)

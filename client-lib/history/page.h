@@ -32,4 +32,10 @@ bool history_parse_page_token(const char *text, struct arena *arena,
  * page. The table is empty if the server runs release 0.4.0 or older. */
 struct slice history_page_epochs(const struct corral_page *page);
 
+struct credential_tags;
+/* Finds the server's keyed tag for each of the client's passwords in the epoch
+ * of zxid. The tags are 0 if the epoch table does not cover the zxid. */
+void history_page_password_tags(const struct corral_page *page, int64_t zxid,
+                                struct credential_tags *tags);
+
 #endif

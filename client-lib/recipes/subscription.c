@@ -30,7 +30,6 @@ enum {
     BOOKMARK_MAX_MS = 30000,
     /* the polling interval if the server sends no change notifications */
     POLL_MS = 250,
-    CREDENTIALS_MAX = 32,
 };
 _Static_assert(BOOKMARK_MAX_MS < ZK_HISTORY_WATCH_MS,
                "bookmarks must be more frequent than the watch timeout");
@@ -174,12 +173,11 @@ static void send_next_query(struct corral_follower *subscriber)
 static void handle_page(struct corral_follower *subscriber,
                         const struct corral_page *page)
 {
-    uint16_t tags[CREDENTIALS_MAX];
-    size_t count = client_history_credential_hashes(subscriber->recipe.client,
-                                                    tags, CREDENTIALS_MAX);
+    struct credential_tags names = {0}, full;
 
+    client_history_credential_tags(subscriber->recipe.client, &names, &full);
     if (page->code == CORRAL_OK &&
-        !feed_try_set_credentials(subscriber->feed, tags, count)) {
+        !feed_try_set_credentials(subscriber->feed, page, &names, &full)) {
         end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
                          "the cursor was issued for different credentials, so "
                          "resuming from it could skip changes");

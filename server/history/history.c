@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "proto/epoch_table.h"
+#include "server/history/cursor_tags.h"
 #include "server/history/subscribers.h"
 
 /* Above this many transactions per second, background indexing is postponed
@@ -240,8 +240,8 @@ static void add_epochs(struct query_context *query)
 
     if (request->since_zxid != 0 && (request->question == ZK_HISTORY_CHANGES ||
                                      request->question == ZK_HISTORY_STATE)) {
-        query->response.epochs =
-            epoch_table_since(query->question->epochs, request->since_zxid);
+        cursor_tags_add(query->question, request->since_zxid, query->arena,
+                        &query->response);
     }
 }
 

@@ -21,10 +21,12 @@ server_history_libhistory_a_SOURCES = \
 	server/history/query_page.c \
 	server/history/redactions.c server/history/redactions.h \
 	server/history/query_access.c \
+	server/history/cursor_tags.c server/history/cursor_tags.h \
 	server/history/scope.c server/history/scope.h \
 	server/history/summary.c server/history/summary.h \
 	server/history/segments.c server/history/segments.h \
 	server/history/retention.c server/history/retention.h \
 	server/history/status.h
 EXTRA_DIST += server/history/README
-history_libs = server/history/libhistory.a znode/libznode.a $(store_libs)
+history_libs = server/history/libhistory.a znode/libznode.a $(store_libs) \
+	$(CRYPTO_LIBS)

@@ -292,7 +292,8 @@ def parse_body(op, r):
                     'time': r.i64(), 'path': r.blob(), 'session': r.i64(),
                     'who': r.blob(), 'data': r.blob(), 'acl': r.vector(r.acl),
                     'stat': r.stat(), 'owner': r.i64()}),
-                'epochs': r.blob() if r.at < len(r.data) else None}
+                'epochs': r.blob() if r.at < len(r.data) else None,
+                'credential_epochs': r.blob() if r.at < len(r.data) else None}
     if op in ('multi', 'multiRead'):
         return {'results': parse_multi(op, r)}
     return {}

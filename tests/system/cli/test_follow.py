@@ -4,9 +4,13 @@ with server crashes, discarded history and unreadable znodes. With LONG=yes, a
 subscriber stays disconnected for a minute."""
 
 import contextlib
+import hmac
 import http.client
 import itertools
 import json
+import os
+import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -17,14 +21,14 @@ from typing import Any, List, Tuple
 import kazoo.exceptions
 from kazoo.client import KazooClient
 
-from harness import apache_server, dropin, named_tests, zkwire
+from harness import apache_server, dropin, history_wire, named_tests, zkwire
 from harness.change_feed import (LONG, UNKNOWN, Event, end_sessions, fill,
                                  is_too_old, last_id, once, operator, server,
                                  writer)
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_web import Api, Web
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, NamedPorts
 from harness.fenced import SHOP, SHOP_ACL, SUPER_CONFIG, basic
 from harness.processes import rss_bytes
 from harness.programs import BUILD
@@ -257,6 +261,82 @@ def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
                                            cursor, '/s')):
             equal([change[:2] for change in changes(events)],
                   [('deleted', '/s/a')])
+
+
+def released_tag(credentials: str) -> str:
+    """Returns the unkeyed tag that release 0.4.0 puts into a cursor."""
+    value = 2166136261
+    for byte in b'digest' + credentials.encode():
+        value = (value ^ byte) * 16777619 % 2**32
+    return '%04x' % (1 + value % 0xffff)
+
+
+def test_a_cursor_does_not_reveal_the_password() -> None:
+    def cursor_for(password: str) -> str:
+        cli = Cli(own.hosts, CORRAL_AUTH='digest:shop:' + password)
+        return last_id(once(cli, '/'))
+
+    with server() as own:
+        seen = []
+        for _ in range(3):
+            first, second = cursor_for('first'), cursor_for('second')
+            equal(first[:48], second[:48])  # the ensemble and the epoch
+            equal(first[52:56], second[52:56])  # the user name
+            seen.append(first[48:52])
+            with history_wire.Wire(own.address, 'shop:first') as wire:
+                wire.query(history_wire.CHANGES, '/', since_zxid=1)
+            own.restart()
+            # Field 35 of an epoch's first transaction holds the key.
+            log = b''.join(path.read_bytes()[:1 << 16] for path in
+                           pathlib.Path(own.data_dir).glob('log.1.*'))
+            keys = re.findall(rb'\x99\x02(.{8})', log, re.DOTALL)
+            assert any(hmac.digest(key[::-1], b'epoch', 'sha256')[:7].hex()
+                       == first[32:46] for key in keys)
+            assert not any(key[::-1] in wire.received for key in keys)
+        assert len(set(seen)) > 1, 'the tag does not depend on the key'
+
+
+def test_passwords_are_checked_on_other_servers_and_after_restarts() -> None:
+    with Ensemble(config=SUPER_CONFIG).running() as servers:
+        cursor = last_id(once(Cli(servers.servers[0].hosts,
+                                  CORRAL_AUTH='digest:' + SHOP), '/'))
+        released = cursor[:32] + released_tag(SHOP) + cursor[-17:]
+        Cli(servers.hosts)('create', '/a', 'new')
+        for member in servers.servers:
+            member.stop()
+        servers.start().wait_serving()
+        for member, start in itertools.product(servers.servers,
+                                               (cursor, released)):
+            same = Cli(member.hosts, CORRAL_AUTH='digest:' + SHOP)
+            events = once(same, '--from', start, '/a')
+            equal(changes(events), [('created', '/a', 'new')])
+            other = Cli(member.hosts, CORRAL_AUTH='digest:shop:new')
+            for rejected in start, last_id(events):
+                status, _, error = other.result('follow', '--once', '--from',
+                                                rejected, '/a')
+                equal(status, UNKNOWN)
+                assert b'different credentials' in error, error
+
+
+def test_cursors_work_in_an_ensemble_with_an_older_release() -> None:
+    released = os.environ.get('CORRALD_RELEASED')
+    if not released:
+        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    with NamedPorts(3, config=SUPER_CONFIG) as servers:
+        servers.start().wait_serving()
+        old, new = servers.followers()
+        old.stop()
+        old.binary = os.path.abspath(released)
+        old.start().wait_serving()
+        for issuer, reader in (old, new), (new, old):
+            cursor = last_id(once(
+                Cli(issuer.hosts, CORRAL_AUTH='digest:' + SHOP), '/'))
+            path = Cli(issuer.hosts)('create', '-s', '/a', 'new').strip()
+            resume = ('follow', '--once', '--from', cursor, '/')
+            same = Cli(reader.hosts, CORRAL_AUTH='digest:' + SHOP)
+            equal(changes(same.json(*resume)), [('created', path, 'new')])
+            other = Cli(reader.hosts, CORRAL_AUTH='digest:other:secret')
+            equal(other.result(*resume)[0], UNKNOWN)
 
 
 def test_a_cursor_stays_valid_if_credentials_are_added_or_reordered() -> None:

@@ -1,0 +1,19 @@
+/* Derives the parts of a change feed cursor that depend on a secret.
+ *
+ * A cursor must reveal a change of the subscriber's password, but must not let
+ * its holder test password guesses. The key for this purpose is the random tag
+ * of the cursor's epoch (proto/epoch_table.h), which all servers store. Clients
+ * never receive that tag, but only HMACs that are computed with it. */
+#ifndef CORRAL_SERVER_HISTORY_CURSOR_TAGS_H
+#define CORRAL_SERVER_HISTORY_CURSOR_TAGS_H
+
+#include "base/arena.h"
+#include "proto/history.h"
+
+/* Sets response->epochs and response->credential_epochs for the epochs from
+ * since_zxid onward. The results are allocated in the arena. */
+void cursor_tags_add(const struct history_client_query *question,
+                     zxid_t since_zxid, struct arena *arena,
+                     struct zk_history_response *response);
+
+#endif
