@@ -3,6 +3,7 @@
 the number of redactions is unlimited."""
 
 import os
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, List, Tuple
 
@@ -213,6 +214,8 @@ def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
         raise named_tests.Skip('CORRALD_RELEASED is not set')
+    replicates = b' 0.3.' not in subprocess.check_output(
+        [released, '--version'])
     with NamedPorts(3, config=CONFIG) as ensemble:
         for member in ensemble.servers:
             member.binary = os.path.abspath(released)
@@ -228,7 +231,8 @@ def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
                 paths.append('/key%d' % len(paths))
                 leak(member.address, paths[-1])
                 result, = root.json('log', '--forget', paths[-1])
-                equal(result['replicated'], ensemble.leader().binary is None)
+                equal(result['replicated'],
+                      ensemble.leader().binary is None or replicates)
                 for each in ensemble.servers:
                     for path in paths:
                         equal(values(each.address, path), [None, b'public'])
