@@ -126,16 +126,16 @@ struct store_result {
     enum store_owner owner;
     uint64_t seq, reader_id;
     bool last; /* for reads, true if this is the last chunk */
-    /* True if CHECKPOINT has not reached cleanup.checkpoint, or PURGE has not
-     * reached cleanup.log. */
-    bool cleanup_unfinished;
-    int err; /* 0, ERR_IO, ERR_CORRUPT or ERR_NOT_FOUND */
+    int err;   /* 0, ERR_IO, ERR_CORRUPT or ERR_NOT_FOUND */
     /* The data that was read, if any. The receiver owns the reference. */
     struct blob *payload;
     /* For READ_LOG, the zxid of the last record returned. For READ_SNAP, the
      * zxid of the checkpoint. For PURGE, the zxid after which the log now
      * begins. */
     zxid_t zxid;
+    /* For a CHECKPOINT with cleanup.checkpoint, the zxid of the checkpoint's
+     * base file, or 0 if it is unknown. */
+    zxid_t base_zxid;
     /* For SNAP_END, the snapshot's membership record. The receiver owns its
      * payload. */
     struct store_members members;

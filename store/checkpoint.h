@@ -188,12 +188,11 @@ bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint);
  * merge by about `bytes` bytes. If disk space is low, merges only runs that are
  * mostly obsolete, and finishes the merge in one call. */
 int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes);
-/* Starts or advances a merge unless the base is at least as new as zxid. Sets
- * *unfinished to false if the base was new enough, in which case the runs
- * contain no record that was obsolete at zxid. Does not start a merge that may
- * not fit on the disk. */
+/* Sets *base_zxid to the zxid of the base, and starts or advances a merge if
+ * that is less than zxid. The runs contain no record that was obsolete at
+ * *base_zxid. Does not start a merge that may not fit on the disk. */
 int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
-                           bool *unfinished);
+                           zxid_t *base_zxid);
 /* Aborts the running merge, if any, and deletes its output. */
 void checkpoint_merge_abort(struct checkpoint *checkpoint);
 

@@ -175,7 +175,7 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
 }
 
 int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
-                           bool *unfinished)
+                           zxid_t *base_zxid)
 {
     struct checkpoint_files base = checkpoint->live;
     int err;
@@ -183,8 +183,8 @@ int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
     base.count = min_size(base.count, 1);
     base.marker.zxid = 0;
     err = checkpoint_read_marker(&base, checkpoint->fs);
-    *unfinished = err != 0 || base.marker.zxid < zxid;
-    return err == 0 && *unfinished
+    *base_zxid = base.marker.zxid;
+    return err == 0 && *base_zxid < zxid
                ? advance_merge(checkpoint, CLEANUP_STEP_BYTES, true)
                : err;
 }

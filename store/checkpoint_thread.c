@@ -64,13 +64,12 @@ static int write_checkpoint(struct checkpoint *checkpoint,
     if (op->more) {
         return checkpoint_write_part(checkpoint, blob_bytes(op->payload));
     }
-    result->cleanup_unfinished = op->cleanup.checkpoint != 0;
     err = checkpoint_write(checkpoint, op->zxid, blob_bytes(op->payload));
     if (err != 0 || op->cleanup.checkpoint == 0) {
         return err;
     }
     return checkpoint_merge_up_to(checkpoint, op->cleanup.checkpoint,
-                                  &result->cleanup_unfinished);
+                                  &result->base_zxid);
 }
 
 static bool writes_acl_record(const struct store_op *op)

@@ -314,7 +314,6 @@ static void run_background_op(struct store *store, const struct store_op *op,
         case STORE_PURGE:
             result->err = purge_log(store, op);
             result->zxid = store->log.floor;
-            result->cleanup_unfinished = store->log.floor < op->cleanup.log;
             break;
         case STORE_READ_LOG:
             result->err =

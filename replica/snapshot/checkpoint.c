@@ -126,7 +126,7 @@ static void send_part(struct replica *r, struct store_op op)
         tree_data_size(r->tree) + tree_acls_size(r->tree) +
         RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions));
     if (!op.more) {
-        cleanup_begin_round(r, &op);
+        cleanup_add_targets(r, &op);
     }
     disk_submit_op(r, &op);
     r->checkpoint.parts_unwritten++;
@@ -189,8 +189,8 @@ void checkpoint_on_store_result(struct replica *r,
 {
     struct store_op op = {.type = STORE_PURGE};
 
+    cleanup_on_store_result(r, result);
     if (result->type == STORE_PURGE) {
-        cleanup_end_round(r, result);
         report_to_zab(r, &(struct zab_input){.type = ZAB_IN_PURGED,
                                              .purged = result->zxid});
         return;
@@ -222,7 +222,7 @@ void checkpoint_on_store_result(struct replica *r,
         op.zxid = r->checkpoint.zxid;
     }
     if (op.zxid > 0) {
-        cleanup_continue_round(r, result, &op);
+        cleanup_add_targets(r, &op);
         disk_submit_op(r, &op);
     }
 }

@@ -31,13 +31,14 @@ static bool timer_expires(const struct replica *r, int64_t *due_ms, bool needed,
     return false;
 }
 
-static void raise_log_target(struct cleanup *cleanup, zxid_t zxid)
+static bool log_is_pending(const struct cleanup *cleanup)
 {
-    if (zxid > cleanup->targets.log) {
-        cleanup->targets.log = zxid;
-    }
-    cleanup->active = true;
-    cleanup->seq = 0; /* The current round has the old targets. */
+    return cleanup->reached.log < cleanup->targets.log;
+}
+
+static bool merge_is_pending(const struct cleanup *cleanup)
+{
+    return cleanup->reached.checkpoint < cleanup->targets.checkpoint;
 }
 
 void cleanup_tick(struct replica *r)
@@ -58,49 +59,52 @@ void cleanup_tick(struct replica *r)
                       redacted > cleanup->targets.checkpoint,
                       REDACTION_DELAY_INTERVALS * interval_ms)) {
         cleanup->targets.checkpoint = redacted;
-        raise_log_target(cleanup, redacted);
+        if (redacted > cleanup->targets.log) {
+            cleanup->targets.log = redacted;
+        }
     }
     if (timer_expires(r, &cleanup->archive_due_ms,
                       r->config.archive_ms != 0 &&
                           r->zxid_delivered > cleanup->targets.log,
                       r->config.archive_ms)) {
-        raise_log_target(cleanup, r->zxid_delivered);
+        cleanup->targets.log = r->zxid_delivered;
     }
     /* Schedule a checkpoint even if nothing has changed. */
-    if (cleanup->active && r->checkpoint.dirty_since_ms == 0 &&
-        r->checkpoint.seq == 0) {
+    if ((log_is_pending(cleanup) || merge_is_pending(cleanup)) &&
+        r->checkpoint.dirty_since_ms == 0 && r->checkpoint.seq == 0) {
         r->checkpoint.dirty_since_ms = r->now_ms;
     }
 }
 
-void cleanup_begin_round(struct replica *r, struct store_op *checkpoint)
+void cleanup_add_targets(struct replica *r, struct store_op *op)
 {
     struct cleanup *cleanup = &r->cleanup;
 
-    if (cleanup->active && !r->server.disk_low &&
-        r->now_ms >= cleanup->round_due_ms) {
+    if (r->server.disk_low) {
+        return;
+    }
+    /* Limit the extra work on a busy server, which has many checkpoints. */
+    if (op->type == STORE_CHECKPOINT) {
+        if (r->now_ms < cleanup->round_due_ms) {
+            return;
+        }
         cleanup->round_due_ms = r->now_ms + r->config.checkpoint_ms;
-        cleanup->seq = r->checkpoint.store_seq + 1;
-        checkpoint->cleanup = cleanup->targets;
     }
+    op->cleanup = (struct store_cleanup){
+        .log = log_is_pending(cleanup) ? cleanup->targets.log : 0,
+        .checkpoint =
+            merge_is_pending(cleanup) ? cleanup->targets.checkpoint : 0};
 }
 
-void cleanup_continue_round(struct replica *r,
-                            const struct store_result *checkpoint,
-                            struct store_op *purge)
+void cleanup_on_store_result(struct replica *r,
+                             const struct store_result *result)
 {
-    struct cleanup *cleanup = &r->cleanup;
-
-    if (checkpoint->seq == cleanup->seq) {
-        purge->cleanup = cleanup->targets;
-        cleanup->seq =
-            checkpoint->cleanup_unfinished ? 0 : r->checkpoint.store_seq + 1;
+    if (r->load.tree_outdated) {
+        return;
     }
-}
-
-void cleanup_end_round(struct replica *r, const struct store_result *purge)
-{
-    if (purge->seq == r->cleanup.seq && !purge->cleanup_unfinished) {
-        r->cleanup.active = false;
+    if (result->type == STORE_PURGE) {
+        r->cleanup.reached.log = result->zxid;
+    } else if (result->base_zxid != 0) {
+        r->cleanup.reached.checkpoint = result->base_zxid;
     }
 }

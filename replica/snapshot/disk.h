@@ -32,11 +32,7 @@ struct checkpoint {
 
 /* The removal of old data from the store's files (cleanup.c). */
 struct cleanup {
-    struct store_cleanup targets;
-    bool active; /* True until the store has reached the targets. */
-    /* The sequence number of the store operation whose result the current round
-     * is waiting for, or 0 if the round cannot finish the cleanup. */
-    uint64_t seq;
+    struct store_cleanup targets, reached;
     int64_t round_due_ms; /* The earliest time for the next round. */
     /* When the targets will be raised, or 0 if there is no reason yet. */
     int64_t redaction_due_ms, archive_due_ms;
@@ -86,13 +82,11 @@ void disk_submit_op(struct replica *r, struct store_op *op);
 
 /* ---- cleanup.c */
 void cleanup_tick(struct replica *r);
-/* These functions add the cleanup's targets to an operation if a round is due
- * or in progress. The caller must submit that operation next. */
-void cleanup_begin_round(struct replica *r, struct store_op *checkpoint);
-void cleanup_continue_round(struct replica *r,
-                            const struct store_result *checkpoint,
-                            struct store_op *purge);
-void cleanup_end_round(struct replica *r, const struct store_result *purge);
+/* Adds the targets that have not been reached to a purge or to the last part of
+ * a checkpoint. */
+void cleanup_add_targets(struct replica *r, struct store_op *op);
+void cleanup_on_store_result(struct replica *r,
+                             const struct store_result *result);
 
 /* ---- backup.c */
 void backup_init(struct replica *r);

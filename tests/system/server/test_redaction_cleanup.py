@@ -11,7 +11,7 @@ from harness import history_wire as h, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, NamedPorts
 from harness.fenced import SUPER, SUPER_CONFIG
 
 # The cleanup starts 30 checkpoint intervals after a redaction.
@@ -96,7 +96,7 @@ def test_secret_leaves_all_files_of_an_idle_ensemble() -> None:
             equal(root(member)('get', '/key'), 'public')
 
 
-def test_cleanup_continues_after_a_crash() -> None:
+def test_a_crash_does_not_cancel_a_pending_cleanup() -> None:
     with CorralServer(SLOW) as server:
         write_secret(server)
         root(server)('backup', server.data_dir + '/backup')
@@ -120,6 +120,23 @@ def test_a_series_of_redactions_shares_its_cleanups() -> None:
         wait_until_erased(server)
         segments = list(pathlib.Path(server.data_dir).glob('history/log.*'))
         assert 1 <= len(segments) <= 40, segments
+
+
+def test_the_previous_release_opens_a_log_without_records() -> None:
+    released = os.environ.get('CORRALD_RELEASED')
+    if not released:
+        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    with NamedPorts(2, config=FAST).running() as ensemble:
+        write_secret(ensemble.leader())
+        root(ensemble)('set', '/key', 'public')
+        root(ensemble)('log', '--redact', '/key')
+        for member in ensemble.servers:
+            wait_until_erased(member)
+        for member in ensemble.servers:
+            member.kill()
+            member.binary = os.path.abspath(released)
+        ensemble.start().wait_serving()
+        equal(root(ensemble)('get', '/key'), 'public')
 
 
 def test_corrupt_list_of_redactions_is_rebuilt() -> None:

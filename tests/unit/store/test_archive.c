@@ -179,10 +179,10 @@ Test(store_archive, cleanup_releases_the_last_segment_without_another_write)
     put(&bench, E1 + 1);
     put(&bench, E1 + 2);
     store_run(bench.store, &purge, 1, &result);
-    cr_assert(result.cleanup_unfinished, "no checkpoint covers the segment");
+    cr_assert_eq(result.zxid, 0, "no checkpoint covers the segment");
     cr_assert_eq(checkpoint(&bench, E1 + 2, 1), 0);
     store_run(bench.store, &purge, 1, &result);
-    cr_assert_not(result.cleanup_unfinished);
+    cr_assert_eq(result.zxid, E1 + 2);
     cr_assert(has_file(&bench, "kept.1.100000001"));
     put(&bench, E1 + 3);
     expect_log(&bench, E1 + 2, E1 + 3, E1 + 3);

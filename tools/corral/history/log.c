@@ -68,8 +68,8 @@ static void print_redaction_reports(const struct cli *cli,
                      report->code == CORRAL_OK ? "redacted" : "NOT redacted",
                      (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
                          ? "; the values have yet to be removed from its "
-                           "transaction log or checkpoint, which normally "
-                           "takes less than a minute"
+                           "transaction log or checkpoint (run the command "
+                           "again in a minute to check)"
                          : "",
                      (report->notes & CORRAL_PAGE_HAS_ARCHIVE) != 0
                          ? "; the values remain in its archiveDir"
