@@ -28,7 +28,6 @@ struct state;
 #define CHAPTERS_REDACTIONS "forgotten"
 /* A hard link to CHAPTERS_REDACTIONS if the tree contains all its entries. */
 #define CHAPTERS_REPLICATED "corral-forgotten.replicated"
-#define CHAPTERS_CORRUPT "corral-forgotten.corrupt"
 #define CHAPTERS_UNFINISHED "corral-chapter.tmp"
 #define CHAPTERS_TEMPORARY "corral-file.tmp"
 #define CHAPTERS_PROBE "corral-link.tmp"

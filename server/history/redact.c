@@ -28,7 +28,8 @@
 #define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
 
 static const char corrupt_reason[] =
-    "dataDir/history/forgotten is corrupt, and the server is rebuilding it";
+    "dataDir/history/forgotten is corrupt: if the server does not rebuild it, "
+    "copy it from another server, or delete it and redact the values again";
 
 /* The state of searching or rewriting one file. */
 struct eraser {
@@ -146,8 +147,8 @@ static const char *read_redactions_file(struct redactor *redactor,
 
 /* Returns true if CHAPTERS_REPLICATED is a hard link to the file at path. The
  * link survives corruption of the file's contents. However, the link does not
- * apply to a file that has replaced the original, even if an older release or
- * an operator wrote that file. */
+ * apply to a file that has replaced the original, even if an older release
+ * wrote that file. */
 static bool has_replicated_link(const struct retention *retention,
                                 const char *path)
 {
@@ -254,15 +255,14 @@ static int write_redactions_file(const struct redactor *redactor,
     return eraser_destroy(eraser, err);
 }
 
-/* Creates a second name for the file of redactions. Errors are ignored, because
- * a missing link never makes a redacted value readable. */
-static void link_redactions_file(const struct retention *retention,
-                                 const char *name)
+/* Creates the link for has_replicated_link(). Errors are ignored, because a
+ * missing link only prevents a rebuild. */
+static void create_replicated_link(const struct retention *retention)
 {
     char from[STORE_PATH_SIZE], to[STORE_PATH_SIZE];
 
     store_fs_join_path(from, retention->store->data_dir, REDACTIONS_NAME);
-    store_fs_join_path(to, retention->store->data_dir, name);
+    store_fs_join_path(to, retention->store->data_dir, CHAPTERS_REPLICATED);
     (void)unlink(to);
     (void)!link(from, to);
 }
@@ -280,7 +280,7 @@ static int save_if_changed(struct redactor *redactor,
     redactor->file_is_replicated =
         redactions_are_in_list(&redactor->set, &redactor->replicated);
     if (redactor->file_is_replicated) {
-        link_redactions_file(retention, CHAPTERS_REPLICATED);
+        create_replicated_link(retention);
     }
     return 0;
 }
@@ -288,7 +288,6 @@ static int save_if_changed(struct redactor *redactor,
 void redactor_rebuild(struct redactor *redactor, struct retention *retention)
 {
     const struct redaction_list *list = &redactor->replicated;
-    const struct chapter *live;
     zxid_t now = retention->now.zxid;
 
     /* Wait until the tree is at least as new as the file can be. */
@@ -296,22 +295,11 @@ void redactor_rebuild(struct redactor *redactor, struct retention *retention)
         now < redactor->startup_zxid || now < retention->last_base) {
         return;
     }
-    if (!redactor->deleted_chapters) {
-        redactor->deleted_chapters = true;
-        if (!redactor->file_is_replicated || list->count == 0) {
-            retention_delete_before(retention, now);
-        } else if (list->first > 0) {
-            retention_delete_before(retention, list->first_czxid);
-        }
-    }
-    /* Keep the corrupt file until a safe chapter exists. Otherwise, a restart
-     * could begin a chapter at an older checkpoint. */
-    live = retention_current_chapter(retention);
-    if (live == NULL || live->head.base < retention->base_min) {
+    /* Leave the decision to the operator if the tree may lack a redaction,
+     * because only deleting the history would keep its values hidden. */
+    if (!redactor->file_is_replicated || list->count == 0 || list->first > 0) {
         return;
     }
-    /* Keep the contents, because another program may have created the file. */
-    link_redactions_file(retention, CHAPTERS_CORRUPT);
     redactor->disabled_reason = NULL;
     redactor->unsaved = true;
     apply_replicated_redactions(redactor, retention);

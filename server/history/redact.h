@@ -23,9 +23,6 @@ struct redactor {
      * written. */
     bool file_is_replicated;
     zxid_t startup_zxid; /* A copy of history_options.startup_zxid. */
-    /* While a corrupt file is being rebuilt, true once the chapters that the
-     * rebuilt file may not protect have been deleted. */
-    bool deleted_chapters;
     /* The redactions that are stored in the tree. The list is allocated in the
      * arena. */
     struct redaction_list replicated;
@@ -39,9 +36,8 @@ void redactor_init(struct redactor *redactor,
 /* Loads the saved redactions from their file. May be called again after a
  * failure. */
 void redactor_load(struct redactor *redactor, struct retention *retention);
-/* Replaces a corrupt file with the redactions that are stored in the tree, and
- * deletes the chapters that other redactions in the file may have covered. Does
- * nothing if the file is intact. May need several calls. */
+/* Replaces a corrupt file with the redactions that are stored in the tree. Does
+ * nothing unless the tree is known to contain all redactions of the file. */
 void redactor_rebuild(struct redactor *redactor, struct retention *retention);
 void redactor_deinit(struct redactor *redactor);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */

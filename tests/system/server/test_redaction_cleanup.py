@@ -147,17 +147,13 @@ def test_corrupt_list_of_redactions_is_rebuilt() -> None:
         root(server)('set', '/key', 'public')
         root(server)('log', '--redact', '/key')
         wait_for(marker.exists, 'the list to be marked as replicated')
-        # Without the marker, the list may have had unreplicated redactions.
-        for expected in [None, b'public'], []:
-            server.stop()
-            if not expected:
-                marker.unlink()
-            (history / 'forgotten').write_bytes(b'garbage')
-            server.start()
-            wait_for(lambda: root(server).result('log', '/key')[0] == 0,
-                     'the history to resume')
-            equal(values(server, '/key'), expected)
-            equal(values(server.restart(), '/key'), expected)
+        server.stop()
+        (history / 'forgotten').write_bytes(b'garbage')
+        server.start()
+        wait_for(lambda: root(server).result('log', '/key')[0] == 0,
+                 'the history to resume')
+        equal(values(server, '/key'), [None, b'public'])
+        equal(values(server.restart(), '/key'), [None, b'public'])
 
 
 if __name__ == '__main__':

@@ -687,32 +687,30 @@ Test(history_files, rebuild_waits_until_the_tree_has_caught_up)
     expect_text(state_of("/key", 1), "/key forgotten");
 }
 
-static void expect_rebuild_to_drop_the_past(uint64_t first)
+static void expect_pause_until_the_file_is_removed(uint64_t first)
 {
     reopen_with_damage(flip_orders);
     replicate_redaction(first);
-    /* Restart after the chapters have been deleted, and before a new chapter
-     * has begun. */
-    (void)history_do_background_work(past.history);
-    past_reopen(restart_store);
-    expect_text(state_of("/other", 1), "off");
-    replicate_redaction(first);
     settle();
-    expect_text(state_of("/other", 1), "unknown");
-    expect_text(state_of("/other", 2), "/other=good");
+    expect_text(state_of("/other", 1), "off");
+    cr_expect_not(logged("event=history_dropped"));
+    remove_file("history/forgotten");
+    settle();
+    cr_expect_eq(status().state, HISTORY_ON);
+    expect_text(state_of("/key", 2), "/key=good");
 }
 
-Test(history_files, rebuild_deletes_the_history_if_a_redaction_was_only_local)
+Test(history_files, file_with_an_unreplicated_redaction_is_not_rebuilt)
 {
     write_and_redact();
     expect_text(forget("/other", 1), "");
-    expect_rebuild_to_drop_the_past(0);
+    expect_pause_until_the_file_is_removed(0);
 }
 
-Test(history_files, rebuild_deletes_chapters_older_than_the_stored_redactions)
+Test(history_files, file_is_not_rebuilt_if_the_tree_has_dropped_redactions)
 {
     write_and_redact();
-    expect_rebuild_to_drop_the_past(5);
+    expect_pause_until_the_file_is_removed(5);
 }
 
 Test(history_files, redactions_apply_once_their_file_is_readable_again)
