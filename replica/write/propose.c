@@ -1,5 +1,6 @@
 /* Runs on the leader, and either converts each request into a transaction for
  * zab or rejects it. */
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "proto/restore_part.h"
@@ -86,9 +87,10 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
 uint64_t propose_next_epoch_tag(const struct replica *r)
 {
     zxid_t zxid = zab_next_zxid(r->zab);
+    /* The tag must stay secret, but session IDs can reveal bits of zab.seed. */
+    uint64_t seed = r->config.zab.seed ^ bytes_load64(r->config.entropy);
 
-    return zxid_counter(zxid) == 1 ? hash_number(r->config.zab.seed, zxid) | 1
-                                   : 0;
+    return zxid_counter(zxid) == 1 ? hash_number(seed, zxid) | 1 : 0;
 }
 
 /* Encodes the next proposal. The first proposal of an epoch also records the

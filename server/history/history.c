@@ -238,8 +238,9 @@ static void add_epochs(struct query_context *query)
 {
     const struct zk_history_request *request = &query->request;
 
-    if (request->since_zxid != 0 && (request->question == ZK_HISTORY_CHANGES ||
-                                     request->question == ZK_HISTORY_STATE)) {
+    if (query->err == 0 && request->since_zxid != 0 &&
+        (request->question == ZK_HISTORY_CHANGES ||
+         request->question == ZK_HISTORY_STATE)) {
         cursor_tags_add(query->question, request->since_zxid, query->arena,
                         &query->response);
     }
