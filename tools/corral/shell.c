@@ -291,7 +291,7 @@ static void deinit_line_editor(struct shell *shell)
 static bool contains_credentials(const char *line)
 {
     return strcasestr(line, "addauth") != NULL ||
-           strstr(line, "--auth") != NULL;
+           strstr(line, "--auth") != NULL || strstr(line, "digest:") != NULL;
 }
 
 static void add_to_history(struct shell *shell, const char *line)

@@ -55,6 +55,8 @@ def test_shell_at_a_terminal():
         terminal.type('addauth digest ada:secret\r')
         terminal.type('whoami\r')
         terminal.see('digest:ada')
+        terminal.type('create /private x digest:ada:secret:cdrwa\r')
+        terminal.see('\n/private')
         terminal.type('nope\r')
         terminal.see('unknown command')
         terminal.type('exists /mine\r')
