@@ -70,7 +70,6 @@ enum peer_link {
 #define PEER_VERSION_FENCES 5U
 #define PEER_VERSION_CHECK_STAT 5U
 #define PEER_VERSION_KEEPER 6U
-#define PEER_VERSION_DROPS_STALE 6U
 #define PEER_VERSION_CONFIRM 7U
 #define PEER_VERSION_RESTORE_ZNODE 7U
 #define PEER_VERSION_STATIC_MEMBERS 7U
@@ -79,6 +78,7 @@ enum peer_link {
 #define PEER_VERSION_LOGGED_RESTORE 7U
 #define PEER_VERSION_RESUME 7U
 #define PEER_VERSION_LOCK_WAIT 7U
+#define PEER_VERSION_DROPS_STALE 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

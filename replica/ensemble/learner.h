@@ -162,6 +162,11 @@ bool to_leader_has_capacity(const struct replica *r);
  * this requires that no retained request is waiting to be resent, because the
  * new request would overtake it. */
 bool to_leader_can_send(const struct replica *r);
+/* Returns true if this server is an observer whose requests may pass through an
+ * observer master, and if the leader or the observer master runs release 0.4.0
+ * or older. Those releases may let a delayed request take effect after its
+ * resent copy. */
+bool to_leader_path_may_duplicate(const struct replica *r);
 /* Returns false if a request frame is too large for the link to the leader. */
 bool leader_accepts_frame_size(const struct replica *r, size_t size);
 /* Submits a write to the leader. frame is the request as the client sent it.

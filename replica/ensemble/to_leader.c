@@ -30,6 +30,13 @@ bool to_leader_can_send(const struct replica *r)
     return r->resend.phase == RESEND_IDLE && to_leader_has_capacity(r);
 }
 
+bool to_leader_path_may_duplicate(const struct replica *r)
+{
+    return (r->config.zab.fed || r->config.zab.observers_fed) &&
+           !leader_supports_version(r, PEER_VERSION_DROPS_STALE) &&
+           !zab_member_is_voter(r->zab, zab_member_index(r->zab, r->self_id));
+}
+
 bool leader_accepts_frame_size(const struct replica *r, size_t size)
 {
     return r->role.leading ||
@@ -63,7 +70,9 @@ void to_leader_send_write(struct replica *r, const struct origin *origin,
         leader_handle_request(r, origin, request, blob_bytes(frame));
         return;
     }
-    resend_note_write_sent(r, origin->request);
+    if (to_leader_path_may_duplicate(r)) {
+        r->resend.last_unsafe_id = origin->request;
+    }
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
     /* See predates_restore() in from_learners.c. */
     msg->zxid = origin->attachment == 0 ? r->zxid_delivered : 0;

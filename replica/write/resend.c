@@ -14,23 +14,6 @@ static struct conn *find_open_conn(const struct replica *r,
     return conn != NULL && conn->state == CONN_OPEN ? conn : NULL;
 }
 
-/* Returns true if this server is an observer whose requests may pass through an
- * observer master, and if the leader or the observer master runs release 0.3.0.
- * That release may let a delayed original take effect after the resent copy. */
-static bool path_may_duplicate(const struct replica *r)
-{
-    return (r->config.zab.fed || r->config.zab.observers_fed) &&
-           !leader_supports_version(r, PEER_VERSION_DROPS_STALE) &&
-           !zab_member_is_voter(r->zab, zab_member_index(r->zab, r->self_id));
-}
-
-void resend_note_write_sent(struct replica *r, uint64_t id)
-{
-    if (path_may_duplicate(r)) {
-        r->resend.last_unsafe_id = id;
-    }
-}
-
 /* Returns the reason why the request prevents its connection from surviving the
  * loss of the leader, or NULL if the request can be retained. */
 static const char *reason_to_close(const struct replica *r,
@@ -169,7 +152,7 @@ static void send_barrier(struct replica *r)
     struct origin origin;
 
     budget_charge(&r->budget, r->waits.entries.count * COST_EVENT);
-    if (path_may_duplicate(r)) {
+    if (to_leader_path_may_duplicate(r)) {
         close_retained_conns(r);
     }
     resend_discard_orphans(r);

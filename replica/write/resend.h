@@ -58,8 +58,6 @@ static inline bool can_resend_request(const struct forwarded_request *wait)
 }
 
 /* ---- resend.c */
-/* Call this function when a learner sends a write to the leader. */
-void resend_note_write_sent(struct replica *r, uint64_t id);
 /* Retains the pending requests that can be resent, and closes the connections
  * of all other pending requests. Call this function when a role ends. */
 void resend_retain_requests(struct replica *r);

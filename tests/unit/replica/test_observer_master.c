@@ -244,26 +244,6 @@ Test(replica_observer_master,
 /* The observer has moved from a direct link to follower 2, and may have resent
  * request 51 there. */
 Test(replica_observer_master,
-     a_request_of_an_earlier_process_does_not_admit_a_late_request)
-{
-    struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
-
-    peers_lead(&peers);
-    peers_join(&peers, OBSERVER);
-    peers_settle(&peers);
-    barrier.sync_request.origin_request = 52;
-    peers_say(&peers, 2, &barrier);
-    barrier.sync_request.origin_request = UINT64_C(7) << 32 | 90;
-    peers_say(&peers, 3, &barrier);
-    peers_settle(&peers);
-    peers_forget(&peers);
-    peers_request(&peers, OBSERVER, 0x99, 0, 51,
-                  request_create("/a", "", ZK_PERSISTENT));
-    peers_settle(&peers);
-    peers_expect_order(&peers, "");
-}
-
-Test(replica_observer_master,
      leader_ignores_a_late_direct_request_once_the_observer_uses_a_master)
 {
     struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
@@ -284,6 +264,26 @@ Test(replica_observer_master,
     peers_settle(&peers);
     cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
                  zxid_make(2, 1));
+}
+
+Test(replica_observer_master,
+     a_request_of_an_earlier_process_does_not_admit_a_late_request)
+{
+    struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
+
+    peers_lead(&peers);
+    peers_join(&peers, OBSERVER);
+    peers_settle(&peers);
+    barrier.sync_request.origin_request = 52;
+    peers_say(&peers, 2, &barrier);
+    barrier.sync_request.origin_request = UINT64_C(7) << 32 | 90;
+    peers_say(&peers, 3, &barrier);
+    peers_settle(&peers);
+    peers_forget(&peers);
+    peers_request(&peers, OBSERVER, 0x99, 0, 51,
+                  request_create("/a", "", ZK_PERSISTENT));
+    peers_settle(&peers);
+    peers_expect_order(&peers, "");
 }
 
 Test(replica_observer_master,

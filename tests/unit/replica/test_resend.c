@@ -560,7 +560,7 @@ static void expect_closed_without_resend(void)
 
 Test(replica_resend, an_observer_resends_through_an_observer_master)
 {
-    switch_observer_master(PEER_VERSION_DROPS_STALE, PEER_VERSION_MAX);
+    switch_observer_master(PEER_VERSION_MAX, PEER_VERSION_MAX);
     complete_barrier();
     cr_assert_eq(writes_sent(), 1);
     cr_assert_not(client->closed);
