@@ -477,7 +477,7 @@ static bool needs_first_snapshot(const struct zab *zab,
                                  const struct zab_peer *learner)
 {
     return learner->sync.fresh && learner->sync.last == 0 &&
-           zab->log.latest_checkpoint_zxid != 0;
+           (zab->log.checkpoint != 0 || zab->log.latest_checkpoint_zxid != 0);
 }
 
 /* Chooses DIFF, TRUNC or SNAP synchronization for a learner. After an epoch
