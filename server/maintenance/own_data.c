@@ -111,8 +111,9 @@ static bool ask_for_confirmation(void)
 }
 
 /* Warns if the ensemble may depend on this server's data, and returns true if
- * the data may be moved. A script is stopped only if the running servers prove
- * that the quorum would be lost, because it may have stopped all servers. */
+ * the data may be moved. Without a terminal, refuses only if the running
+ * servers prove that the quorum would be lost, because a script may stop all
+ * servers. */
 static bool confirm_quarantine(const struct config *config, bool assume_yes)
 {
     struct buf voters = {0};

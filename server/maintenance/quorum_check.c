@@ -19,8 +19,10 @@ struct quorum_check {
     struct arena *arena;
     struct member_list members;
     struct server_data ours; /* DATA_UNKNOWN if the data cannot be read */
-    uint64_t usable; /* the voters that can vote, as a bitmask by index */
-    bool reached;    /* a voter that may belong to this ensemble is running */
+    /* Bitmasks by member index: the voters that have reported usable data, and
+     * the running voters that have not reported their state. */
+    uint64_t usable, silent;
+    bool answered;   /* a voter that may belong to this ensemble has answered */
     bool has_leader; /* a leader has a quorum without this server */
 };
 
@@ -79,26 +81,27 @@ static const char *query_voter(struct quorum_check *check, size_t index,
     struct server_state state;
     enum other_server_state found =
         other_server_query(check->config, line, &state);
-    bool answered = found != OTHER_SERVER_UNKNOWN;
 
     if (found == OTHER_SERVER_ABSENT) {
         return "stopped or unreachable";
     }
+    if (found == OTHER_SERVER_UNKNOWN) { /* Release 0.4.0 is always unknown. */
+        check->silent |= UINT64_C(1) << index;
+        return "running, but did not report its data";
+    }
     /* The leader's membership can be newer than ours, as after a recovery. */
-    check->has_leader |=
-        answered && state.voters > 0 && 2 * state.voters_up > state.voters;
-    if (answered && state.data.state != DATA_COMPLETE) {
-        check->reached = true;
+    check->has_leader |= state.voters > 0 && 2 * state.voters_up > state.voters;
+    if (state.data.state != DATA_COMPLETE) {
+        check->answered = true;
         return "running without data";
     }
-    if (answered && check->ours.state == DATA_COMPLETE &&
+    if (check->ours.state == DATA_COMPLETE &&
         !recovery_data_is_related(&state.data, &check->ours)) {
         return "running with the data of another ensemble";
     }
-    /* Release 0.4.0 does not report its data, so assume that it has data. */
-    check->reached = true;
+    check->answered = true;
     check->usable |= UINT64_C(1) << index;
-    return answered ? "running with data" : "running";
+    return "running with data";
 }
 
 static enum quorum_verdict query_voters(struct quorum_check *check,
@@ -123,7 +126,10 @@ static enum quorum_verdict query_voters(struct quorum_check *check,
     if (check->has_leader || quorum_reached(&quorum, check->usable)) {
         return QUORUM_UNAFFECTED;
     }
-    return check->reached ? QUORUM_LOST : QUORUM_UNKNOWN;
+    return check->answered &&
+                   !quorum_reached(&quorum, check->usable | check->silent)
+               ? QUORUM_LOST
+               : QUORUM_UNKNOWN;
 }
 
 enum quorum_verdict quorum_check_without_self(const struct config *config,

@@ -9,7 +9,7 @@ struct config;
 enum quorum_verdict {
     /* The other voters form a quorum, or this server's data cannot vote. */
     QUORUM_UNAFFECTED,
-    /* No other voter of this server's ensemble is running. */
+    /* Too few voters of this server's ensemble have reported their state. */
     QUORUM_UNKNOWN,
     QUORUM_LOST,
 };

@@ -10,7 +10,7 @@ from typing import Optional, Tuple
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.ensemble import Member, NamedPorts
+from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.programs import CORRALD
 
 NO_QUORUM = 'the other voters have no quorum without this server'
@@ -83,6 +83,16 @@ def test_only_a_script_continues_if_all_servers_are_stopped() -> None:
         assert moved and UNVERIFIED in said, said
 
 
+def test_a_voter_that_does_not_answer_causes_a_warning() -> None:
+    """The client ports differ, and the server lines do not name them."""
+    with Ensemble().running() as e:
+        member = e.followers()[0]
+        member.stop()
+        moved, said = quarantine(member)
+        assert moved and UNVERIFIED in said, said
+        assert 'did not report its data' in said, said
+
+
 def test_no_confirmation_is_needed_after_a_recovery() -> None:
     with NamedPorts().running() as e:
         one, two, _ = e.servers
@@ -105,9 +115,18 @@ def test_only_an_emptied_server_receives_a_snapshot() -> None:
         leader.corral('create', '/b')
         wait_for(lambda: int(leader.metrics()['zk_checkpoints']) > checkpoints,
                  'a checkpoint')
+        # The restarted leader has not written a checkpoint since its start.
+        others = [member for member in e.servers if member is not emptied]
+        for member in others:
+            member.stop()
+        for member in others:
+            member.config += 'restartWaitMs=0\ncheckpointMs=60000\n'
+            member.start()
+        for member in others:
+            member.wait_serving()
         equal(quarantine(emptied), (True, ''))
         emptied.start().wait_serving()
-        equal(leader.metrics()['zk_snap_count'], '1')
+        equal(e.leader().metrics()['zk_snap_count'], '1')
         emptied.corral('set', '/a', 'newer')
         assert 'newer' in emptied.corral('log', '-p', '/a')
 
