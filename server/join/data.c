@@ -52,27 +52,28 @@ static bool query_operator_socket(const struct config_settings *local,
     uint16_t number = 0;
     glob_t sockets = {0};
     bool answered = false;
-    char *pattern;
+    const char *pattern =
+        OPERATOR_SOCKET_SYSTEM_DIR "/*" OPERATOR_SOCKET_SUFFIX;
 
     if (configured != NULL) {
         return strcmp(configured, CONFIG_NO_SOCKET) != 0 &&
                query_socket(configured, answer);
     }
     port = port != NULL ? port : config_settings_get(local, "secureClientPort");
-    /* If only a server.N line sets the port, accept only a solitary socket. */
-    pattern = port != NULL && parse_port(slice_from_text(port), &number)
-                  ? text_printf(OPERATOR_SOCKET_SYSTEM_DIR
-                                "/%u" OPERATOR_SOCKET_SUFFIX,
-                                number)
-                  : mem_copy_text(OPERATOR_SOCKET_SYSTEM_DIR
-                                  "/*" OPERATOR_SOCKET_SUFFIX);
+    if (port != NULL && parse_port(slice_from_text(port), &number)) {
+        char *path = text_printf(
+            OPERATOR_SOCKET_SYSTEM_DIR "/%u" OPERATOR_SOCKET_SUFFIX, number);
+
+        answered = query_socket(path, answer);
+        mem_free(path);
+    }
+    /* A server.N line may set the port instead, so accept a solitary socket. */
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): GLOB_TILDE is not used */
-    if (glob(pattern, 0, NULL, &sockets) == 0) {
+    if (!answered && glob(pattern, 0, NULL, &sockets) == 0) {
         answered =
             sockets.gl_pathc == 1 && query_socket(sockets.gl_pathv[0], answer);
         globfree(&sockets);
     }
-    mem_free(pattern);
     return answered;
 }
 
