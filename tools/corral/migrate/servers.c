@@ -71,8 +71,8 @@ static char *send_http_request(const struct migration *migration,
         (void)snprintf(server->why, sizeof(server->why), "%s", why);
         return NULL;
     }
-    if (answer->len ==
-        0) { /* as when an SSH tunnel leads to a stopped server */
+    /* An SSH tunnel accepts the connection even if the server is stopped. */
+    if (answer->len == 0) {
         (void)snprintf(server->why, sizeof(server->why), FOUR_LETTER_CLOSED);
         return NULL;
     }
