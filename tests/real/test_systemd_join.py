@@ -55,7 +55,7 @@ def test_join_reconfigures_the_packaged_service() -> None:
         'echo tlsDir=/etc/corral/tls >>/etc/corral/zoo.cfg; '
         'systemctl restart corral')
     # The socket of another server must not hide the socket of the service.
-    run('corral --timeout 30s ls /; touch /run/corral/2180.sock')
+    run('touch /run/corral/2180.sock')
     server = show('corral', 'MainPID')
     assert 'contains data' in try_run(JOIN).stderr
     assert show('corral', 'MainPID') == server
