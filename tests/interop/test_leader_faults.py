@@ -163,7 +163,7 @@ def test_clients_of_an_observer_master_see_no_failure() -> str:
             campaign.change_leader(campaign.kill)
             campaign.change_leader(campaign.transfer)
             campaign.kill_observer_master(observer)
-        return campaign.summary()
+    return campaign.summary()
 
 
 def expect_violation(message: str, check: Callable[..., None],
