@@ -1,5 +1,6 @@
 #!/bin/sh
-# Builds Corral's static programs from a source tarball. Run as root on Debian.
+# Builds Corral's static programs from a source tarball. Run as root on Debian,
+# with an APT mirror that also serves debian-security, as deb.debian.org does.
 #
 #   scripts/release/static.sh ARCH SOURCE_TARBALL WORK_DIR OUT_DIR
 #

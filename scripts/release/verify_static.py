@@ -10,6 +10,7 @@ requires Linux 6.7 or later."""
 import os
 import platform
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -20,7 +21,10 @@ import time
 from pathlib import Path
 from typing import Any, Callable, List
 
-from artifacts import Failure, expect, need, run, run_main
+from artifacts import ROOT, Failure, expect, need, run, run_main
+
+sys.path.insert(0, str(ROOT / 'tests' / 'packages'))
+import debian  # noqa: E402
 
 PROGRAMS = ['corral', 'corral-bench', 'corral-dump', 'corrald']
 # The first name is in /etc/hosts, and the name server knows the other two.
@@ -29,7 +33,10 @@ HOSTS = {'alpha.test': '127.0.0.11', 'beta.test': '127.0.0.12',
 ADMIN = '--tls-dir', '/corral-certs/clients/admin'
 SERVERS = '--servers', ','.join(HOSTS)
 DEADLINE_S = 60
-INSIDE = 'CORRAL_VERIFY_ROOT'
+# The emulated processor has only the first version of the architecture.
+CPU = 'cortex-a53'
+# These variables are set when the script runs itself inside the namespaces.
+INSIDE, EMULATOR = 'CORRAL_VERIFY_ROOT', 'CORRAL_VERIFY_EMULATOR'
 
 
 class Root:
@@ -37,8 +44,7 @@ class Root:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        # The emulator provides only the first version of the architecture.
-        self.environment = {'PATH': '/bin', 'QEMU_CPU': 'cortex-a53'}
+        self.environment = {'PATH': '/bin', 'QEMU_CPU': CPU}
 
     def write(self, name: str, text: str) -> None:
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -107,6 +113,8 @@ def prepare(root: Root) -> None:
 
 def check_files(root: Root, version: str) -> None:
     expect('the programs', sorted(os.listdir(root.path / 'bin')), PROGRAMS)
+    expect('the contents of lib', sorted(os.listdir(root.path / 'lib')),
+           ['systemd', 'sysusers.d'])
     for name in PROGRAMS:
         headers = run('readelf', '--wide', '--segments', '--dynamic',
                       root.path / 'bin' / name)
@@ -194,14 +202,53 @@ def check_sasl(root: Root) -> None:
            ['alice'])
 
 
-def check(root: Root, version: str, architecture: str) -> None:
+def check_shell(root: Root) -> None:
+    """Edits a command with Ctrl-A, although there is no terminal database."""
+    ours, theirs = os.openpty()
+    subprocess.Popen(['corral', *SERVERS, *ADMIN], stdin=theirs, stdout=theirs,
+                     stderr=theirs, **root.options(TERM='xterm'))
+    screen = bytearray()
+
+    def shows(text: bytes) -> bool:
+        if select.select([ours], [], [], 0)[0]:
+            screen.extend(os.read(ours, 4096))
+        return text in screen
+
+    wait_until('the shell prompts', lambda: shows(b'> '))
+    os.write(ours, b'/greeting\x01get \r')
+    wait_until('the shell runs the edited command', lambda: shows(b'hello'))
+
+
+def check_kerberos(root: Root) -> None:
+    """Runs the programs outside the empty root, because the test has a KDC."""
+    output = run(
+        '/usr/bin/python3', ROOT / 'tests/system/security/test_sasl.py',
+        'test_the_cli_authenticates_with_tickets_or_a_keytab',
+        env=dict(os.environ, PYTHONPATH=str(ROOT / 'tests'), QEMU_CPU=CPU,
+                 CORRAL_BUILD=str(root.path / 'bin')))
+    expect('the Kerberos test', output.splitlines()[-1],
+           '1 passed, 0 failed, 0 skipped')
+
+
+def install_emulator(architecture: str) -> str:
+    """Returns the line that registers QEMU with the kernel. Debian 12's QEMU
+    lacks PR_SET_CHILD_SUBREAPER, which `corral lock` needs."""
+    system = debian.Debian('13', 'qemu', keep=True)
+    rule = Path(system.root, 'usr/share/qemu/binfmt.d',
+                'qemu-%s.conf' % architecture)
+    if not rule.exists():
+        system.apt('update')
+        system.apt('install', 'qemu-user')
+    return rule.read_text().replace(':/usr/', ':%s/usr/' % system.root)
+
+
+def check(root: Root, version: str, emulator: str) -> None:
     """Runs as the first process of a namespace, so that all other processes
     exit with it."""
-    if architecture != platform.machine():
+    if emulator:
         registry = '/proc/sys/fs/binfmt_misc'
         run('mount', '-t', 'binfmt_misc', 'none', registry)
-        Path(registry, 'register').write_text(Path(
-            '/usr/lib/binfmt.d/qemu-%s.conf' % architecture).read_text())
+        Path(registry, 'register').write_text(emulator)
     prepare(root)
     try:
         check_files(root, version)
@@ -209,11 +256,13 @@ def check(root: Root, version: str, architecture: str) -> None:
         check_tls(root)
         check_lock(root)
         check_failure(root, servers[0])
+        check_shell(root)
         check_sasl(root)
     except (Failure, subprocess.TimeoutExpired) as error:
-        raise Failure(str(error) + ''.join(
+        raise Failure(''.join(
             '\n%s:\n%s' % (log.name, log.read_text(errors='replace')[-2000:])
-            for log in sorted(root.path.glob('*.log'))))
+            for log in sorted(root.path.glob('*.log'))) + str(error))
+    check_kerberos(root)
 
 
 def main() -> None:
@@ -223,12 +272,12 @@ def main() -> None:
         raise Failure('expected one argument, the path of '
                       'corral-VERSION-linux-ARCH.tar.gz')
     if INSIDE in os.environ:
-        check(Root(Path(os.environ[INSIDE])), name[1], name[2])
+        check(Root(Path(os.environ[INSIDE])), name[1], os.environ[EMULATOR])
         return
+    debian.own_mounts()
     need('verify-static')
     emulated = name[2] != platform.machine()
-    if emulated:
-        need('emulation')
+    emulator = install_emulator(name[2]) if emulated else ''
     with tempfile.TemporaryDirectory(prefix='corral-static-') as directory:
         run('tar', '-xf', os.path.abspath(sys.argv[1]), '--strip-components=1',
             '-C', directory)
@@ -237,8 +286,8 @@ def main() -> None:
         run('setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--net',
             '--pid', '--kill-child', '--mount-proc',
             *['--map-root-user'] * emulated, sys.executable, *sys.argv,
-            env={**os.environ, INSIDE: directory})
-    print('%s: a TLS ensemble, a lock and SASL work in an empty root%s' % (
+            env={**os.environ, INSIDE: directory, EMULATOR: emulator})
+    print('%s: TLS, a lock, SASL and the shell work%s' % (
         name[0], ' (emulated)' if emulated else ''))
 
 

@@ -37,7 +37,8 @@ configure() {
         --disable-tests --disable-shared --disable-dependency-tracking \
         CC="$CC -static-pie" CFLAGS=-O2 CPPFLAGS="-isystem $prefix/include" \
         LDFLAGS="-L$prefix/lib -L/usr/lib/gcc/$host/14 -Wl,-Map=$PWD/maps \
-            -Wl,$PWD/libc.o,--wrap=__libc_dlopen_mode" \
+            -Wl,$PWD/libc.o,--wrap=__libc_dlopen_mode \
+            -Wl,--wrap=backtrace_symbols_fd" \
         LIBS='-lsnappy -lstdc++ -lresolv -lm' \
         PKG_CONFIG='pkgconf --static' \
         PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig:/usr/lib/$host/pkgconfig" \
@@ -56,6 +57,8 @@ install_programs() {
         install-systemdsystemunitDATA install-sysusersDATA install-data-local \
         contrib/systemd/zoo.cfg
     make DESTDIR=/build/stage install-data-hook
+    # Automake installs libcorral together with the programs.
+    rm /build/stage/usr/local/lib/libcorral.*
     "$host-strip" --strip-debug /build/stage/usr/local/bin/*
 }
 
