@@ -40,7 +40,9 @@ static void set_stale_session_to_resume(struct corral *client,
         request->timeout = 1;
         request->session_id = stale->id;
         request->password = slice_make(stale->password, PASSWORD_SIZE);
-        connect->last_connection = stale->connection;
+        /* After an earlier attempt, this client is the session's owner. */
+        connect->last_connection =
+            client->conn.session.stale_resumes == 0 ? stale->connection : 0;
     }
 }
 

@@ -25,6 +25,9 @@ bool lock_wait_handle_result(struct corral *client,
     bool waiting = result->code == CORRAL_OK && result->stat->czxid == 0 &&
                    result->stat->version == ZK_PROBE_LOCK_WAIT;
 
-    client_get_watch_audit_state(client)->lock_wait_is_over = !waiting;
+    /* A read-only client gets a new session after the recovery. */
+    client_get_watch_audit_state(client)->lock_wait_is_over =
+        !waiting && corral_state(client) == CORRAL_STATE_CONNECTED &&
+        (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE);
     return waiting;
 }

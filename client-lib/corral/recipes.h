@@ -196,8 +196,8 @@ CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
 
 /* Requests that the holder release the lock, by writing to the first znode in
  * the wait queue. Only holders that use Corral or Curator are notified. Fails
- * with NO_NODE if the lock has no holder, or with INVALID_STATE if a contender
- * is a Curator LeaderLatch, because the request could then leave the election
+ * with NO_NODE if the lock has no holder, or with INVALID_STATE if a Curator
+ * LeaderLatch is waiting, because the request could then leave the election
  * without a leader. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);

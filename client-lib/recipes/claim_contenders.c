@@ -202,9 +202,9 @@ static void on_contender_data(void *arg, const struct corral_result *result)
 
 /* A waiting LeaderLatch does not renew its watch after a write to the preceding
  * znode, and would never notice that the leader has resigned. */
-static bool includes_curator_latch(const struct queue_listing *listing)
+static bool has_waiting_latch(const struct queue_listing *listing)
 {
-    for (size_t i = 0; i < listing->count; i++) {
+    for (size_t i = 1; i < listing->count; i++) {
         if (lock_queue_is_curator_latch(recipe_basename(listing->paths[i]))) {
             return true;
         }
@@ -274,9 +274,9 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                            on_contender_data, listing);
     } else if (listing->count == 0) {
         finish_listing(listing, CORRAL_NO_NODE);
-    } else if (includes_curator_latch(listing)) {
-        reason_set("cannot revoke in an election that includes a Curator "
-                   "LeaderLatch (stop the leader instead)");
+    } else if (has_waiting_latch(listing)) {
+        reason_set("cannot revoke while a Curator LeaderLatch is a waiting "
+                   "candidate (stop the leader instead)");
         finish_listing(listing, CORRAL_INVALID_STATE);
     } else {
         retry_until_session_lost(client, send_revoke, on_revoked, listing);

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/map.h"
@@ -28,6 +27,7 @@ enum {
     REPORT_DELAY_MS = 1000,
     /* The number of failed writes after which a report is dropped. */
     CONFLICTS_MAX = 16,
+    WRITES_MAX = 6, /* the operations that delete the paths of a semaphore */
     DATA_SIZE = 64
 };
 
@@ -97,37 +97,51 @@ struct lock_paths {
     int delay_ms;
 };
 
-/* Sends the operations that follow ops[0]. If the servers support it, ops[0]
- * becomes a check that the path is still the znode that was read, because a
- * znode that has replaced the path can have the same version. */
-static int send_checked(const struct report *report, struct corral_op *ops,
-                        size_t count, corral_done_fn *done, void *arg)
-{
-    const struct corral_stat stat = {.czxid = report->czxid,
-                                     .version = report->version};
-    const size_t skipped = report->unconditional ? 1 : 0;
+/* The operations of one multi, and the stat that its checks refer to. */
+struct writes {
+    struct corral_op ops[WRITES_MAX];
+    size_t count;
+    struct corral_stat stat;
+};
 
-    ops[0] = (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
-                                .path = report->path,
-                                .data = &stat,
-                                .len = sizeof(stat)};
-    return client_pinned_multi(report->client, ops + skipped, count - skipped,
-                               done, arg);
+/* Appends a check that path is still the znode that was read, if the servers
+ * support that. A znode that has replaced the path can have the same version. A
+ * semaphore's znode has the same czxid as its wait queue. */
+static void add_check(const struct report *report, const char *path,
+                      struct writes *writes)
+{
+    writes->stat = (struct corral_stat){.czxid = report->czxid, .version = -1};
+    if (!report->unconditional) {
+        writes->ops[writes->count++] =
+            (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                               .path = path,
+                               .data = &writes->stat,
+                               .len = sizeof(writes->stat)};
+    }
+}
+
+static void add_delete(const char *path, int32_t version, struct writes *writes)
+{
+    writes->ops[writes->count++] = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = path, .version = version};
 }
 
 static int send_update(const struct report *report, corral_done_fn *done,
                        void *arg)
 {
     char data[DATA_SIZE];
-    struct corral_op ops[] = {{0},
-                              {.type = CORRAL_OP_SET,
-                               .path = report->path,
-                               .data = data,
-                               .len = format_data(data, report->semaphore,
-                                                  report->total, report->czxid),
-                               .version = report->version}};
+    struct writes writes = {.count = 0};
 
-    return send_checked(report, ops, ARRAY_SIZE(ops), done, arg);
+    add_check(report, report->path, &writes);
+    writes.ops[writes.count++] =
+        (struct corral_op){.type = CORRAL_OP_SET,
+                           .path = report->path,
+                           .data = data,
+                           .len = format_data(data, report->semaphore,
+                                              report->total, report->czxid),
+                           .version = report->version};
+    return client_pinned_multi(report->client, writes.ops, writes.count, done,
+                               arg);
 }
 
 /* Deletes the path unless another child has been created since the read. A
@@ -140,20 +154,22 @@ static int send_delete(const struct report *report, corral_done_fn *done,
     char *probe = text_printf("%s%010" PRIu64, prefix, report->total);
     char *semaphore =
         report->semaphore_version >= 0 ? semaphore_path(report->path) : NULL;
-    struct corral_op ops[] = {
-        {0},
-        {.type = CORRAL_OP_CREATE,
-         .path = prefix,
-         .create.kind = CORRAL_PERSISTENT_SEQUENTIAL},
-        {.type = CORRAL_OP_DELETE, .path = probe, .version = -1},
-        {.type = CORRAL_OP_DELETE,
-         .path = report->path,
-         .version = report->version},
-        {.type = CORRAL_OP_DELETE,
-         .path = semaphore,
-         .version = report->semaphore_version}};
-    int code = send_checked(report, ops, semaphore != NULL ? 5 : 4, done, arg);
+    struct writes writes = {.count = 0};
+    int code;
 
+    add_check(report, report->path, &writes);
+    writes.ops[writes.count++] =
+        (struct corral_op){.type = CORRAL_OP_CREATE,
+                           .path = prefix,
+                           .create.kind = CORRAL_PERSISTENT_SEQUENTIAL};
+    add_delete(probe, -1, &writes);
+    add_delete(report->path, report->version, &writes);
+    if (semaphore != NULL) {
+        add_check(report, semaphore, &writes);
+        add_delete(semaphore, report->semaphore_version, &writes);
+    }
+    code = client_pinned_multi(report->client, writes.ops, writes.count, done,
+                               arg);
     mem_free(semaphore);
     mem_free(probe);
     mem_free(prefix);

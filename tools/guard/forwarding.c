@@ -41,6 +41,13 @@ static void send_mediator_output(struct link *link)
     buf_clear(&shared->to_server);
 }
 
+static void on_sending_handshake(void *arg)
+{
+    const struct link *link = arg;
+
+    links_set_connection(link->links, link->session, 0);
+}
+
 static void on_reconnected(void *arg, struct stream stream, size_t server,
                            int32_t timeout_ms)
 {
@@ -52,7 +59,6 @@ static void on_reconnected(void *arg, struct stream stream, size_t server,
         links_remove_session(link->links, link->session);
     } else if (saved != NULL) {
         saved->server = (uint32_t)server + 1;
-        links_set_connection(link->links, link->session, 0);
     }
     link->reconnect = NULL;
     link->server_index = server;
@@ -78,6 +84,7 @@ static void start_reconnecting(struct link *link)
         .last_server = link->server_index,
         .handshake = buf_bytes(&handshake),
         .timeout_ms = link->timeout_ms,
+        .sending = on_sending_handshake,
         .done = on_reconnected,
         .arg = link,
     });

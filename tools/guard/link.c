@@ -262,7 +262,9 @@ static bool handle_handshake_reply(struct link *link)
         }
         return true;
     }
-    links_set_connection(link->links, response.session_id, 0);
+    if (stale) {
+        links_set_connection(link->links, link->session, 0);
+    }
     if (credentials_exist(link->links->credentials)) {
         start_authentication(link);
     } else if (stale) {
@@ -530,6 +532,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
         return;
     }
     if (!link->raw) {
+        links_set_connection(link->links, link->requested_session, 0);
         limit_handshake(link);
         forwarding_create_mediator(link);
         send_handshake(link);

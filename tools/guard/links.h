@@ -41,8 +41,9 @@ void links_add_session(struct links *links,
 void links_add_resumed_session(struct links *links,
                                const struct zk_connect_request *request);
 void links_remove_session(struct links *links, uint64_t id);
-/* Records the ID of a session's latest connection. Pass 0 when a server has
- * resumed the session, because only some servers report the new ID. */
+/* Records the ID of a session's latest connection. Pass 0 as soon as the relay
+ * may have resumed the session, because the new ID might never arrive, and the
+ * old ID would then make that resumption look like a transfer. */
 void links_set_connection(struct links *links, uint64_t id,
                           uint64_t connection);
 

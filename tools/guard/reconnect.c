@@ -158,6 +158,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
         retry_after_pause(reconnect);
         return;
     }
+    reconnect->settings.sending(reconnect->settings.arg);
     reconnect->server.frames = (struct frames){0};
     endpoint_open(&reconnect->server, stream, &events);
     endpoint_send(&reconnect->server, buf_bytes(&reconnect->handshake));

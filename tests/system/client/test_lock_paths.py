@@ -333,8 +333,11 @@ class LateReplacement(Proxy):
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         if way == 'up' and self.mark in data and not self.replaced:
+            version = self.zk.exists(self.path).version
             self.zk.delete(self.path, recursive=True)
             self.zk.create(self.path, b'mine')
+            for _ in range(version):
+                self.zk.set(self.path, b'mine')
             for _ in range(2):  # The same number of children as before.
                 self.zk.delete(self.zk.create(self.path + '/child'))
             self.replaced = True
@@ -354,6 +357,18 @@ def test_the_cleanup_keeps_a_znode_that_has_replaced_the_path() -> None:
             a.give('l')
         assert proxy.replaced
         equal(s.zk.get(path)[0], b'mine')
+
+
+def test_the_cleanup_keeps_a_znode_that_has_replaced_a_semaphore() -> None:
+    s = reaping_server('corral')
+    path = s.path()
+    proxy = LateReplacement(s, path, b'probe-')
+    with contextlib.closing(proxy), Agent(proxy.hosts, PATIENT_MS) as a:
+        a.new('s', 'semaphore', path)
+        a.take('s')
+        a.give('s')
+    assert proxy.replaced
+    equal(s.zk.get(path)[0], b'mine')
 
 
 if __name__ == '__main__':

@@ -405,6 +405,35 @@ def test_a_session_that_the_relay_has_moved_is_still_closed() -> None:
             proxy.close()
 
 
+def test_a_session_is_closed_after_an_unanswered_resumption() -> None:
+    """First the relay, and then the application, resumes the session."""
+    class WithoutReplies(Proxy):
+        discards = discarded = False
+
+        def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+            if way == 'down' and self.discards:
+                self.discarded = True
+                return True
+            return super()._pass(data, sink, way)
+
+    s = servers('corral')
+    for resumer in 'relay', 'application':
+        path, proxy = s.path(), WithoutReplies(s.address)
+        with state_file() as state, \
+                holder(s, state, path, proxy.hosts) as guard:
+            pid = guard.held()
+            proxy.discards = True
+            if resumer == 'relay':
+                proxy.cut()
+            else:
+                guard.tell('exec')
+            wait_for(lambda: proxy.discarded, 'the handshake reply')
+            proxy.discards = False
+            os.kill(pid, signal.SIGKILL)
+            wait_gone(s, path, 'resumed by the ' + resumer)
+        proxy.close()
+
+
 # ---- the relay --------------------------------------------------------------
 
 @each_server
