@@ -132,6 +132,7 @@ def parse(source: str) -> List[Entry]:
             titles = dict.fromkeys(title_of(code) for code in codes)
             entries.append(Entry(', '.join(titles), comment, '\n'.join(codes)))
             continue
+        described = ''  # the first entry that shows the whole comment
         for code in codes:
             title = title_of(code)
             text = comment
@@ -141,7 +142,12 @@ def parse(source: str) -> List[Entry]:
                     text = comment  # The comment describes several functions.
             elif code == title + ';' and len(codes) > 1:
                 text = 'An opaque handle.'  # The comment is for the functions.
-            entries.append(Entry(title, own_paragraphs(title, text), code))
+            text = own_paragraphs(title, text)
+            if comment and text == comment:
+                if described:
+                    text = 'See %s.' % described
+                described = described or title
+            entries.append(Entry(title, text, code))
     return entries
 
 
