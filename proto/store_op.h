@@ -154,6 +154,9 @@ struct durable_state {
     uint32_t epoch_accepted, epoch_current;
     zxid_t zxid_checkpoint;       /* 0 if there is no checkpoint yet */
     zxid_t zxid_first, zxid_last; /* the range of the log; 0 if it is empty */
+    /* True if the checkpoint is known to result from applying committed
+     * transactions, as opposed to being an unchanged snapshot. */
+    bool checkpoint_is_local;
     /* The highest zxid that a batch header or the checkpoint records as
      * committed. */
     zxid_t zxid_committed;

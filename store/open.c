@@ -351,6 +351,8 @@ static void fill_durable_state(struct store *store)
         .epoch_accepted = store->state.epoch_accepted,
         .epoch_current = store->state.epoch_current,
         .zxid_checkpoint = store->checkpoint.marker.zxid,
+        .checkpoint_is_local =
+            store->checkpoint.marker.zxid > store->state.base,
         .zxid_last = empty ? 0 : log->last,
         .zxid_committed = log->committed > store->checkpoint.marker.zxid
                               ? log->committed

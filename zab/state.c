@@ -106,7 +106,8 @@ bool zab_has_tree(const struct zab *zab)
 
 bool zab_tree_is_committed(const struct zab *zab)
 {
-    return zab->log.checkpoint == 0 || zab->log.base != zab->log.checkpoint ||
+    return zab->log.checkpoint == 0 || zab->log.checkpoint_is_local ||
+           zab->log.base != zab->log.checkpoint ||
            zab->logged != zab->log.checkpoint;
 }
 

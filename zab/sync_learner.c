@@ -228,6 +228,7 @@ static void reset_log_to_snapshot(struct zab *zab)
 
     zab->snap.state = SNAP_NONE;
     zab->log.checkpoint = zxid;
+    zab->log.checkpoint_is_local = false;
     zab->log.base = zxid;
     zab->logged = zxid;
     zab->stored = zxid;

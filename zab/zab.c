@@ -17,6 +17,7 @@ static void restore_log_state(struct zab *zab,
     zxid_t committed = durable->zxid_committed;
 
     zab->log.checkpoint = checkpoint;
+    zab->log.checkpoint_is_local = durable->checkpoint_is_local;
     if (first == 0 || durable->zxid_last < checkpoint) {
         /* The log has no records after the checkpoint. */
         zab->log.base = checkpoint;

@@ -266,6 +266,7 @@ struct zab_epochs {
 struct zab_log {
     /* The zxid of the checkpoint that the local history starts from. */
     zxid_t checkpoint;
+    bool checkpoint_is_local; /* See struct durable_state. */
     /* The zxid just before the first log record. A learner that has this zxid
      * can be synchronized from the log. */
     zxid_t base;
