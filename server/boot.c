@@ -199,6 +199,8 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     zab->members_of_record = must_wait_for_data(config) || config->joins ||
                              config->members_zxid != 0;
     zab->joins = config->joins;
+    zab->wants_snapshot =
+        !config->follows_sources && store_was_moved_aside(config->data_dir);
     zab->standalone = !config->ensemble;
     zab->proposals_inflight_max = config->proposals_inflight_max;
     zab->counter_max = config->counter_max;

@@ -1,13 +1,17 @@
 /* Moves or deletes the intact data of a stopped server, so that the server next
  * starts with empty directories. */
+#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/array_size.h"
 #include "base/err.h"
 #include "store/store_internal.h"
+
+#define LEFT "left."
 
 /* Chooses the subdirectories to move the data into, and writes their paths to
  * data and log. They are named "left.N", with the first N that is unused in
@@ -19,7 +23,7 @@ static int choose_target_dirs(struct store_fs *fs, char *data, char *log,
     char name[32];
 
     for (*number = 1;; ++*number) {
-        (void)snprintf(name, sizeof(name), "left.%" PRIu64, *number);
+        (void)snprintf(name, sizeof(name), LEFT "%" PRIu64, *number);
         store_fs_join_path(data, fs->data_dir, name);
         store_fs_join_path(log, fs->log_dir, name);
         if (access(data, F_OK) == 0) {
@@ -91,4 +95,16 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
     }
     store_destroy(store);
     return 0;
+}
+
+bool store_was_moved_aside(const char *dir)
+{
+    DIR *listing = opendir(dir);
+    const char *name;
+    bool found = false;
+
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        found = found || strncmp(name, LEFT, strlen(LEFT)) == 0;
+    }
+    return found;
 }

@@ -68,6 +68,9 @@ void store_close(struct store *store);
  * Reports errors in the same way as store_open(). */
 int store_move_data_aside(const struct store_options *options, uint64_t *number,
                           char *error, size_t error_size);
+/* Returns true if dir contains a subdirectory "left.NUMBER", even if that
+ * subdirectory is empty. */
+bool store_was_moved_aside(const char *dir);
 
 /* Returns true if dir contains any file of a store. The lock and reserve files
  * are ignored, because even a failed start leaves them behind. */

@@ -200,10 +200,12 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     msg->zxid = zab->logged;
     msg->ack_epoch.counted = zab->link.ack_counted;
     /* A recovering server's history cannot be trusted, so it needs a snapshot
-     * unless the history is empty. So does a server whose committed
-     * transactions the leader lacks. */
-    msg->ack_epoch.whole = (!zab_is_recovering(zab) || zab->logged == 0) &&
-                           !zab_leader_lacks_txns(zab);
+     * unless the history is empty and a DIFF is acceptable. So does a server
+     * whose committed transactions the leader lacks. */
+    msg->ack_epoch.whole =
+        (!zab_is_recovering(zab) ||
+         (zab->logged == 0 && !zab->config.wants_snapshot)) &&
+        !zab_leader_lacks_txns(zab);
     zab->link.snapshot_requested = !msg->ack_epoch.whole;
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;

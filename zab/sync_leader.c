@@ -470,16 +470,6 @@ static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
                           zab->config.snap_record_cost;
 }
 
-/* Returns true if the learner has no data and a checkpoint exists. The data may
- * have been removed because a transaction crashes that server, and a DIFF would
- * deliver the transaction again. */
-static bool needs_first_snapshot(const struct zab *zab,
-                                 const struct zab_peer *learner)
-{
-    return learner->sync.fresh && learner->sync.last == 0 &&
-           (zab->log.checkpoint != 0 || zab->log.latest_checkpoint_zxid != 0);
-}
-
 /* Chooses DIFF, TRUNC or SNAP synchronization for a learner. After an epoch
  * change without an election, a learner that was already synchronized simply
  * continues from the last proposal sent to it. */
@@ -495,8 +485,7 @@ void sync_choose_method(struct zab *zab, size_t peer,
         learner->sync.last = ack_epoch->zxid;
         learner->snap.needed = !ack_epoch->ack_epoch.whole ||
                                common < ack_epoch->ack_epoch.checkpoint ||
-                               !has_history_since(zab, common) ||
-                               needs_first_snapshot(zab, learner);
+                               !has_history_since(zab, common);
         if (!learner->snap.needed && snapshot_is_cheaper(zab, common)) {
             ZAB_MARK(zab, SNAP_SHORTER);
             learner->snap.needed = true;

@@ -49,6 +49,10 @@ struct zab_config {
      * servers to contact, and this server belongs to no ensemble until it has a
      * membership record. */
     bool joins;
+    /* If true, the server requests a snapshot while it has no data. An operator
+     * may have removed the data because a transaction crashes the server, and a
+     * DIFF would deliver that transaction again. */
+    bool wants_snapshot;
     /* True if the server has no links to other servers, so that its data is not
      * a copy from an ensemble. */
     bool standalone;

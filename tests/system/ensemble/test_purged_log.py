@@ -44,5 +44,21 @@ def test_read_only_mode_begins_after_the_whole_log_was_purged() -> None:
                  'read-only mode')
 
 
+def test_emptied_server_recovers_the_history_from_the_log() -> None:
+    with Ensemble(3, config=FAST).running() as ensemble:
+        leader, emptied = ensemble.leader(), ensemble.followers()[0]
+        leader.corral('create', '/key', 'first')
+        leader.corral('set', '/key', 'second')
+        checkpoints = int(leader.metrics()['zk_checkpoints'])
+        leader.corral('create', '/later')
+        wait_for(lambda: int(leader.metrics()['zk_checkpoints']) > checkpoints,
+                 'a checkpoint')
+        expected = leader.corral('log', '/key')
+        emptied.stop()
+        emptied.wipe()
+        emptied.start().wait_serving()
+        equal(emptied.corral('log', '/key'), expected)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

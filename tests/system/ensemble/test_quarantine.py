@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Tests that corrald --quarantine protects the quorum, and that a server
-without data resynchronizes from a snapshot."""
+with quarantined data resynchronizes from a snapshot."""
 
 import os
 import pty
@@ -104,7 +104,7 @@ def test_no_confirmation_is_needed_after_a_recovery() -> None:
         equal(quarantine(two), (True, ''))
 
 
-def test_only_an_emptied_server_receives_a_snapshot() -> None:
+def test_only_a_quarantined_server_receives_a_snapshot() -> None:
     with NamedPorts().running() as e:
         leader, emptied = e.leader(), e.followers()[0]
         equal(leader.metrics()['zk_snap_count'], '0')

@@ -294,6 +294,10 @@ def test_quarantine_recovers_a_crash_looping_follower() -> None:
         assert list(Path(leader.data_dir).glob('log.1.*'))
 
         capture([CORRALD, '--quarantine', victim.config_path], 0)
+        # Free the space, as the command suggests for a small disk.
+        left = Path(victim.data_dir, 'left.1')
+        shutil.rmtree(left)
+        left.mkdir()
         check_recovered(victim)
         equal(len(diagnoses(victim)), 1)
 
