@@ -2,6 +2,7 @@
 #include "server/history/cursor_tags.h"
 
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -51,11 +52,18 @@ void cursor_tags_add(const struct history_client_query *question,
         return;
     }
     bytes = ARENA_NEW(arena, uint8_t, tables_max * entries.len);
-    /* No digest identity equals this message, which lacks a colon. */
+    /* No hash of an identity equals this message, which is shorter. */
     write_keyed_table(entries, SLICE_LITERAL("epoch"), bytes);
     for (size_t i = 0; i < question->auth_count && tables < tables_max; i++) {
         if (has_stable_password(&question->auth[i])) {
-            write_keyed_table(entries, question->auth[i].id,
+            struct slice id = question->auth[i].id;
+            uint8_t hash[SHA256_DIGEST_LENGTH];
+            const uint8_t *done;
+
+            /* Hash the identity once, because it can be several KB long. */
+            done = SHA256(id.ptr, id.len, hash);
+            CHECK(done != NULL);
+            write_keyed_table(entries, slice_make(hash, sizeof(hash)),
                               bytes + tables++ * entries.len);
         }
     }
