@@ -107,6 +107,8 @@ struct checkpoint {
     uint64_t merge_space_transient;
     /* The value of tree_bytes when the last merge ran out of space, or 0. */
     uint64_t merge_failed;
+    /* The last target of checkpoint_merge_up_to() that caused a warning. */
+    zxid_t merge_warned_zxid;
     struct checkpoint_reader *readers;
     size_t readers_count, readers_capacity;
     /* True if directories of old generations may still need to be deleted. */
@@ -190,7 +192,8 @@ bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint);
 int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes);
 /* Sets *base_zxid to the zxid of the base, and starts or advances a merge if
  * that is less than zxid. The runs contain no record that was obsolete at
- * *base_zxid. Does not start a merge that may not fit on the disk. */
+ * *base_zxid. If the merge may not fit on the disk, only logs a warning, once
+ * for each zxid. */
 int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
                            zxid_t *base_zxid);
 /* Aborts the running merge, if any, and deletes its output. */

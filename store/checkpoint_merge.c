@@ -1,6 +1,7 @@
 /* Incrementally merges the base and the deltas of the checkpoint into a new
  * base. */
 #include "base/err.h"
+#include "base/log.h"
 #include "store/checkpoint.h"
 
 /* A merge is due when the deltas reach 1/MERGE_SHARE of the base's size. */
@@ -178,13 +179,26 @@ int checkpoint_merge_up_to(struct checkpoint *checkpoint, zxid_t zxid,
                            zxid_t *base_zxid)
 {
     struct checkpoint_files base = checkpoint->live;
+    size_t runs = checkpoint->live.count;
     int err;
 
     base.count = min_size(base.count, 1);
     base.marker.zxid = 0;
     err = checkpoint_read_marker(&base, checkpoint->fs);
     *base_zxid = base.marker.zxid;
-    return err == 0 && *base_zxid < zxid
-               ? advance_merge(checkpoint, CLEANUP_STEP_BYTES, true)
-               : err;
+    if (err != 0 || *base_zxid >= zxid) {
+        return err;
+    }
+    err = advance_merge(checkpoint, CLEANUP_STEP_BYTES, true);
+    /* Only a lack of space leaves deltas unmerged with no merge running. */
+    if (err == 0 && runs > 1 && checkpoint->live.count == runs &&
+        checkpoint->merge.count == 0 && checkpoint->merge_warned_zxid != zxid) {
+        checkpoint->merge_warned_zxid = zxid;
+        log_event(LOG_WARN, "redaction_postponed",
+                  "zxid=0x%llx reason=\"cannot remove redacted values from the "
+                  "checkpoint because a second copy of the checkpoint does not "
+                  "fit on the disk; free some space in dataDir\"",
+                  (unsigned long long)zxid);
+    }
+    return err;
 }

@@ -5,6 +5,7 @@ writes, and stays hidden if the list of redactions is corrupted."""
 import contextlib
 import os
 import pathlib
+import time
 from typing import Any, List
 
 from harness import history_wire as h, named_tests
@@ -120,6 +121,27 @@ def test_a_series_of_redactions_shares_its_cleanups() -> None:
         wait_until_erased(server)
         segments = list(pathlib.Path(server.data_dir).glob('history/log.*'))
         assert 1 <= len(segments) <= 40, segments
+
+
+def test_cleanup_stops_after_a_merge_of_several_rounds() -> None:
+    config = FAST + 'forceSync=no\n4lw.commands.whitelist=*\n'
+    with CorralServer(config) as server:
+        write_secret(server)
+        with h.Wire(server.address, SUPER) as wire:
+            # One round merges 16 MB.
+            for i in range(36):
+                wire.must('create', path='/big%d' % i, data=bytes(1000000))
+            wire.must('delete', path='/key')
+        root(server).result('log', '--redact', '/key')
+        wait_until_erased(server)
+
+        def is_idle() -> bool:
+            before = server.metrics()['zk_checkpoints']
+            time.sleep(0.6)  # 20 checkpoint intervals
+            return bool(server.metrics()['zk_checkpoints'] == before)
+
+        wait_for(is_idle, 'the checkpoints to stop')
+        assert 'redaction_postponed' not in server.log_text()
 
 
 def test_the_previous_release_opens_a_log_without_records() -> None:

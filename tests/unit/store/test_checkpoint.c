@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/prng.h"
 #include "store/store_internal.h"
 
@@ -660,4 +661,42 @@ Test(store_checkpoint, an_incomplete_checkpoint_leaves_nothing_behind)
     bench_open(&bench);
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 20, &zxid), 600);
     cr_assert_eq(zxid, E1 + 5);
+}
+
+static void count_postponements(void *arg, struct slice line)
+{
+    static const char event[] = "event=redaction_postponed";
+
+    *(int *)arg += memmem(line.ptr, line.len, event, strlen(event)) != NULL;
+}
+
+Test(store_checkpoint, cleanup_warns_once_if_its_merge_does_not_fit)
+{
+    struct checkpoint *files;
+    int warnings = 0;
+    zxid_t base;
+
+    bench_open(&bench);
+    files = &bench.store->checkpoint;
+    put_range(&bench, E1 + 1, E1 + 2);
+    files->flush_requested = true;
+    cr_assert_eq(checkpoint(&bench, E1 + 1, 1000), 0);
+    files->flush_requested = true;
+    cr_assert_eq(checkpoint(&bench, E1 + 2, 1), 0);
+    cr_assert_gt(files->live.count, 1);
+    log_set_level(LOG_WARN);
+    log_set_sink(count_postponements, &warnings);
+    store_update_merge_space(bench.store, 0);
+    for (int round = 0; round < 3; round++) {
+        cr_assert_eq(checkpoint_merge_up_to(files, E1 + 2, &base), 0);
+        cr_assert_lt(base, E1 + 2);
+        cr_assert_eq(warnings, 1);
+    }
+    store_update_merge_space(bench.store, UINT64_C(1) << 40);
+    for (int round = 0; round < 2; round++) {
+        cr_assert_eq(checkpoint_merge_up_to(files, E1 + 2, &base), 0);
+    }
+    cr_assert_eq(base, E1 + 2);
+    cr_assert_eq(warnings, 1);
+    log_set_sink(NULL, NULL);
 }
