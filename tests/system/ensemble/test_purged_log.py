@@ -60,5 +60,18 @@ def test_emptied_server_recovers_the_history_from_the_log() -> None:
         equal(emptied.corral('log', '/key'), expected)
 
 
+def test_archiving_does_not_force_a_snapshot_on_a_stopped_server() -> None:
+    with Ensemble(3, config=FAST) as ensemble:
+        start_archiving(ensemble)
+        leader, stopped = ensemble.leader(), ensemble.followers()[0]
+        stopped.corral('create', '/key', 'first')
+        stopped.stop()
+        leader.corral('set', '/key', 'second')
+        wait_until_log_is_empty(leader)
+        stopped.start().wait_serving()
+        equal(stopped.corral('get', '/key').strip(), 'second')
+        equal(int(leader.metrics()['zk_snap_count']), 0)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
