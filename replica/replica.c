@@ -284,7 +284,9 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     space_update_limit(r);
     status_tick(r);
     backup_tick(r);
-    cleanup_tick(r);
+    if (cleanup_can_run(r)) {
+        cleanup_tick(r, redactions_last_zxid(r));
+    }
     find_tick(r);
     fences_tick(r);
     report_missed_events(r);

@@ -41,20 +41,20 @@ static bool merge_is_pending(const struct cleanup *cleanup)
     return cleanup->reached.checkpoint < cleanup->targets.checkpoint;
 }
 
-void cleanup_tick(struct replica *r)
+bool cleanup_can_run(const struct replica *r)
+{
+    /* Wait while the disk is low on space, because a cleanup writes new files
+     * before it deletes the old files. */
+    return !r->load.active && !r->load.tree_outdated && !restore_is_staged(r) &&
+           !r->server.disk_low;
+}
+
+void cleanup_tick(struct replica *r, zxid_t redacted)
 {
     struct cleanup *cleanup = &r->cleanup;
     int64_t interval_ms =
         (int64_t)min_size(r->config.checkpoint_ms, INTERVAL_MS_MAX);
-    zxid_t redacted;
 
-    /* Wait while the disk is low on space, because a cleanup writes new files
-     * before it deletes the old files. */
-    if (r->load.active || r->load.tree_outdated || restore_is_staged(r) ||
-        r->server.disk_low) {
-        return;
-    }
-    redacted = redactions_last_zxid(r);
     if (timer_expires(r, &cleanup->redaction_due_ms,
                       redacted > cleanup->targets.checkpoint,
                       REDACTION_DELAY_INTERVALS * interval_ms)) {

@@ -81,7 +81,10 @@ void checkpoint_on_store_result(struct replica *r,
 void disk_submit_op(struct replica *r, struct store_op *op);
 
 /* ---- cleanup.c */
-void cleanup_tick(struct replica *r);
+void cleanup_tick(struct replica *r, zxid_t redacted);
+/* Returns true if cleanup_tick() may be called. Its argument `redacted` is the
+ * zxid of the latest redaction, which requires a complete tree. */
+bool cleanup_can_run(const struct replica *r);
 /* Adds the targets that have not been reached to a purge or to the last part of
  * a checkpoint. */
 void cleanup_add_targets(struct replica *r, struct store_op *op);
