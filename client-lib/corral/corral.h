@@ -19,9 +19,9 @@
  * client, a callback never runs inside the call that registered it. No other
  * thread may use a client during or after corral_close().
  *
- * Ownership. The client copies any arguments that it needs after a call
- * returns. A result that is passed to a callback is valid until the callback
- * returns. The caller must free the result of a _wait function with
+ * Ownership. If the client needs an argument after a call has returned, it
+ * makes a copy. A result that is passed to a callback is valid until the
+ * callback returns. The caller must free the result of a _wait function with
  * corral_result_free(). Running out of memory terminates the process.
  *
  * Completion. If a call returns CORRAL_OK, its callback is called exactly once,
@@ -30,15 +30,17 @@
  * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
- * Unless fail_fast is set, requests wait for a connection until the session
- * timeout elapses or the state is LOST. The requests of a lost connection are
- * applied exactly once. They fail with CONNECTION_LOSS if no server offers a
- * replay, if three leaders have received them, if a later write overtook a read
- * or a rejected write, or if an administrative request cannot be repeated.
+ * By default (see fail_fast), requests wait for a connection until the session
+ * timeout elapses or the state is LOST.
  *
- * NULL. A function that returns a code returns CORRAL_BAD_ARGUMENTS if a
- * required pointer is NULL. Other functions do nothing or return an empty value
- * in that case.
+ * Reconnects. If a connection breaks, each pending request is applied exactly
+ * once, except in four cases that cause CONNECTION_LOSS: no server can replay
+ * lost replies; three leaders have received the request without answering; the
+ * request is a read or a rejected write, and a later write was applied; or the
+ * request is administrative and cannot be repeated.
+ *
+ * NULL. If a required pointer is NULL, functions that return a code return
+ * BAD_ARGUMENTS, and all other functions do nothing or return an empty value.
  *
  * fork(). A client that runs a dedicated thread belongs to the parent process.
  * In the child process, calls on the client and its recipes return
@@ -46,12 +48,11 @@
  * process can open a new client.
  *
  * Cancellation. Blocking functions are pthread cancellation points, with the
- * exceptions listed in docs/develop/c-library.md. If a waiting thread is
- * canceled, its request continues, and the result is discarded.
+ * exceptions listed in docs/develop/c-library.md.
  *
  * Compatibility. New releases may append fields to structs named ..._options,
- * and 0 in a new field selects the previous behavior. No other struct that
- * callers fill in, copy or index changes. See docs/develop/c-library.md. */
+ * and 0 in a new field selects the previous behavior. All other structs that
+ * callers fill in, copy or index are fixed. See docs/develop/c-library.md. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 
@@ -145,11 +146,10 @@ CORRAL_API const char *corral_code_name(int code);
 /* Returns the version of the library as a static string. */
 CORRAL_API const char *corral_version(void);
 
-/* Returns details about the last failed call on this thread or, inside a
- * callback, about the callback's result. An example is "request too large:
- * 2000060 bytes, but the limit is 1048575 (request_size_max)". Returns "" if
- * there are no details. The string is valid until this thread next calls the
- * library. */
+/* Returns details about the last failed call on this thread. In a callback, the
+ * details describe the callback's result. Example: "request too large: 2000060
+ * bytes, but the limit is 1048575 (request_size_max)". Returns "" if there are
+ * no details. The string is valid until the thread's next libcorral call. */
 CORRAL_API const char *corral_reason(void);
 
 struct corral_stat {
@@ -368,8 +368,8 @@ struct corral_options {
     const char *state_file;
     /* The path of the `corral` program, which is started as a helper that
      * closes the session as soon as this process and its children have exited.
-     * If NULL, `corral` is looked up in PATH when state_file is set, and no
-     * helper is started otherwise. "" disables the helper. */
+     * With state_file, NULL means that `corral` is looked up in PATH. Without
+     * state_file, NULL disables the helper. "" always disables it. */
     const char *helper;
     /* The ACL of every znode that the client creates without an explicit ACL,
      * including the znodes of recipes. NULL selects corral_acl_open. */
@@ -434,8 +434,8 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the milliseconds until the state becomes LOST unless a confirmation
- * arrives. Returns 0 or less if the state is LOST or there is no session. */
+/* Returns the milliseconds left to confirm the session before the state becomes
+ * LOST. Returns 0 or less if the state is LOST or there is no session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it
@@ -447,7 +447,7 @@ CORRAL_API int corral_set_hosts(struct corral *client, const char *hosts);
  * runs on the client's thread. It returns NULL if an argument is invalid.
  *
  * corral_unlisten() removes a listener, and may be called from the listener
- * itself. On other threads, it waits for the listener's fn if that is running.
+ * itself. When called from another thread, it waits for a running fn to return.
  * After corral_unlisten() returns, fn is never called again. */
 struct corral_listener;
 CORRAL_API struct corral_listener *
@@ -457,8 +457,8 @@ CORRAL_API void corral_unlisten(struct corral *client,
 
 /* Schedules fn to run on the client's thread after after_ms milliseconds.
  * Functions with the same delay run in the order in which they were posted. If
- * the client is closed first, fn runs early, during the close. fn always runs,
- * unless after_ms is positive and the state is already CLOSED. */
+ * the client is closed first, fn runs early, during the close. fn is discarded
+ * only if after_ms is positive and the state is already CLOSED. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
 
@@ -617,9 +617,9 @@ struct corral_op {
  * whereas reads succeed or fail individually. A Corral server accepts at most
  * 262,144 writes or 65,536 reads (10,000 of either up to release 0.3.0).
  *
- * Each operation has an entry, with a `code`, in parts. CREATE also sets `path`
- * and stat; SET sets `stat`; GET sets `data` and stat; CHILDREN sets `names`.
- * If a write fails, its code is also the code of the whole result. */
+ * `parts` has one entry per operation, each with a `code`. CREATE adds `path`
+ * and stat, SET adds `stat`, GET adds `data` and stat, and CHILDREN adds
+ * `names`. If a write fails, its code becomes the code of the whole result. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
@@ -714,8 +714,8 @@ CORRAL_API int corral_remove_watches_wait(struct corral *client,
                                           const char *path, int kind,
                                           const struct corral_watch *watch);
 
-/* Creates path and any missing parents as persistent znodes with the default
- * ACL. Succeeds if path already exists. */
+/* Creates `path` and any missing parents as persistent znodes with the default
+ * ACL. Succeeds if `path` already exists. */
 CORRAL_API int corral_make_path(struct corral *client, const char *path,
                                 corral_done_fn *done, void *arg);
 CORRAL_API int corral_make_path_wait(struct corral *client, const char *path);

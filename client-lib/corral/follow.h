@@ -52,8 +52,8 @@ struct corral_feed_event {
     const char *reason; /* details of an END event's error, or "" */
     const struct corral_entry *entry; /* set only in ENTRY events */
     /* The cursor from which to resume after this event has been processed. It
-     * is valid on any server of the ensemble. NULL if the initial state or the
-     * current transaction has more events. */
+     * is valid on any server of the ensemble. NULL if more events of the
+     * initial state or of the same transaction follow. */
     const char *id;
 };
 
@@ -66,7 +66,7 @@ typedef bool corral_feed_fn(void *arg, const struct corral_feed_event *event);
  * current state, and the caller reads events with corral_follow_next(). */
 struct corral_follow_options {
     /* The cursor (id) of an earlier event to resume from, as an alternative to
-     * moment and at. */
+     * `moment` and `at`. */
     const char *id;
     int64_t at;
     enum corral_moment moment;

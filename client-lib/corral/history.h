@@ -32,8 +32,9 @@ enum corral_question {
     /* Lists the ranges of zxids that this server's history covers. */
     CORRAL_HISTORY_CHAPTERS,
     /* Redacts the data that was written up to the given point in time. Requires
-     * administrator permissions. The redaction applies only to the connected
-     * server, unless the page has the CORRAL_PAGE_REPLICATED note. */
+     * administrator permissions. If the result has the CORRAL_PAGE_REPLICATED
+     * note, the redaction applies to all servers. Otherwise, it applies only to
+     * the connected server. */
     CORRAL_HISTORY_FORGET
 };
 
@@ -107,9 +108,10 @@ enum corral_entry_kind {
     CORRAL_ENTRY_APPEARED,
     /* The znode and its descendants became unreadable (CHANGES only). */
     CORRAL_ENTRY_GONE,
-    /* A gap in the history (LOG only). The changes between the next older
-     * entry, or the beginning, and this zxid are unknown. time is when the
-     * server started recording changes. */
+    /* A gap in the history (LOG only). The changes between the next older entry
+     * and this zxid are unknown. If there is no older entry, all earlier
+     * changes are unknown. `time` is when the server started recording
+     * changes. */
     CORRAL_ENTRY_GAP
 };
 
@@ -179,8 +181,8 @@ struct corral_chapter {
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
     /* The leader's clock passed the requested time and was then set back. The
-     * result refers to the first pass, unless that pass was a forward jump that
-     * the setback corrected. */
+     * result normally refers to the first time that the clock passed it.
+     * However, a forward jump that the setback corrected is ignored. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */
@@ -191,8 +193,7 @@ enum corral_page_note {
      * so the zxid was probably mistyped. */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
-     * join later. If this flag is not set, only the connected server has
-     * applied the redaction. */
+     * join later. */
     CORRAL_PAGE_REPLICATED = 32
 };
 

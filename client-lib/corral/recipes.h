@@ -3,8 +3,6 @@
  * cache. See docs/develop/recipes.md for a guide.
  *
  * Threads. The rules in corral.h apply. A recipe may be used from any thread.
- * Its callbacks run on the client's thread, one at a time, and its _wait
- * functions return CORRAL_WOULD_DEADLOCK on that thread.
  *
  * Function names. To get the name of a blocking function's asynchronous form,
  * remove _wait: for example, corral_queue_put_wait() becomes
@@ -32,17 +30,19 @@
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
  * again. The recipe deletes any leftover znodes in the background. If the
- * session survives the LOST state, the znode of a lock, partition or queue item
- * is kept for a third of the timeout, so that the holder has time to stop.
- * Destroying the lock handle, or finishing or returning the item, ends this
- * delay.
+ * session survives the LOST state, the recipe delays deleting the znode of a
+ * lock, partition or queue item by a third of the timeout, so that the holder
+ * has time to stop. To end the delay early, destroy the lock handle, or finish
+ * or return the item.
  *
- * Outages. A blocking function returns when the client's state becomes LOST, or
- * within a second if the state is already LOST. Any cleanup continues in the
- * background. A write that fails in this way may or may not have been applied.
- * The _await functions keep waiting, because they do not block a thread. If
- * corral_children_data_wait() is called in the LOST state, that function waits
- * up to the session timeout for a connection, like the requests in corral.h.
+ * Outages. If the client's state becomes LOST, a blocking function stops
+ * waiting, and any cleanup continues in the background. An interrupted write
+ * may or may not have been applied. The _await functions keep waiting, because
+ * they do not block a thread.
+ *
+ * If you call a blocking function while the state is already LOST, it returns
+ * within a second. The exception is corral_children_data_wait(), which waits up
+ * to the session timeout for a connection, like the requests in corral.h.
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -50,12 +50,13 @@
  * entering a double barrier can exceed wait_ms, because they need a reply from
  * a server before they report a timeout.
  *
- * ACLs. Unless a recipe's options specify an ACL, its znodes get the ACL in the
- * client's default_acl option. The parents that it creates always get that ACL.
+ * ACLs. A recipe's znodes get the ACL in the recipe's options, if any, or else
+ * the client's default_acl. Parent znodes that the recipe creates always get
+ * default_acl.
  *
  * Parent znodes. Missing parents are created as containers, which the servers
- * delete once they are empty, or as persistent znodes if the server does not
- * support containers. Queues, counters and simple barriers always use
+ * delete once they are empty. If the server does not support containers, the
+ * parents are persistent. Queues, counters and simple barriers always use
  * persistent parents. If the client's chroot does not exist but its parent
  * does, the recipe also creates the chroot, as a persistent znode.
  *
@@ -196,7 +197,7 @@ CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
 
 /* Requests that the holder release the lock, by writing to the first znode in
  * the wait queue. Only holders that use Corral or Curator are notified. Fails
- * with NO_NODE if the lock has no holder, or with INVALID_STATE if a Curator
+ * with NO_NODE if the lock has no holder. Fails with INVALID_STATE if a Curator
  * LeaderLatch is waiting, because the request could then leave the election
  * without a leader. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
@@ -254,10 +255,10 @@ CORRAL_API void corral_leader_watch_destroy(struct corral_leader_watch *watch);
 struct corral_queue; /* an opaque queue handle */
 
 /* Creates a queue handle without sending any request. The queue uses the layout
- * of kazoo's LockingQueue, with items under path/entries and the locks of taken
- * items under path/taken. Items with smaller priority numbers are delivered
- * first. Items with equal priority are delivered in FIFO order, although
- * concurrent takes can complete out of order. */
+ * of kazoo's LockingQueue, with items under `path/entries` and the locks of
+ * taken items under `path/taken`. Items with smaller priority numbers are
+ * delivered first. Items with equal priority are delivered in FIFO order,
+ * although concurrent takes can complete out of order. */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
@@ -266,9 +267,9 @@ CORRAL_API int corral_queue_create(struct corral *client, const char *path,
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue exactly once, even if the connection is lost.
- * priority ranges from 0 to 999, and is usually 100. If the client's state
- * becomes LOST, the call fails with CONNECTION_LOSS if the item may have been
- * added, or with CORRAL_LOST if the item was definitely not added. */
+ * priority ranges from 0 to 999, and is usually 100. The call fails if the
+ * client's state becomes LOST. CONNECTION_LOSS then means that the item may
+ * have been added, and CORRAL_LOST means that it was definitely not added. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -288,10 +289,10 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * position in the queue if the session ends or corral_item_return() is called.
  *
  * The call fails with OPERATION_TIMEOUT only if a server shows that no item is
- * available after wait_ms has elapsed. If wait_ms is positive and the client is
- * disconnected at that point, or a reply takes more than 2 seconds, the call
- * fails with CONNECTION_LOSS. If the client's state is or becomes LOST, the
- * call fails with CORRAL_LOST. */
+ * available after wait_ms has elapsed. If wait_ms is positive, this final check
+ * fails with CONNECTION_LOSS when the client is disconnected or a reply takes
+ * more than 2 seconds. If the client's state is or becomes LOST, the call fails
+ * with CORRAL_LOST. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -390,8 +391,8 @@ CORRAL_API int corral_barrier_wait(struct corral *client, const char *path,
  * finish it together. Its znode names are compatible with kazoo and Curator. */
 struct corral_double_barrier; /* an opaque handle for one member */
 
-/* Creates a handle for a barrier of count members, without sending any request.
- * Returns BAD_ARGUMENTS unless count is between 1 and 5000. */
+/* Creates a handle for a barrier of `count` members, without sending any
+ * request. Returns BAD_ARGUMENTS unless `count` is between 1 and 5000. */
 CORRAL_API int
 corral_double_barrier_create(struct corral *client, const char *path, int count,
                              struct corral_double_barrier **barrier);
@@ -498,10 +499,11 @@ CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_code_fn *failed, void *arg,
                                       struct corral_group **group);
 
-/* Like corral_group_subscribe() with failed set to NULL, but returns NO_AUTH if
- * the client may not read the group. To check the permission, this function
- * waits up to one second for a reply. The check is skipped if the client is not
- * connected or if the function is called on the client's thread. */
+/* Like corral_group_subscribe() without a `failed` callback, but returns
+ * NO_AUTH if the client may not read the group. To check the permission,
+ * corral_group_watch() waits up to one second for a reply. The check is skipped
+ * if the client is not connected or if the function is called on the client's
+ * thread. */
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
@@ -527,7 +529,7 @@ enum corral_share_change {
     CORRAL_SHARE_LOST /* the partition was lost; stop work immediately */
 };
 
-/* Receives an event for the partition with the zero-based index share. */
+/* Receives an event for a partition. `share` is its zero-based index. */
 typedef void corral_share_fn(void *arg, enum corral_share_change change,
                              int share);
 
@@ -613,11 +615,11 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * client may not read the parent or one of the children.
  *
  * A Corral server reads all children at the same point in time, and the
- * result's `number` is then 1. On Apache ZooKeeper, on Corral 0.3.0 or older,
- * or if the reply would exceed the server's replySizeMax, the library reads the
- * children individually and omits those that have been deleted. `number` is
- * then 0. As with any request, a reply that exceeds the client's reply_size_max
- * causes CONNECTION_LOSS.
+ * result's `number` is then 1. That is not possible on Apache ZooKeeper, on
+ * Corral 0.3.0 or older, or if the reply would exceed the server's
+ * replySizeMax. In these cases, the library reads the children individually,
+ * omits deleted children, and sets `number` to 0. As with any request, a reply
+ * that exceeds the client's reply_size_max causes CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
  * see their changes. It is not retried after a connection loss. */
@@ -634,26 +636,27 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * unless the client's state becomes LOST.
  *
  * The deletion is atomic if the subtree has at most 10,000 znodes and their
- * paths fit in one transaction. In larger subtrees, below /zookeeper, on Apache
- * ZooKeeper and on Corral 0.3.0 or older, the znodes are deleted individually,
- * so part of the subtree may remain after an error.
+ * paths fit in one transaction. Otherwise, the znodes are deleted individually,
+ * so part of the subtree may remain after an error. Znodes are always deleted
+ * individually below /zookeeper, on Apache ZooKeeper, and on Corral 0.3.0 or
+ * older.
  *
  * If the call finds that the znode has been deleted and created again, the call
  * succeeds and leaves the new subtree in place. Apache ZooKeeper and Corral
- * 0.2.0 or older cannot make a delete conditional on the identity of a znode,
- * so there the call can delete a new znode at a path that it had already
- * listed.
+ * 0.2.0 or older cannot make a delete conditional on the identity of a znode.
+ * On these servers, the call can delete a znode that was re-created after the
+ * call listed it.
  *
- * The result's `number` is the count of deleted znodes. An atomic deletion
- * counts the znodes that were listed just before it, and individual deletes are
- * counted unless their reply was lost. After an error, the result's `path` is
+ * The result's `number` is the count of deleted znodes. For an atomic deletion,
+ * the count comes from the preceding listing. For individual deletes, the count
+ * omits any delete whose reply was lost. After an error, the result's `path` is
  * the znode at which the first error occurred, or the root of the subtree if an
  * atomic deletion failed. Errors include:
  *
  * - NO_NODE: the subtree did not exist.
  * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted
  *   until the whole subtree has been listed.
- * - NOT_EMPTY: other clients still created znodes after 100 attempts.
+ * - NOT_EMPTY: other clients were still creating znodes after 100 attempts.
  * - CONNECTION_LOSS: the client's state became LOST, or a list of children
  *   exceeds the client's reply_size_max.
  * - BAD_ARGUMENTS: the path is "/", or "/zookeeper" without a chroot. */

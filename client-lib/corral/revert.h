@@ -112,7 +112,7 @@ struct corral_plan_options {
      * state. To rebuild an earlier plan, set this field to the old plan's base,
      * and specify the same point in time. For REVERT and UNDELETE, that point
      * is the old plan's zxid. The new plan has the same steps, but is rejected
-     * if the affected znodes have changed since base. */
+     * if the affected znodes have changed since `base`. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;
@@ -136,9 +136,9 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 
 /* Lists the explanations for a step as X(name, keyword, description). Most of
  * them explain why a znode is left unchanged. CORRAL_WHY_PARENT and
- * CORRAL_WHY_COUNTER instead provide details about a CREATE step. The latter
- * occurs only with older servers. CORRAL_WHY_UNFINISHED describes a
- * SET_ACL step. */
+ * CORRAL_WHY_COUNTER instead provide details about a CREATE step.
+ * CORRAL_WHY_COUNTER occurs only with older servers. CORRAL_WHY_UNFINISHED
+ * describes a SET_ACL step. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
@@ -197,10 +197,10 @@ struct corral_step {
  * was not found.
  *
  * If a plan has steps but its code is not OK, the plan was rejected, and reason
- * explains why. The code is MARSHALLING_ERROR if a znode, or the whole plan
- * with older servers, does not fit in one multi. Any other code is the error
- * that the leader returned when the library tested the first multi in a dry
- * run. */
+ * explains why. MARSHALLING_ERROR means that a znode does not fit in one multi
+ * or, with older servers, that the whole plan does not fit. Any other code is
+ * the error that the leader returned when the library tested the first multi in
+ * a dry run. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -236,16 +236,17 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       struct corral_plan **plan);
 
 /* Returns the number of multis that a plan needs. The plan is atomic if the
- * number is 1. A higher number may rise while the plan is being applied. */
+ * number is 1. A plan with several multis may be split further while it is
+ * being applied. */
 CORRAL_API size_t corral_plan_transactions(const struct corral_plan *plan);
 
 /* Applies a plan in one or more multis, each of which fails atomically if any
  * affected znode has been changed or re-created since plan->base. If a later
  * multi fails, make and apply a new plan for the same point in time.
  *
- * While any server runs release 0.4.0 or older, the plan must fit in one multi,
- * does not restore sequence counters, and sends its SET_ACL steps one at a time
- * after the multi.
+ * While any server runs release 0.4.0 or older, the plan must fit in one multi.
+ * The library then does not restore sequence counters, and sends the SET_ACL
+ * steps one at a time after the multi.
  *
  * The plan must remain valid until done is called, at which point its `code`,
  * `reason`, `applied` and `steps` fields describe the outcome. Returns
