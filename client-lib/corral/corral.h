@@ -33,11 +33,10 @@
  * By default (see fail_fast), requests wait for a connection until the session
  * timeout elapses or the state is LOST.
  *
- * Reconnects. If a connection breaks, each pending request is applied exactly
- * once, except in four cases that cause CONNECTION_LOSS: no server can replay
- * lost replies; three leaders have received the request without answering; the
- * request is a read or a rejected write, and a later write was applied; or the
- * request is administrative and cannot be repeated.
+ * Reconnects. If a connection breaks, pending requests are normally applied
+ * exactly once. However, they can fail with CONNECTION_LOSS if the state
+ * becomes LOST, if no_replay is set, or if the session cannot resume without a
+ * gap. For details, see docs/develop/c-library.md.
  *
  * NULL. If a required pointer is NULL, functions that return a code return
  * BAD_ARGUMENTS, and all other functions do nothing or return an empty value.
@@ -51,8 +50,8 @@
  * exceptions listed in docs/develop/c-library.md.
  *
  * Compatibility. New releases may append fields to structs named ..._options,
- * and 0 in a new field selects the previous behavior. All other structs that
- * callers fill in, copy or index are fixed. See docs/develop/c-library.md. */
+ * and 0 in a new field selects the previous behavior. No other struct that
+ * callers fill in, copy or index will change. See docs/develop/c-library.md. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 

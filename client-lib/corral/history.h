@@ -181,8 +181,8 @@ struct corral_chapter {
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
     /* The leader's clock passed the requested time and was then set back. The
-     * result normally refers to the first time that the clock passed it.
-     * However, a forward jump that the setback corrected is ignored. */
+     * result refers to the first occurrence of the requested time, not counting
+     * a forward jump of the clock that the setback corrected. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */
