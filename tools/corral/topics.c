@@ -31,11 +31,10 @@ const struct cli_group cli_groups[] = {
     {0}};
 
 static const char options_text[] =
-    "Global options can appear before or after the command. If a global option "
-    "and an option of the command share a letter, that letter refers to the "
-    "command's option when it appears after the command. For example, 'create "
-    "-s' creates a sequential znode, so use --servers to select a server "
-    "there.\n";
+    "Global options can appear before or after the command. After the command, "
+    "a short option of that command takes precedence over a global option with "
+    "the same letter. For example, 'create -s' creates a sequential znode. To "
+    "select a server after 'create', use --servers.\n";
 
 static const char options_details[] =
     "In the file of --auth-file and in CORRAL_AUTH, a line that starts with # "
@@ -58,9 +57,9 @@ static const char operator_text[] =
     "    sudo corral backup corral.backup\n"
     "    sudo corral --operator get /private\n"
     "\n"
-    "The following administrative commands use the socket automatically, "
-    "unless you specify servers, credentials or TLS settings in an option, the "
-    "environment or the configuration file:\n"
+    "If your options, environment and configuration file specify no servers, "
+    "credentials or TLS settings, the following administrative commands use "
+    "the socket automatically:\n"
     "\n"
     "    status  top  usage  sessions  session  4lw  quota  subtree-acl\n"
     "    server  leader  reconfig  upgrade  backup  restore\n"
@@ -250,7 +249,7 @@ static const char input_text[] =
     "\n"
     "A single hyphen (-) as the data or as a file name means standard input. "
     "To store a hyphen, use '--hex 2d'. In the corral shell and in the input "
-    "of 'multi', a hyphen as the data is stored literally.\n"
+    "of 'multi', a hyphen given as DATA is stored literally.\n"
     "\n"
     "A word that starts with a hyphen is an option unless a digit follows the "
     "hyphen. Words after '--' are never options.\n";

@@ -532,5 +532,5 @@ const struct cli_command cli_copy_commands[] = {
      1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes. Only administrators can restore a backup. While a "
-              "subtree ACL is enforced, only the superuser can.\n"},
+              "subtree ACL is enforced, a restore requires the superuser.\n"},
     {0}};

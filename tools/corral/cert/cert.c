@@ -570,12 +570,13 @@ const struct cli_command cli_cert_commands[] = {
     {"cert renew", "[--dir DIR] [--valid-for DURATION] [--ca | NAME...]",
      "Extend the validity of certificates.", renew_options, 0, -1, run_renew,
      CLI_LOCAL, .example = "cert renew alpha.example admin",
-     .notes =
-         "Renews the certificates of the named servers and clients, or all of "
-         "them by default. A client is renewed only by name if its certificate "
-         "has expired, or if it was issued for less than 730 days and "
-         "--valid-for is not specified. Keys and names stay the same, so old "
-         "and renewed certificates work together, even after --ca.\n"},
+     .notes = "Renews the certificates of the named servers and clients, or "
+              "all of them by default. Without NAME, the command skips expired "
+              "client certificates. Without NAME and --valid-for, it also "
+              "skips client certificates that were issued for less than 730 "
+              "days. Certificates that expire together with the CA are never "
+              "skipped. Keys and names stay the same, so old and renewed "
+              "certificates work together, even after --ca.\n"},
     {"cert list", "[--dir DIR]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},

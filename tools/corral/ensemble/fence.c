@@ -330,8 +330,9 @@ const struct cli_command cli_fence_commands[] = {
      NULL, 1, -1, run_set, CLI_ADMIN,
      .example = "subtree-acl set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
-     "\nThe command replaces the path's subtree ACL and removes its dry-run "
-     "ACL. If you omit the ACL, the dry-run ACL is enforced.\n",
+     "\n"
+     "The command replaces the path's subtree ACL and removes its dry-run ACL. "
+     "If you omit the ACL, the dry-run ACL becomes the enforced subtree ACL.\n",
      .old_name = "fence set"},
     {"subtree-acl dry-run", "PATH ACL...",
      "Test a subtree ACL without denying requests.", NULL, 2, -1,
@@ -343,7 +344,7 @@ const struct cli_command cli_fence_commands[] = {
      CLI_ADMIN | CLI_INSPECTS, .example = "subtree-acl list",
      .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
               "listed. The exit status is 1 if a server did not respond, and 3 "
-              "if PATH has no subtree ACL.\n",
+              "if no subtree ACL is found for a PATH other than /.\n",
      .old_name = "fence list"},
     {"subtree-acl remove", "[--dry-run-acl] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,

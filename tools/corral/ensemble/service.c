@@ -406,9 +406,10 @@ const struct cli_command cli_admin_commands[] = {
      "Show the role, lag and health of each server.", status_options, 0, 0,
      status_show, CLI_ADMIN | CLI_INSPECTS, .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
-              "has a problem or\ndoes not reply, and 7 if the ensemble is "
-              "unavailable. A condition that would\ndefeat a failover counts "
-              "as a problem. The command also works with Apache ZooKeeper.\n"},
+              "has a problem or\n"
+              "does not reply, and 7 if the ensemble is unavailable. Anything "
+              "that would prevent a failover counts as a problem. The command "
+              "also works with Apache ZooKeeper.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
      run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami",
      .notes =
@@ -436,11 +437,11 @@ const struct cli_command cli_admin_commands[] = {
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      CLI_PROXY | CLI_OWN_SERVERS,
      .example = "web test=alpha:2181 live=beta:2181,gamma:2181",
-     .notes = "By default, the command serves the ensemble in --servers. To "
-              "serve several ensembles, specify NAME=HOSTS for each of them.\n"
-              "\n"
-              "Each HTTP client must supply its own credentials, because the "
-              "credentials from --auth are not used for its requests. In "
-              "contrast, the identities from --tls-dir, --tls-cert and --sasl "
-              "are used for the requests of every HTTP client.\n"},
+     .notes =
+         "By default, the command serves the ensemble in --servers. To serve "
+         "several ensembles, specify NAME=HOSTS for each of them.\n"
+         "\n"
+         "The credentials from --auth do not apply to HTTP requests, so each "
+         "HTTP client must supply its own. In contrast, the identities from "
+         "--tls-dir, --tls-cert and --sasl apply to every HTTP request.\n"},
     {0}};

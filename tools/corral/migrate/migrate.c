@@ -523,9 +523,9 @@ enum {
     OPTION_COPIES
 };
 
-#define RUN_HELP                                           \
-    "command that opens a shell on a ZooKeeper host, in\n" \
-    "which {host} and {id} are replaced"
+#define RUN_HELP                                       \
+    "command that opens a shell on a ZooKeeper host; " \
+    "{host} and {id} stand for the host name and server ID"
 #define CONFIG_OPTION                                          \
     CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE",                  \
             .help = "path of zoo.cfg on the ZooKeeper hosts\n" \

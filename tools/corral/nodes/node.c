@@ -503,8 +503,8 @@ const struct cli_command cli_node_commands[] = {
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
      "Replace the data of a znode.", set_options, 1, 2, run_set,
      .example = "set -v 3 /app/color green",
-     .notes = "After 'set' or 'create', the option -s does not select a "
-              "server, so use --servers.\n"},
+     .notes = "In this command, -s means --stat. To select a server, use "
+              "--servers.\n"},
     {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
      version_options, 1, 1, run_delete, CLI_CLIENT,
      .example = "delete /app/color"},

@@ -35,9 +35,8 @@ enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
 
 static const struct cli_option guard_options[] = {
     {GUARD_LISTEN, "listen", "127.0.0.1:PORT",
-     .help = "address of the proxy that the command connects to,\n"
-             "which is passed to it in CORRAL_SERVERS\n"
-             "(default: a free port)"},
+     .help = "listen address of the proxy; COMMAND receives this address in "
+             "CORRAL_SERVERS (default: a free port)"},
     {GUARD_STATE, "state", "FILE",
      .help = "file that records the command's sessions, so that the\n"
              "next run can close stale ones\n"
@@ -550,9 +549,9 @@ const struct cli_command cli_guard_commands[] = {
      "Run a program and close its sessions when it exits.", guard_options, 0, 0,
      run_guard, CLI_RUNS | CLI_MUST_RUN | CLI_PROXY,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
-     .notes = "The guard runs a local proxy through which COMMAND must connect "
-              "to the servers, and closes the sessions of COMMAND once all of "
-              "its processes have exited. The proxy applies the TLS, SASL and "
-              "--auth options to these connections, so COMMAND itself needs no "
-              "TLS support or credentials.\n"},
+     .notes = "COMMAND must connect to the servers through a local proxy that "
+              "corral runs. Once all processes of COMMAND have exited, corral "
+              "closes their sessions. The proxy connects with the TLS, SASL "
+              "and --auth options, so COMMAND itself needs no TLS support or "
+              "credentials.\n"},
     {0}};

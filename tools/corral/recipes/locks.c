@@ -28,8 +28,9 @@
     CLI_WAIT_OPTION(                                                           \
         " and exit with status 121; 0 tries only once (default: no limit)"),   \
         CLI_LAYOUT_OPTION(                                                     \
-            ". The default exclusive lock excludes both libraries; "           \
-            "kazoo-only omits the znode that excludes Curator"),               \
+            ". The default exclusive lock excludes clients of both "           \
+            "libraries. With kazoo-only, corral omits the extra znode that "   \
+            "excludes Curator"),                                               \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
                 .help = "store DATA in this client's znode, to identify the\n" \
                         "client in the output of 'corral contenders'\n"        \
