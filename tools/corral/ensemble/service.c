@@ -406,10 +406,9 @@ const struct cli_command cli_admin_commands[] = {
      "Show the role, lag and health of each server.", status_options, 0, 0,
      status_show, CLI_ADMIN | CLI_INSPECTS, .example = "status -s alpha:2181",
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
-              "has a problem or\n"
-              "does not reply, and 7 if the ensemble is unavailable. Anything "
-              "that would prevent a failover counts as a problem. The command "
-              "also works with Apache ZooKeeper.\n"},
+              "has a problem or does not reply, and 7 if the ensemble is "
+              "unavailable. Anything that would prevent a failover counts as a "
+              "problem. The command also works with Apache ZooKeeper.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
      run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami",
      .notes =
