@@ -528,6 +528,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
     }
     endpoint_open(&link->server, stream, &link->server_events);
     if (link->phase == LINK_RESUMING) {
+        links_set_connection(link->links, link->session, 0);
         send_handshake(link);
         return;
     }

@@ -405,17 +405,18 @@ def test_a_session_that_the_relay_has_moved_is_still_closed() -> None:
             proxy.close()
 
 
+class WithoutReplies(Proxy):
+    discards = discarded = False
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'down' and self.discards:
+            self.discarded = True
+            return True
+        return super()._pass(data, sink, way)
+
+
 def test_a_session_is_closed_after_an_unanswered_resumption() -> None:
     """First the relay, and then the application, resumes the session."""
-    class WithoutReplies(Proxy):
-        discards = discarded = False
-
-        def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
-            if way == 'down' and self.discards:
-                self.discarded = True
-                return True
-            return super()._pass(data, sink, way)
-
     s = servers('corral')
     for resumer in 'relay', 'application':
         path, proxy = s.path(), WithoutReplies(s.address)
@@ -432,6 +433,20 @@ def test_a_session_is_closed_after_an_unanswered_resumption() -> None:
             os.kill(pid, signal.SIGKILL)
             wait_gone(s, path, 'resumed by the ' + resumer)
         proxy.close()
+
+
+def test_a_stale_session_is_closed_if_the_first_reply_is_lost() -> None:
+    s = servers('corral')
+    path, proxy = s.path(), WithoutReplies(s.address)
+    with state_file() as state:
+        leave_ghost(s, state, path)
+        proxy.discards = True
+        with Guard(proxy.hosts, state, 'true') as guard:
+            wait_for(lambda: proxy.discarded, 'the handshake reply')
+            proxy.discards = False
+            equal(guard.wait(), 0)
+        equal(s.zk.exists(path), None)
+    proxy.close()
 
 
 # ---- the relay --------------------------------------------------------------
