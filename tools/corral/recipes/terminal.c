@@ -13,6 +13,10 @@
 #include "base/portable.h"
 #include "tools/guard/process_tree.h"
 
+/* The signal that makes the monitor exit. Applications rarely use this signal,
+ * and unlike SIGRTMAX, it is also available under QEMU. */
+#define EXIT_REQUEST (SIGRTMIN + 16)
+
 #define MONITOR_NAME "tty-monitor"
 
 /* ---- the foreground ------------------------------------------------------ */
@@ -97,8 +101,8 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
     (void)sigaddset(&awaited, SIGHUP);
     (void)sigaddset(&awaited, SIGINT);
     (void)sigaddset(&awaited, SIGQUIT);
-    (void)sigaddset(&awaited, SIGRTMAX);
-    /* Wait for a terminal signal or for SIGRTMAX, the request to exit. Linux
+    (void)sigaddset(&awaited, EXIT_REQUEST);
+    /* Wait for a terminal signal or for the request to exit. Linux
      * delivers pending standard signals first, so no terminal signal is lost
      * when both are pending. */
     while (getppid() == parent) {
@@ -108,7 +112,7 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
         if (info.si_code == SI_KERNEL) {
             _exit(info.si_signo);
         }
-        if (info.si_signo == SIGRTMAX && info.si_pid == parent) {
+        if (info.si_signo == EXIT_REQUEST && info.si_pid == parent) {
             break;
         }
     }
@@ -158,7 +162,7 @@ int terminal_monitor_stop(pid_t *monitor)
     if (*monitor == 0) {
         return 0;
     }
-    (void)kill(*monitor, SIGRTMAX);
+    (void)kill(*monitor, EXIT_REQUEST);
     do {
         (void)kill(*monitor, SIGCONT);
     } while (waitpid(*monitor, &how, WUNTRACED) > 0 && WIFSTOPPED(how));
