@@ -29,13 +29,17 @@ const char *reaper_executable_path(char path[PATH_MAX])
     ssize_t len = readlink(self, path, PATH_MAX - 1);
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): as getauxval(3) says */
     const char *called = (const char *)getauxval(AT_EXECFN);
+    /* This is also true for a statically linked program. */
     bool by_loader = getauxval(AT_BASE) == 0;
 
-    if (len <= 0 || (by_loader && access(called, X_OK) == 0)) {
+    if (len <= 0) {
         return called;
     }
     path[len] = '\0';
-    return access(path, X_OK) == 0 ? path : self;
+    if (access(path, X_OK) != 0) {
+        return self;
+    }
+    return by_loader && access(called, X_OK) == 0 ? called : path;
 }
 
 /* Spawns "corral _keep bound|free SOCKET FD COMMAND...". Returns 0 or an
