@@ -110,8 +110,14 @@ def main(script, arguments=None):
         except Skip as why:
             print('skipped: %s' % why)
             sys.exit(77)
-        outcomes = collections.Counter(_run(script, name, cases[name])
-                                       for name in wanted)
+        outcomes = collections.Counter()
+        try:
+            for name in wanted:
+                outcomes[_run(script, name, cases[name])] += 1
+        except SystemExit:
+            # A case that skips the whole script must not hide a failure.
+            if not outcomes['failed']:
+                raise
         summary = '%(passed)d passed, %(failed)d failed, %(skipped)d skipped'
         # When it ends, Python waits for the threads of kazoo clients, and these
         # may wait for a server.

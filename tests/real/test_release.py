@@ -31,41 +31,36 @@ VERIFY = SOURCE + '/scripts/release/verify.py'
 PUBLISHER = 'Publisher <publisher@corral.example>'
 PREVIOUS_VERSION, PREVIOUS_COMMIT = '0.4.0', 'd9761a1f'
 KEY: str = named_tests.UNSET
+RELEASE: Release = named_tests.UNSET
 
 
-def build(name: str, *artifacts: str) -> Release:
+def build(name: str, source: str, *artifacts: str) -> Release:
     """Builds in a new clone. Each name has a separate compiler cache."""
     clone, out = PLACE / name / 'corral', PLACE / name / 'out'
     for directory in clone, out:
         shutil.rmtree(directory, ignore_errors=True)
-    run('git', 'clone', '--quiet', SOURCE, str(clone))
+    run('git', 'clone', '--quiet', source, str(clone))
     subprocess.run([str(clone / 'scripts/release/build.py'), '--key',
                     PUBLISHER, '--work', str(PLACE / name), str(out),
                     *artifacts], check=True)
     return Release.load(out)
 
 
-@named_tests.shared
-def complete_release() -> Iterator[Release]:
-    yield build('first')
-
-
 def test_every_artifact_installs_and_works() -> None:
-    subprocess.run([VERIFY, '--key', KEY, str(complete_release().directory)],
+    subprocess.run([VERIFY, '--key', KEY, str(RELEASE.directory)],
                    check=True)
 
 
 def test_a_modified_artifact_or_a_wrong_key_stops_the_verification() -> None:
-    release = complete_release()
     other = release_keys.new_key('Other <other@corral.example>')
-    result = attempt(VERIFY, '--key', other, str(release.directory))
+    result = attempt(VERIFY, '--key', other, str(RELEASE.directory))
     assert (result.returncode, result.stdout) == (1, ''), result
     assert 'no valid signature' in result.stderr, result
-    for path in release.files():
+    for path in RELEASE.files():
         original = path.read_bytes()
         try:
             path.write_bytes(original + b'\n')
-            result = attempt(VERIFY, '--key', KEY, str(release.directory))
+            result = attempt(VERIFY, '--key', KEY, str(RELEASE.directory))
         finally:
             path.write_bytes(original)
         assert (result.returncode, result.stdout) == (1, ''), result
@@ -73,26 +68,24 @@ def test_a_modified_artifact_or_a_wrong_key_stops_the_verification() -> None:
 
 
 def test_static_builds_in_different_directories_are_identical() -> None:
-    first = complete_release()
-    second = build('second-directory',
+    second = build('second-directory', str(PLACE / 'first' / 'corral'),
                    *('static-' + name for name in ARCHITECTURES))
     for path in second.artifacts():
         assert path.read_bytes() == \
-            (first.directory / path.name).read_bytes(), path.name
+            (RELEASE.directory / path.name).read_bytes(), path.name
 
 
 def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
-    release = complete_release()
     previous = test_packages.built(test_packages.new_builder('12'),
                                    PREVIOUS_COMMIT)
     for edit in True, False:
         with verify_packages.booted() as machine:
             machine.copy(list(Path(previous).glob('corral*.deb')), '/srv/old')
-            machine.copy(release.debs(), '/srv/new')
+            machine.copy(RELEASE.debs(), '/srv/new')
             install = verify_packages.APT + 'install /srv/%s/corral*.deb'
             machine.run(install % 'old')
             machine.check_service(PREVIOUS_VERSION)
-            machine.upgrade(install % 'new', release.version, edit)
+            machine.upgrade(install % 'new', RELEASE.version, edit)
             if edit:  # A rollback must not prompt either.
                 machine.run('corral delete /kept')
                 machine.upgrade(install % 'old' + ' --allow-downgrades',
@@ -101,8 +94,7 @@ def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
 
 
 def test_the_static_tarball_becomes_a_service_as_documented() -> None:
-    release = complete_release()
-    tarball = release.static('x86_64')
+    tarball = RELEASE.static('x86_64')
     commands, = re.findall(r'^    cd corral-.*-linux-.*\n(?:    .*\n)+',
                            Path(SOURCE, 'docs/install.md').read_text(), re.M)
     install = 'umask 077; cd /srv; tar -xpf %s\n%s' % (
@@ -110,16 +102,15 @@ def test_the_static_tarball_becomes_a_service_as_documented() -> None:
     with verify_packages.booted() as machine:
         machine.copy([tarball], '/srv')
         machine.run(install)
-        machine.check_service(release.version)
-        machine.upgrade(install + 'systemctl restart corral', release.version,
+        machine.check_service(RELEASE.version)
+        machine.upgrade(install + 'systemctl restart corral', RELEASE.version,
                         edit=True)
 
 
 def test_the_debian_packages_also_serve_on_debian_13() -> None:
-    release = complete_release()
     tree = debian.Debian('13', 'release')
-    test_packages.install(tree, str(release.directory), *(
-        path.name.split('_')[0] for path in release.debs()))
+    test_packages.install(tree, str(RELEASE.directory), *(
+        path.name.split('_')[0] for path in RELEASE.debs()))
     with test_packages.Network() as network, Manager() as manager, \
             test_packages.Service(tree, network, manager) as service:
         assert run(*network.chroot(tree.root, 'corral', 'lock', '/lock', '--',
@@ -128,7 +119,7 @@ def test_the_debian_packages_also_serve_on_debian_13() -> None:
 
 
 def script_fixture() -> Iterator[None]:
-    global KEY
+    global KEY, RELEASE
     real_system.require('apt-get', 'debootstrap', 'micromamba')
     if not Path('/etc/debian_version').read_text().startswith('12.'):
         real_system.skip('releases are built on Debian 12')
@@ -138,6 +129,7 @@ def script_fixture() -> Iterator[None]:
     debian.own_mounts()
     with release_keys.private_keyring():
         KEY = release_keys.new_key(PUBLISHER, 'rsa3072')
+        RELEASE = build('first', SOURCE)
         yield
 
 
