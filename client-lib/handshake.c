@@ -40,9 +40,12 @@ static void set_stale_session_to_resume(struct corral *client,
         request->timeout = 1;
         request->session_id = stale->id;
         request->password = slice_make(stale->password, PASSWORD_SIZE);
-        /* After an earlier attempt, this client is the session's owner. */
-        connect->last_connection =
-            client->conn.session.stale_resumes == 0 ? stale->connection : 0;
+        /* After an earlier attempt, even an unanswered attempt, this client
+         * may be the session's owner. */
+        if (client->conn.session.stale_requested != stale->id) {
+            connect->last_connection = stale->connection;
+        }
+        client->conn.session.stale_requested = stale->id;
     }
 }
 

@@ -262,9 +262,6 @@ static bool handle_handshake_reply(struct link *link)
         }
         return true;
     }
-    if (stale) {
-        links_set_connection(link->links, link->session, 0);
-    }
     if (credentials_exist(link->links->credentials)) {
         start_authentication(link);
     } else if (stale) {

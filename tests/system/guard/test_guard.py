@@ -437,16 +437,23 @@ def test_a_session_is_closed_after_an_unanswered_resumption() -> None:
 
 def test_a_stale_session_is_closed_if_the_first_reply_is_lost() -> None:
     s = servers('corral')
-    path, proxy = s.path(), WithoutReplies(s.address)
-    with state_file() as state:
-        leave_ghost(s, state, path)
-        proxy.discards = True
-        with Guard(proxy.hosts, state, 'true') as guard:
-            wait_for(lambda: proxy.discarded, 'the handshake reply')
-            proxy.discards = False
-            equal(guard.wait(), 0)
-        equal(s.zk.exists(path), None)
-    proxy.close()
+    for successor in 'guard', 'libcorral':
+        path, proxy = s.path(), WithoutReplies(s.address)
+        with state_file() as state:
+            leave_ghost(s, state, path)
+            proxy.discards = True
+            with (Guard(proxy.hosts, state, 'true') if successor == 'guard'
+                  else Client(proxy.hosts, s.path(),
+                              state_file=state)) as process:
+                wait_for(lambda: proxy.discarded, 'the handshake reply')
+                proxy.discards = False
+                if successor == 'guard':
+                    equal(process.wait(), 0)
+                else:
+                    proxy.cut()
+                    process.held()
+            equal(s.zk.exists(path), None)
+        proxy.close()
 
 
 # ---- the relay --------------------------------------------------------------

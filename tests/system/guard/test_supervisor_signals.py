@@ -25,7 +25,7 @@ COMMON_SIGNALS = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, signal.SIGUSR2,
                   signal.SIGALRM, signal.SIGPIPE]
 RARE_SIGNALS = [signal.SIGABRT, signal.SIGXCPU, signal.SIGXFSZ, signal.SIGIO,
                 signal.SIGVTALRM, signal.SIGPROF, signal.SIGPWR,
-                signal.SIGRTMIN, signal.SIGRTMAX]
+                signal.SIGRTMIN, signal.SIGRTMIN + 16, signal.SIGRTMAX]
 KEYS = {SIGINT: '\x03', SIGQUIT: '\x1c'}
 BOTH = (False, True)
 
