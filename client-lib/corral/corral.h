@@ -10,8 +10,9 @@
  * from any thread, including from callbacks. Callbacks run on the client's
  * thread, one at a time, in the order of the replies. A _wait function would
  * deadlock on that thread, so it returns CORRAL_WOULD_DEADLOCK instead. The
- * client cannot read replies while a callback runs, so its state becomes LOST
- * if callbacks block for two thirds of the session timeout.
+ * client cannot read replies while a callback runs. If callbacks block for two
+ * thirds of the session timeout, the client's state becomes LOST, which means
+ * that the session may expire at any time.
  *
  * A client on a libevent event_base or another loop (loop.h) has no thread.
  * Call such a client only from the loop's thread, which also runs the
@@ -30,13 +31,13 @@
  * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
- * By default (see fail_fast), requests wait for a connection until the session
- * timeout elapses or the state is LOST.
+ * By default (see fail_fast), requests wait for a connection, and fail when the
+ * session timeout elapses or the state is LOST.
  *
  * Reconnects. If a connection breaks, pending requests are normally applied
  * exactly once. However, they can fail with CONNECTION_LOSS if the state
- * becomes LOST, if no_replay is set, or if the session cannot resume without a
- * gap. For details, see docs/develop/c-library.md.
+ * becomes LOST, if no_replay is set, or if the server cannot replay what the
+ * client missed. See docs/develop/c-library.md.
  *
  * NULL. If a required pointer is NULL, functions that return a code return
  * BAD_ARGUMENTS, and all other functions do nothing or return an empty value.
@@ -45,9 +46,6 @@
  * In the child process, calls on the client and its recipes return
  * CORRAL_INVALID_STATE, and closing or destroying them has no effect. The child
  * process can open a new client.
- *
- * Cancellation. Blocking functions are pthread cancellation points, with the
- * exceptions listed in docs/develop/c-library.md.
  *
  * Compatibility. New releases may append fields to structs named ..._options,
  * and 0 in a new field selects the previous behavior. No other struct that
@@ -389,9 +387,10 @@ CORRAL_SIZED int corral_open(const struct corral_options *options,
 #define CORRAL_WAIT_FOREVER INT32_MIN
 
 /* Opens a client with the session timeout timeout_ms, and waits up to
- * timeout_ms for a connection. WAIT_FOREVER uses the default session timeout,
- * and other negative values are invalid. On error, sets *client to NULL. Errors
- * include CONNECTION_LOSS (no server replied in time) and AUTH_FAILED. */
+ * timeout_ms for a connection. With WAIT_FOREVER, the wait is unlimited and the
+ * session has the default timeout. Other negative values are invalid. On error,
+ * sets *client to NULL. Errors include CONNECTION_LOSS (no server replied in
+ * time) and AUTH_FAILED. */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
 
@@ -410,7 +409,7 @@ CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
 CORRAL_API void corral_close(struct corral *client);
 
 /* Like corral_close(), but never blocks. If closed is not NULL, it is called as
- * the client's last callback. May be called on any thread. */
+ * the client's last callback. Any thread may call this function. */
 CORRAL_API void corral_close_notify(struct corral *client,
                                     void (*closed)(void *arg), void *arg);
 
@@ -433,8 +432,9 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the milliseconds left to confirm the session before the state becomes
- * LOST. Returns 0 or less if the state is LOST or there is no session. */
+/* Returns the milliseconds until the state becomes LOST if no server confirms
+ * the session. Returns 0 or less if the state is LOST or there is no
+ * session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it
@@ -614,11 +614,12 @@ struct corral_op {
 
 /* Executes several operations in one request. Writes are applied atomically,
  * whereas reads succeed or fail individually. A Corral server accepts at most
- * 262,144 writes or 65,536 reads (10,000 of either up to release 0.3.0).
+ * 262,144 writes or 65,536 reads. In 0.3.0 and older, both limits are 10,000.
  *
- * `parts` has one entry per operation, each with a `code`. CREATE adds `path`
- * and stat, SET adds `stat`, GET adds `data` and stat, and CHILDREN adds
- * `names`. If a write fails, its code becomes the code of the whole result. */
+ * `parts` has one entry per operation, each with a `code`. An entry also has
+ * `path` and stat for CREATE, `stat` for SET, `data` and stat for GET, and
+ * `names` for CHILDREN. If a write fails, its code becomes the code of the
+ * whole result. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
@@ -723,8 +724,8 @@ CORRAL_API int corral_make_path_wait(struct corral *client, const char *path);
  *
  * Each _sized function behaves like the function without that suffix. size is
  * the size of the options struct, or of one struct corral_op, as compiled into
- * the caller. Fields beyond size are treated as 0. Returns BAD_ARGUMENTS if the
- * caller has set a field that this version of the library does not know. */
+ * the caller. Fields beyond `size` are treated as 0. Returns BAD_ARGUMENTS if
+ * the caller has set a field that this version of the library does not know. */
 
 CORRAL_API int corral_open_sized(const struct corral_options *options,
                                  struct corral **client, size_t size);

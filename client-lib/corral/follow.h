@@ -4,9 +4,7 @@
  *
  * A subscriber to the feed (struct corral_follower) is a recipe, so the rules
  * in recipes.h apply. In particular, call corral_follow_stop() before you close
- * the subscriber's client. A subscriber keeps at most two history pages in
- * memory, and requests the next page only after their events have been
- * consumed. */
+ * the subscriber's client. */
 #ifndef CORRAL_FOLLOW_H
 #define CORRAL_FOLLOW_H
 
@@ -42,8 +40,8 @@ enum corral_feed_type {
     CORRAL_FEED_END
 };
 
-/* The buffer size for a cursor (the `id` field of an event), including the
- * terminating NUL. */
+/* The buffer size for a cursor, including the terminating NUL. A cursor (the
+ * `id` field of an event) is a position from which the feed can resume. */
 #define CORRAL_FEED_ID_SIZE 96
 
 struct corral_feed_event {

@@ -1,6 +1,6 @@
 /* Runs a client on any event loop, such as poll(), epoll or libuv, without a
  * thread. The application watches one descriptor, and calls corral_loop_step()
- * whenever the descriptor is readable. examples/poll.c is a complete program.
+ * whenever the descriptor is readable. `examples/poll.c` is a complete program.
  *
  * Threads. The client follows the same rules as a client on a libevent
  * event_base (see corral.h). The client, its recipes and the functions below

@@ -18,14 +18,14 @@
  *
  * Connection loss. A recipe retries each request until a server replies or the
  * call fails as described under "Outages" below. A retry never leaves a
- * duplicate znode. The name of the znode contains a unique ID, so the recipe
- * can check whether a create request succeeded even if the reply was lost.
+ * duplicate znode.
  *
- * Loss of ownership. A lock, membership or partition is lost when its znode is
- * deleted or becomes unreadable to the client, or when the client's state
- * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when the
- * leader has not confirmed the session for two thirds of the timeout, which is
- * before the servers can expire the session.
+ * Loss of ownership. A lock, group membership or work partition is lost when
+ * its znode is deleted or becomes unreadable to the client, or when the
+ * client's state becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state
+ * becomes LOST when the leader has not confirmed the session for two thirds of
+ * the timeout. The state therefore becomes LOST before the servers can
+ * expire the session.
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
@@ -60,11 +60,12 @@
  * persistent parents. If the client's chroot does not exist but its parent
  * does, the recipe also creates the chroot, as a persistent znode.
  *
- * Except in CORRAL_LAYOUT_CURATOR, the path of a lock is created as a
- * persistent znode, because kazoo does not re-create a deleted path. The
- * library deletes the path once the lock is idle. However, the path remains if
- * the application has modified the path, another library has used the lock, or
- * a contender's session ended before the contender released the lock. */
+ * The path of a lock is a container only with CORRAL_LAYOUT_CURATOR. Other
+ * layouts use a persistent znode, because kazoo does not re-create a deleted
+ * path. The library deletes this persistent path once the lock is idle.
+ * However, the path remains if the application has modified the path, another
+ * library has used the lock, or a contender's session ended before the
+ * contender released the lock. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -184,8 +185,9 @@ CORRAL_API void corral_claim_node(const struct corral_claim *claim, char *text,
 
 /* Lists a lock's wait queue, starting with the holders. The result contains the
  * name of each contender's znode in names, and one entry in parts for each
- * name. A contender that has two znodes is listed once, with the name that
- * corral_claim_node() reports. The list is empty if path does not exist.
+ * name. By default, a contender for an exclusive lock has two znodes, but is
+ * listed once, with the name that corral_claim_node() reports. The list is
+ * empty if path does not exist.
  *
  * Each entry contains the znode's `path`, data and stat. The entry's `number`
  * is 1 for a holder and 0 for a waiter. If the client may not read a znode, its
@@ -198,8 +200,8 @@ CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
 /* Requests that the holder release the lock, by writing to the first znode in
  * the wait queue. Only holders that use Corral or Curator are notified. Fails
  * with NO_NODE if the lock has no holder. Fails with INVALID_STATE if a Curator
- * LeaderLatch is waiting, because the request could then leave the election
- * without a leader. */
+ * LeaderLatch is waiting in the queue, because the write could make the latch
+ * miss the leader's resignation. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_revoke_wait(struct corral *client,
@@ -231,8 +233,9 @@ struct corral_leader_watch; /* an opaque handle for a watched election */
 
 /* Watches the leader of the election at path, or the holder of an exclusive
  * lock, without becoming a contender. fn is called with the current state, and
- * again after each change. A leader that resigns immediately might not be
- * reported. The result's code is one of the following:
+ * again after each change. If a leader resigns just after its election, fn
+ * might not be called for that leader. The result's code is one of the
+ * following:
  *
  * - OK: the result has the `path`, data and stat of the leader's znode, whose
  *   czxid is the fencing token. A change of the data is also reported.
@@ -267,9 +270,9 @@ CORRAL_API int corral_queue_create(struct corral *client, const char *path,
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue exactly once, even if the connection is lost.
- * priority ranges from 0 to 999, and is usually 100. The call fails if the
- * client's state becomes LOST. CONNECTION_LOSS then means that the item may
- * have been added, and CORRAL_LOST means that it was definitely not added. */
+ * priority ranges from 0 to 999, and is usually 100. If the client's state
+ * becomes LOST, the call fails with either CONNECTION_LOSS (the item may have
+ * been added) or CORRAL_LOST (the item was definitely not added). */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -288,11 +291,11 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * can take the item while the caller holds it. The item goes back to its
  * position in the queue if the session ends or corral_item_return() is called.
  *
- * The call fails with OPERATION_TIMEOUT only if a server shows that no item is
- * available after wait_ms has elapsed. If wait_ms is positive, this final check
- * fails with CONNECTION_LOSS when the client is disconnected or a reply takes
- * more than 2 seconds. If the client's state is or becomes LOST, the call fails
- * with CORRAL_LOST. */
+ * After wait_ms has elapsed, the call checks the queue once more, and fails
+ * with OPERATION_TIMEOUT only if no item is available. If wait_ms is positive,
+ * this check fails with CONNECTION_LOSS when the client is disconnected or a
+ * reply takes more than 2 seconds. If the client's state is or becomes LOST,
+ * the call fails with CORRAL_LOST. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -337,9 +340,9 @@ CORRAL_API bool corral_item_held(const struct corral_item *item);
 /* ---- writes that depend on a lock or an item ----------------------------- */
 
 /* Applies the writes in ops like corral_multi(), but only if the caller still
- * holds `lock` when the servers apply them. Also finishes `item` in the same
- * transaction. Either `lock` or `item` may be NULL, but not both. The result's
- * parts correspond to the elements of ops.
+ * holds `lock` when the servers apply them. The same transaction deletes `item`
+ * from its queue. Either `lock` or `item` may be NULL, but not both. The
+ * result's parts correspond to the elements of ops.
  *
  * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
  * item's handle while the call is pending. The handle is freed only if the
@@ -514,11 +517,10 @@ CORRAL_API void corral_group_destroy(struct corral_group *group);
 /* ---- work partitioning --------------------------------------------------- */
 
 /* A job is divided into partitions, which this API calls shares. The recipe
- * distributes the partitions evenly over the job's live members. A partition
- * can represent a queue, a customer or a range of file hashes, for example.
- * When a member joins or leaves, as few partitions as possible are reassigned.
- * Two members never hold the same partition at once. All members must specify
- * the same set of partitions. */
+ * distributes the partitions evenly over the job's live members. When a member
+ * joins or leaves, as few partitions as possible are reassigned. Two members
+ * never hold the same partition at once. All members must specify the same set
+ * of partitions. */
 struct corral_partition; /* an opaque handle for one member */
 enum corral_share_change {
     CORRAL_SHARE_TAKEN, /* the partition was acquired; start working on it */
@@ -594,10 +596,9 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
  * Errors include:
  *
  * - CONNECTION_LOSS: the addition may or may not have been applied. This
- *   happens if the client's state becomes LOST. It can also happen if a reply
- *   is lost and an ACL or a quota forbids creating children of the counter,
- *   because the recipe uses a temporary child znode to detect whether an
- *   addition was applied.
+ *   happens if the client's state becomes LOST. After a lost reply, the recipe
+ *   normally learns the outcome from a temporary child of the counter. If an
+ *   ACL or a quota forbids that child, a lost reply can also cause this error.
  * - BAD_ARGUMENTS: the sum would overflow.
  * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,
@@ -617,7 +618,7 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * A Corral server reads all children at the same point in time, and the
  * result's `number` is then 1. That is not possible on Apache ZooKeeper, on
  * Corral 0.3.0 or older, or if the reply would exceed the server's
- * replySizeMax. In these cases, the library reads the children individually,
+ * `replySizeMax`. In these cases, the library reads the children individually,
  * omits deleted children, and sets `number` to 0. As with any request, a reply
  * that exceeds the client's reply_size_max causes CONNECTION_LOSS.
  *
@@ -648,10 +649,10 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * call listed it.
  *
  * The result's `number` is the count of deleted znodes. For an atomic deletion,
- * the count comes from the preceding listing. For individual deletes, the count
- * omits any delete whose reply was lost. After an error, the result's `path` is
- * the znode at which the first error occurred, or the root of the subtree if an
- * atomic deletion failed. Errors include:
+ * the library counts the znodes before it deletes them. For individual deletes,
+ * the count omits any delete whose reply was lost. After an error, the result's
+ * `path` is the znode at which the first error occurred, or the root of the
+ * subtree if an atomic deletion failed. Errors include:
  *
  * - NO_NODE: the subtree did not exist.
  * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted
@@ -668,10 +669,9 @@ CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
 /* ---- subtree cache ------------------------------------------------------- */
 
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent
- * recursive watch. Servers do not resend the events that such a watch misses
- * while the client is disconnected. After a reconnect, the cache therefore
- * queries the history (see history.h) to find the znodes that changed, or
- * reloads the whole subtree. */
+ * recursive watch. Such a watch can miss events while the client is
+ * disconnected. After a reconnect, the cache therefore queries the history (see
+ * history.h) to find the znodes that changed, or reloads the whole subtree. */
 struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
