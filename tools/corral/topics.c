@@ -33,8 +33,8 @@ const struct cli_group cli_groups[] = {
 static const char options_text[] =
     "Global options can appear before or after the command. After the command, "
     "a short option of that command takes precedence over a global option with "
-    "the same letter. For example, 'create -s' creates a sequential znode. To "
-    "select a server after 'create', use --servers.\n";
+    "the same letter. For example, in 'create -s', -s means sequential, so you "
+    "must write --servers to select a server.\n";
 
 static const char options_details[] =
     "In the file of --auth-file and in CORRAL_AUTH, a line that starts with # "
@@ -66,10 +66,9 @@ static const char operator_text[] =
     "\n"
     "All other commands are subject to ACLs, even if root runs them. To run "
     "such a command or the whole shell as the operator, add --operator or "
-    "--socket PATH. These options override CORRAL_SERVERS, and cannot be "
-    "combined with --servers, with a chroot, or with the commands guard, "
-    "proxy, web and migrate. With --timeout or --wait, corral waits for the "
-    "socket to appear.\n";
+    "--socket PATH. Both options override CORRAL_SERVERS. You cannot combine "
+    "them with --servers, a chroot, 'guard', 'proxy', 'web' or 'migrate'. To "
+    "wait until the socket exists, add --timeout or --wait.\n";
 
 static const char operator_details[] =
     "To run an administrative command on another machine, authenticate as a "
@@ -155,9 +154,10 @@ static const char tls_text[] =
     "either side rejects a certificate, corral fails immediately instead of "
     "retrying.\n"
     "\n"
-    "--tls-dir is the short way to use a directory from 'corral cert' or a "
-    "mounted cert-manager Secret. The options --tls-ca, --tls-cert and "
-    "--tls-key take precedence over the files in that directory.\n";
+    "--tls-dir reads the CA certificate, client certificate and key from one "
+    "directory. Both 'corral cert' and mounted cert-manager Secrets provide "
+    "such directories. The options --tls-ca, --tls-cert and --tls-key take "
+    "precedence over the files in that directory.\n";
 
 static const char tls_details[] =
     "You can also set CORRAL_TLS_DIR, CORRAL_TLS_CA, CORRAL_TLS_CERT and "
@@ -199,8 +199,9 @@ static const char acl_text[] =
     "\n"
     "In digest:USER:PASSWORD:PERMS, corral hashes the password before it sends "
     "the ACL to the server. If PASSWORD already looks like a SHA-1 hash (20 "
-    "bytes in base64), corral stores it unchanged. To have such a value hashed "
-    "as a password, also pass the same user and password with --auth.\n";
+    "bytes in base64), corral stores it unchanged. If your real password looks "
+    "like a hash, add --auth digest:USER:PASSWORD so that corral hashes the "
+    "password.\n";
 
 static const char acl_details[] =
     "A PASSWORD value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 "

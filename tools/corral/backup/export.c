@@ -509,9 +509,10 @@ const struct cli_command cli_copy_commands[] = {
          "is an error unless you specify --skip-existing or --overwrite. Only "
          "the superuser can import subtree ACLs.\n"
          "\n"
-         "If the import is interrupted, run it again with --skip-existing, or "
-         "with --overwrite if the first run had that option. With ZooKeeper or "
-         "Corral 0.4.0 and older, the second run can fail.\n"},
+         "If an import with --overwrite is interrupted, repeat the same "
+         "command. Repeat any other interrupted import with --skip-existing. "
+         "With ZooKeeper or Corral 0.4.0 and older, the second run can "
+         "fail.\n"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},

@@ -570,13 +570,14 @@ const struct cli_command cli_cert_commands[] = {
     {"cert renew", "[--dir DIR] [--valid-for DURATION] [--ca | NAME...]",
      "Extend the validity of certificates.", renew_options, 0, -1, run_renew,
      CLI_LOCAL, .example = "cert renew alpha.example admin",
-     .notes = "Renews the certificates of the named servers and clients, or "
-              "all of them by default. Without NAME, the command skips client "
-              "certificates that have expired or were issued for less than "
-              "730 days. To include the unexpired ones, specify --valid-for "
-              "without --ca. Certificates that expire together with the CA "
-              "are never skipped. Keys and names stay the same, so old and "
-              "renewed certificates work together, even after --ca.\n"},
+     .notes =
+         "Without NAME, the command renews all server and client certificates, "
+         "except client certificates that are expired or short-lived (issued "
+         "for less than 730 days). A certificate with the CA's expiry date is "
+         "never skipped. To include unexpired short-lived certificates, "
+         "specify --valid-for without --ca. With NAME, only the named "
+         "certificates are renewed. Keys and names stay the same, so old and "
+         "renewed certificates work together, even after --ca.\n"},
     {"cert list", "[--dir DIR]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},

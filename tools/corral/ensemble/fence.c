@@ -342,9 +342,9 @@ const struct cli_command cli_fence_commands[] = {
     {"subtree-acl list", "[PATH]",
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
      CLI_ADMIN | CLI_INSPECTS, .example = "subtree-acl list",
-     .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
-              "listed. The exit status is 1 if a server did not respond, and 3 "
-              "if no subtree ACL is found for a PATH other than /.\n",
+     .notes = "With PATH, the list covers only PATH, its ancestors and its "
+              "descendants. If that list is empty and PATH is not /, the exit "
+              "status is 3. If a server did not respond, the status is 1.\n",
      .old_name = "fence list"},
     {"subtree-acl remove", "[--dry-run-acl] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,

@@ -441,6 +441,7 @@ const struct cli_command cli_admin_commands[] = {
          "several ensembles, specify NAME=HOSTS for each of them.\n"
          "\n"
          "The credentials from --auth do not apply to HTTP requests, so each "
-         "HTTP client must supply its own. In contrast, the identities from "
-         "--tls-dir, --tls-cert and --sasl apply to every HTTP request.\n"},
+         "HTTP client must supply its own. In contrast, every HTTP client "
+         "receives the permissions of the identities from --tls-dir, "
+         "--tls-cert and --sasl.\n"},
     {0}};

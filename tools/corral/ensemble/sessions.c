@@ -548,10 +548,10 @@ const struct cli_command cli_session_commands[] = {
      "List the client sessions on all servers.", sessions_options, 0, -1,
      run_sessions, CLI_ADMIN | CLI_INSPECTS,
      .example = "sessions /workers/alpha",
-     .notes = "An ID selects that session, and a PATH selects the session that "
-              "owns that ephemeral znode. Only administrators can use this "
-              "command. The exit status is 1 if some servers did not respond, "
-              "and 7 if no server responded.\n"
+     .notes = "To select a session, specify its ID or the PATH of an ephemeral "
+              "znode that it owns. Only administrators can use this command. "
+              "The exit status is 1 if some servers did not respond, and 7 if "
+              "no server responded.\n"
               "\n"
               "AGE is the age of the connection, and IDLE is the time since "
               "the client's last activity.\n"},

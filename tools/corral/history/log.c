@@ -586,9 +586,9 @@ const struct cli_command cli_log_commands[] = {
      "       [PATH] | --redact [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
      run_log, .example = "--operator log -R --deleted /app",
-     .notes = "Only administrators can see who made a change, or redact "
-              "values. With -R, --redact also erases the history's copies of "
-              "the current values.\n"},
+     .notes =
+         "Only administrators can see authors and redact values. With -R, "
+         "--redact erases both earlier and current values from the history.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
      "Compare a subtree at two points in time.", diff_options, 1, 1, run_diff,
      .example = "diff --at 1h /app"},

@@ -530,10 +530,10 @@ enum {
     CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE",                  \
             .help = "path of zoo.cfg on the ZooKeeper hosts\n" \
                     "(default: /etc/zookeeper/conf/zoo.cfg)")
-#define SERVERS_NOTE                                             \
-    "SERVERS lists the HTTP addresses of the Corral servers as " \
-    "HOST:PORT,...\n"                                            \
-    "(see admin.serverPort and docs/operate/migration.md).\n"
+#define SERVERS_NOTE                                                  \
+    "SERVERS lists the HTTP addresses of the Corral servers, "        \
+    "as comma-separated HOST:PORT pairs (see 'admin.serverPort' and " \
+    "docs/operate/migration.md).\n"
 #define EXAMPLE_SERVERS "c1:8090,c2:8090,c3:8090"
 
 static const struct cli_option finish_options[] = {

@@ -549,9 +549,10 @@ const struct cli_command cli_guard_commands[] = {
      "Run a program and close its sessions when it exits.", guard_options, 0, 0,
      run_guard, CLI_RUNS | CLI_MUST_RUN | CLI_PROXY,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
-     .notes = "COMMAND must connect to the servers through a local proxy that "
-              "corral runs. Once all processes of COMMAND have exited, corral "
-              "closes their sessions. The proxy connects with the TLS, SASL "
-              "and --auth options, so COMMAND itself needs no TLS support or "
-              "credentials.\n"},
+     .notes =
+         "To track sessions, corral runs a local proxy. COMMAND must connect "
+         "to the proxy's address, which is in CORRAL_SERVERS. Once all "
+         "processes of COMMAND have exited, corral closes their sessions. The "
+         "proxy connects with the TLS, SASL and --auth options, so COMMAND "
+         "itself needs no TLS support or credentials.\n"},
     {0}};
