@@ -445,7 +445,7 @@ def miss_events(client: Client) -> None:
     client.sock.sendall(request('sync', path='/'))
     zxid, = struct.unpack_from('>q', client.frame(), 4)
     client.sock.sendall(zkwire.resume_request(zxid))
-    assert client.frame()[16:] == zkwire.RESUME_ACCEPTED
+    assert client.frame()[16:20] == zkwire.RESUME_ACCEPTED
     client.must([*[multi('setData', ['/acl0', '/acl1'] * 10)] * 20,
                  *[multi('setData', [DEEP] * 10)] * 20,
                  request('setWatches2', recursive=['/acl0', '/acl1', '/d'])])

@@ -122,7 +122,7 @@ def test_json_is_formatted_before_it_is_compared() -> None:
 def test_deeply_nested_json_is_compared_as_text() -> None:
     web('POST', '/v1/node/deep', '[' * 30000 + ']' * 30000)
     page.go('/deep?tab=history')
-    page.see(r'^\+ \[\[\[', '.difference')
+    page.see(r'^\+ \[\[\[', '.difference .new')
 
 
 def test_distant_changes_in_long_json_are_shown() -> None:

@@ -129,7 +129,7 @@ def replayed_events(asker: Asker) -> Any:
         zxid = client.link.read_raw_reply().zxid
         asker.world.stir()
         client.link.send(zkwire.resume_request(zxid))
-        equal(client.link.read_raw_reply().body, zkwire.RESUME_ACCEPTED)
+        equal(client.link.read_raw_reply().body[:4], zkwire.RESUME_ACCEPTED)
         client.must('setWatches2', zxid=zxid, data=PATHS, child=PARENTS,
                     persistent=PATHS, recursive=('/',))
         reply = client.send('replay', b'')

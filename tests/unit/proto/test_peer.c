@@ -669,7 +669,7 @@ Test(proto_peer, formatted_messages_omit_credentials)
 
     check_text(&msg, "request session=0x12 attachment=3 request=4 bytes=7");
     msg = (struct peer_msg){.type = PEER_REVALIDATE,
-                            .revalidate = {0x12, 4, 30000, "hidden"}};
+                            .revalidate = {0x12, 4, 30000, "hidden", 0}};
     check_text(&msg, "revalidate session=0x12 timeout=30000 request=4");
     msg = (struct peer_msg){.type = PEER_OPEN_SESSION,
                             .open_session = {4, 30000, "hidden", 0}};
