@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """libcorral, the drop-in and Apache's C client, one connection each,
-alternately on the same server.
+alternately on the same Corral server. A ZooKeeper server would be the
+bottleneck, and would hide most of the difference between the libraries.
 
     make -C build-tests/gcc bench-clients
     tests/bench/client.py --build build-tests/gcc

@@ -1,11 +1,13 @@
-"""Runs etcd with its default settings, and etcd_load.go as its client."""
+"""Builds etcd, and runs it with its default settings. etcd_load.go is the
+load generator."""
 
 import contextlib
 import functools
 import http.client
+import json
 import os
 import shutil
-from typing import ContextManager, List
+from typing import Any, ContextManager, List
 
 import benchlib  # noqa: F401 (sets the module path)
 import holders
@@ -14,33 +16,41 @@ from harness import processes
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 
-GO_CLIENT = 'go.etcd.io/etcd/client/v3@v3.5.21'
+VERSION = 'v3.7.5'
+PACKAGES = 'go.etcd.io/etcd/server/v3/etcdmain', 'go.etcd.io/etcd/client/v3'
+
+
+@functools.lru_cache(maxsize=None)
+def build(source: str) -> str:
+    """Compiles a Go file of this directory with the options of etcd's release
+    builds, and returns the path of the program. The first call downloads
+    etcd's modules."""
+    directory = os.path.join(services.TOOLS, 'etcd-' + VERSION)
+    os.makedirs(directory, exist_ok=True)
+    if not os.path.exists(os.path.join(directory, 'go.mod')):
+        holders.run(directory, 'go', 'mod', 'init', 'etcd-bench')
+    holders.run(directory, 'go', 'get',
+                *('%s@%s' % (package, VERSION) for package in PACKAGES))
+    copy = shutil.copy(os.path.join(services.HERE, source), directory)
+    program = os.path.splitext(copy)[0]
+    holders.run(directory, 'env', 'CGO_ENABLED=0', 'go', 'build', '-trimpath',
+                '-buildvcs=false', '-o', program, os.path.basename(copy))
+    return program
 
 
 def program() -> str:
-    found = shutil.which(os.environ.get('ETCD', 'etcd'))
-    if not found:
-        raise SystemExit('cannot find etcd: add it to the PATH, or set ETCD '
-                         'to the path of the program')
-    return os.path.abspath(found)
+    return build('etcd_server.go')
+
+
+def load_generator() -> str:
+    return build('etcd_load.go')
 
 
 def version() -> str:
     output = processes.capture([program(), '--version'], status=0).stdout
-    return output.splitlines()[0].split()[-1]
-
-
-@functools.lru_cache(maxsize=None)
-def load_generator() -> str:
-    """Compiles etcd_load.go. The first call downloads etcd's Go client."""
-    directory = os.path.join(services.TOOLS, 'etcd-load')
-    os.makedirs(directory, exist_ok=True)
-    shutil.copy(os.path.join(services.HERE, 'etcd_load.go'), directory)
-    if not os.path.exists(os.path.join(directory, 'go.mod')):
-        holders.run(directory, 'go', 'mod', 'init', 'etcd-load')
-    holders.run(directory, 'go', 'get', GO_CLIENT)
-    holders.run(directory, 'go', 'build', '-buildvcs=false', '-o', 'etcd-load')
-    return os.path.join(directory, 'etcd-load')
+    fields = dict(line.split(': ', 1) for line in output.splitlines())
+    return '%s, built with Go %s' % (fields['etcd Version'],
+                                     fields['Go Version'][len('go'):])
 
 
 def http_get(member: Member, path: str) -> str:
@@ -52,6 +62,25 @@ def http_get(member: Member, path: str) -> str:
             return connection.getresponse().read().decode()
         except (OSError, http.client.HTTPException):
             return ''
+
+
+def maintenance(member: Member, method: str, **request: str) -> Any:
+    """Calls a method of the maintenance API, and returns the reply."""
+    with contextlib.closing(http.client.HTTPConnection(
+            *member.address, timeout=30)) as connection:
+        connection.request('POST', '/v3/maintenance/' + method,
+                           json.dumps(request))
+        response = connection.getresponse()
+        if response.status != 200:
+            raise member.failure('%s failed: %r' % (method, response.read()))
+        return json.load(response)
+
+
+def wait_healthy(member: Member, deadline_s: float = 60.0) -> None:
+    """The health check includes a linearizable read, so a healthy server has
+    caught up with the leader."""
+    member.wait_until(lambda: '"true"' in http_get(member, '/health'),
+                      'etcd to be healthy', deadline_s)
 
 
 class Cluster(Ensemble):
@@ -73,8 +102,7 @@ class Cluster(Ensemble):
 
     def wait_serving(self, deadline_s: float = 60.0) -> 'Cluster':
         for member in self.servers:
-            member.wait_until(lambda: '"true"' in http_get(member, '/health'),
-                              'etcd to be healthy', deadline_s)
+            wait_healthy(member, deadline_s)
         return self
 
     def leader(self, deadline_s: float = 20.0) -> Member:
@@ -93,3 +121,15 @@ class Etcd(services.Service):
     def second_identity(self) -> ContextManager[None]:
         """Does nothing, because etcd has no identities by default."""
         return contextlib.nullcontext()
+
+    def wait_in_sync(self, server: Member) -> None:
+        wait_healthy(server)
+
+    def stop_gracefully(self, server: Member) -> None:
+        """Moves the leadership away first, as `etcdctl move-leader` does."""
+        if server is self.ensemble.leader():
+            successor = next(other for other in self.ensemble.servers
+                             if other is not server)
+            maintenance(server, 'transfer-leadership', targetID=maintenance(
+                successor, 'status')['header']['member_id'])
+        server.stop()

@@ -20,6 +20,9 @@ client. A holder is terminated in one of these ways:
 `corral lock` with a command and libcorral with a helper process need no guard.
 They are measured with SIGKILL.
 
+Through the relay, a request causes four process wake-ups instead of two. On a
+virtual machine whose idle cores wake up slowly, this can double the latency.
+
 The script needs root. It uses cc, mvn, go and npm to install the clients and
 Apache ZooKeeper into --directory. It exits with status 1 if a target is
 missed."""

@@ -40,7 +40,16 @@ EXTRA_DIST += tests/bench/recipes.py \
 	tests/bench/recipes_drivers/CuratorDriver.java \
 	tests/bench/recipes_drivers/kazoo_driver.py
 
-# The scripts compile floor.c and etcd_load.go themselves.
+# The writer of availability.py that uses libcorral.
+EXTRA_PROGRAMS += bench/libcorral-writer
+bench_libcorral_writer_SOURCES = tests/bench/writers/libcorral_writer.c
+bench_libcorral_writer_CFLAGS = $(AM_CFLAGS)
+bench_libcorral_writer_LDADD = libcorral.la -lpthread
+
+# The scripts compile floor.c and the Go and Java programs themselves.
+EXTRA_DIST += tests/bench/availability.py tests/bench/coordination.py \
+	tests/bench/etcd_server.go tests/bench/writers/etcd_writer.go \
+	tests/bench/writers/ZooKeeperWriter.java
 EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
 	tests/bench/measurements.py tests/bench/page.py tests/bench/report.py \
 	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \

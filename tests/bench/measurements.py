@@ -9,7 +9,7 @@ import contextlib
 import sys
 import time
 import traceback
-from typing import Any, Callable, Dict, Iterable, List, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Tuple, TypeVar
 
 import benchlib
 import services
@@ -18,9 +18,17 @@ from harness import zkwire
 from services import Sample, Service
 
 Samples = Dict[str, Results]
+Result = TypeVar('Result')
 
 PIPELINED = '-c 10 -d 100'
 LIGHT_RATES = 1000, 5000
+# The README shows the first rate. At the second rate, three servers of
+# ZooKeeper or etcd and their client can use most of a machine with two cores.
+LATENCY_RATES = 200, 1000
+THROUGHPUT_LOADS = {'Writes, 12 × 100': '-c 12 -d 100 set',
+                    'Writes, 48 × 1': '-c 48 set',
+                    'Reads, 12 × 100': '-c 12 -d 100 get',
+                    '90% reads, 48 × 1': '-c 48 mixed'}
 # The history's background work starts when a log segment is completed, so
 # these loads must fill at least one segment of 64 MB.
 HISTORY_CREATES = 500000
@@ -30,8 +38,6 @@ LOCK_BATCH = 500
 DISK_CREATES = 100000
 MEMORY_ZNODES = 500000
 IDLE_SESSIONS = 5000
-# The throughput measurements have no targets, so they use fewer rounds.
-THROUGHPUT_ROUNDS = 3
 
 
 class Bench(contextlib.ExitStack):
@@ -73,20 +79,24 @@ class Bench(contextlib.ExitStack):
                 service.warm_up(self.args.warm)
         return self.shared[1]
 
+    def attempt(self, variant: str, run: Callable[[], Result]) -> Result:
+        """Repeats a failed run of a rival once, because an overloaded rival
+        can time out or change leaders. Failures of Corral are never retried,
+        because they must be noticed."""
+        try:
+            return run()
+        except (Exception, SystemExit):
+            if variant not in self.rivals:
+                raise
+            traceback.print_exc()
+            print('warning: repeating the failed run of', variant,
+                  file=sys.stderr)
+            return run()
+
     def rounds(self, title: str, variants: Iterable[str],
                run: Callable[[str], Sample], count: int = 0) -> Results:
         def logged(variant: str, number: int) -> Sample:
-            try:
-                sample = run(variant)
-            except (Exception, SystemExit):
-                # An overloaded rival can time out or change leaders. Failures
-                # of Corral are never retried, because they must be noticed.
-                if variant not in self.rivals:
-                    raise
-                traceback.print_exc()
-                print('warning: repeating the failed run of', variant,
-                      file=sys.stderr)
-                sample = run(variant)
+            sample = self.attempt(variant, lambda: run(variant))
             if self.args.verbose:
                 print('%s, %s, round %d:' % (title, variant, number + 1),
                       *('%s=%s' % (name, benchlib.shown(value))
@@ -178,61 +188,66 @@ def disk_writes(bench: Bench) -> Samples:
     return {'Creates': bench.rounds('Creates', ['Corral', 'ZooKeeper'], run)}
 
 
-def light_load(bench: Bench) -> Samples:
+def fixed_rate(service: Service, rate: int, seconds: float) -> Sample:
     """Sends writes at a fixed rate on one connection to the leader."""
-    def run(product: str) -> Sample:
-        if product == 'floor':
+    return service.measure('-c 1 -r %d -t %g --filled set' % (rate, seconds),
+                           service.ensemble.leader().hosts)
+
+
+def light_load(bench: Bench) -> Samples:
+    """Compares Corral with the floor."""
+    def run(variant: str) -> Sample:
+        if variant == 'floor':
             return services.measure_floor(rate, bench.args.seconds)
-        return running[product].measure(
-            '-c 1 -r %d -t %g --filled set' % (rate, bench.args.seconds),
-            running[product].ensemble.leader().hosts)
+        return fixed_rate(running[variant], rate, bench.args.seconds)
 
     running = bench.warmed_up(3)
     samples = {}
     for rate in LIGHT_RATES:
         title = '{:,} writes/s'.format(rate)
-        samples[title] = bench.rounds(title, ['floor', *running], run)
+        samples[title] = bench.rounds(title, ['floor', 'Corral'], run)
     return samples
 
 
-def throughput(bench: Bench, count: int, loads: Dict[str, str]) -> Samples:
+def latency(bench: Bench) -> Samples:
+    running = bench.warmed_up(3)
+    samples = {}
+    for rate in LATENCY_RATES:
+        title = '{:,} writes/s'.format(rate)
+        samples[title] = bench.rounds(
+            title, running, lambda product: fixed_rate(
+                running[product], rate, bench.args.seconds))
+    return samples
+
+
+def throughput(bench: Bench) -> Samples:
     """Spreads the connections of each load over all servers."""
-    running = bench.warmed_up(count)
-    return {title: bench.rounds(
-        title, running, lambda product: running[product].measure(
-            '-t %g --filled %s' % (bench.args.seconds * 0.75, load)),
-        min(bench.args.rounds, THROUGHPUT_ROUNDS))
-        for title, load in loads.items()}
+    def run(product: str) -> Sample:
+        return running[product].measure(
+            '-t %g --filled %s' % (bench.args.seconds, load))
 
-
-def one_server(bench: Bench) -> Samples:
-    return throughput(bench, 1, {'Writes, 10 × 100': PIPELINED + ' set',
-                                 'Reads, 10 × 100': PIPELINED + ' get',
-                                 'Reads, 50 × 1': '-c 50 get'})
-
-
-def three_servers(bench: Bench) -> Samples:
-    return throughput(bench, 3, {'Writes, 12 × 100': '-c 12 -d 100 set',
-                                 'Writes, 48 × 1': '-c 48 set',
-                                 'Reads, 12 × 100': '-c 12 -d 100 get',
-                                 '90% reads, 48 × 1': '-c 48 mixed'})
+    running = bench.warmed_up(3)
+    samples = {}
+    for title, load in THROUGHPUT_LOADS.items():
+        samples[title] = bench.rounds(title, running, run)
+    return samples
 
 
 def memory(bench: Bench) -> Samples:
-    """Measures how much a new server grows when it is filled."""
+    """Measures a new server, fills it, and measures it again before and after
+    a restart."""
     def run(product: str) -> Sample:
         with bench.start(product, 1) as service:
-            empty = service.memory_bytes()
-            service.measure('-k %d populate' % znodes)
-            filled = service.memory_bytes()
-            restart_s = service.restart()
             service.wait_idle(burst=False)
-            return {'znode_bytes': (filled - empty) / znodes,
-                    'restart_s': restart_s, 'restarted_bytes':
-                    (service.memory_bytes() - empty) / znodes}
+            sample = {'empty_mb': service.memory_bytes() / 1e6}
+            service.measure('-k %d populate' % znodes)
+            sample['filled_mb'] = service.memory_bytes() / 1e6
+            sample['restart_s'] = service.restart()
+            service.wait_idle(burst=False)
+            return {**sample, 'restarted_mb': service.memory_bytes() / 1e6}
 
     znodes = bench.scaled(MEMORY_ZNODES)
-    title = '{:,} znodes'.format(znodes)
+    title = '{:,} znodes or keys'.format(znodes)
     bench.stop_shared()
     return {title: bench.rounds(title, ['Corral', *bench.rivals], run, 1)}
 
@@ -250,33 +265,6 @@ def sessions(bench: Bench) -> Samples:
     title = '{:,} sessions'.format(count)
     bench.stop_shared()
     return {title: bench.rounds(title, ['Corral', 'ZooKeeper'], run, 1)}
-
-
-def tree_size(bench: Bench) -> Samples:
-    """Measures the CPU time to create, read and write every znode once, and to
-    restart, for trees of a thousand to ten million znodes."""
-    def run(znodes: int) -> Sample:
-        # Send enough reads and writes to make their CPU time measurable.
-        load = '%s -k %d -n %d --filled ' % (PIPELINED, znodes, min(
-            max(znodes, bench.scaled(100000)), 1000000))
-        with bench.corral(1) as service:
-            service.measure(PIPELINED + ' -t 0.5 --path /warm-up set')
-            empty = service.memory_bytes()
-            costs = {'create': create(service, znodes)}
-            sample = {'znodes': float(znodes),
-                      'memory_bytes': service.memory_bytes() - empty}
-            for work in 'get', 'set':
-                costs[work] = service.measure(load + work)
-            for work, cost in costs.items():
-                sample[work + '_cpu_s'] = cost['cpu_us'] * znodes / 1e6
-            service.restart()
-            return {**sample, 'restart_cpu_s': service.cpu_s()}
-
-    bench.stop_shared()
-    return {str(size): bench.rounds(str(size), ['Corral'],
-                                    lambda _: run(size), 1)
-            for size in (10 ** power for power in range(3, 8))
-            if size <= max(bench.scaled(10 ** 7), 10000)}
 
 
 def figure(results: Dict[str, Any], name: str) -> Results:

@@ -12,7 +12,8 @@ script exits with status 1 if a ratio of the current build exceeds 3. With
 The script needs root. To keep competition for CPU time out of the results, the
 event loop of the quiet client's server has a dedicated core. On the other
 cores, the quiet client runs at real-time priority and the noisy client runs at
-idle priority."""
+idle priority. An idle virtual core takes time to wake up, so the quiet
+client's p99 latency can be higher without the noisy client than with it."""
 
 import argparse
 import contextlib

@@ -9,11 +9,8 @@ from typing import Any, Dict, Iterable, List, Sequence
 
 BLOCK = re.compile(r'^(<!-- results: ([\w-]+) -->\n).*?^(<!-- end -->)$',
                    re.M | re.S)
-NUMBER = re.compile(r'[-+]?[\d,.]+( ?\S+)?( \(.*\))?|-|')
+NUMBER = re.compile(r'[-+]?[\d,.]+( ?\S+)?( [(\[].*[)\]])?|-|')
 WIDTH = 100
-
-# A table is a list of rows, the first of which contains the headings.
-Rows = List[List[str]]
 
 
 def number(value: float) -> str:
@@ -38,20 +35,6 @@ def table(rows: Sequence[Sequence[str]]) -> str:
         for index, column in enumerate(zip(*rows[1:])))
     lines = ['| %s |' % ' | '.join(row) for row in rows]
     return '\n'.join([lines[0], rule + '|', *lines[1:]])
-
-
-def first_table(text: str) -> Rows:
-    """Parses the first Markdown table in the output of a script. Scripts print
-    other lines between the rows, so only a second table terminates the
-    first."""
-    rows: Rows = []
-    for line in text.splitlines():
-        if line.startswith('|---'):
-            if len(rows) > 1:
-                return rows[:-1]
-        elif line.startswith('|'):
-            rows.append([cell.strip() for cell in line[1:-1].split('|')])
-    return rows
 
 
 def block_names(text: str) -> List[str]:

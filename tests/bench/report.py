@@ -1,18 +1,20 @@
 #!/usr/bin/python3
-"""Runs the benchmarks, and regenerates the tables and charts of
+"""Measures a release of Corral, ZooKeeper and etcd in one run, and regenerates
 docs/reference/performance.md and the table in README.md.
 
-    tests/bench/report.py                 the main sections, in 14 minutes
-    tests/bench/report.py --all           also the slow sections
-    tests/bench/report.py --only light    selected sections
-    tests/bench/report.py --render        no measurements, only the page
+    tests/bench/report.py --release TARBALL --commit COMMIT
+    tests/bench/report.py --render
 
-The script builds the programs first. It needs Java, Maven, Go and etcd (in the
-PATH, or named by ETCD). The results of each section are saved in results.json
-when the section completes, and the other sections keep their results. Finally,
-the script checks the new results against the targets of targets.py and updates
-the pages; after an interruption, use --render. The exit status is 1 if a
-section fails, but not if a target is missed."""
+TARBALL is the static build of a release, and COMMIT is the commit from which
+it was built. corrald, corral and corral-bench come from the tarball. Only the
+programs that link libcorral are built from this source tree.
+
+The run takes about 23 minutes, and needs an idle machine with Java, Maven, Go
+and kazoo. The first run also downloads ZooKeeper and compiles etcd, into
+build-tests/bench. The pages and results.json change only after all sections
+have succeeded. If a section fails, add --resume to measure only the missing
+sections. --output writes to copies of the pages, and never to the source tree.
+"""
 
 import argparse
 import datetime
@@ -30,12 +32,13 @@ import traceback
 from pathlib import Path
 from typing import Any, Dict, List
 
+import availability
+import coordination
 import etcd
 import measurements
 import page
 import sections
 import services
-import targets
 from benchlib import Options
 from harness import SOURCE, processes
 from harness.programs import BUILD, CORRALD
@@ -46,14 +49,48 @@ PAGES = PAGE, 'README.md'
 IMAGES = 'docs/images'
 RESULTS = 'tests/bench/results.json'
 BUSY_SHARE = 0.1
+# This directory has the layout of a build directory, so that the harness finds
+# the programs of the release in it.
+PROGRAMS = Path(SOURCE, 'build-tests', 'bench-release')
+FULL = {'rounds': 3, 'seconds': 2.5, 'warm': 40.0, 'scale': 1.0}
+TRIAL = {'rounds': 1, 'seconds': 0.3, 'warm': 0.3, 'scale': 0.01}
 
-# Maps each section to its results and the circumstances of the measurement.
-Records = Dict[str, Dict[str, Any]]
+# Maps "run" to the circumstances of the run, and each section to its samples.
+Results = Dict[str, Any]
 
 
 def output(*command: str) -> str:
-    done = processes.capture(command, merge=True)
-    return done.stdout.strip() if done.returncode == 0 else ''
+    return processes.capture(command, status=0, merge=True).stdout.strip()
+
+
+def stage_programs(tarball: str) -> None:
+    """Unpacks the release, and adds the programs that link libcorral."""
+    shutil.rmtree(PROGRAMS, ignore_errors=True)
+    PROGRAMS.mkdir(parents=True)
+    if subprocess.run(['tar', '-xf', tarball, '-C', PROGRAMS, '--wildcards',
+                       '--strip-components=2', '*/bin/corral*']).returncode:
+        raise SystemExit('cannot unpack the programs of %s: expected a '
+                         'tarball from scripts/release/static.sh' % tarball)
+    subprocess.run([os.path.join(SOURCE, 'scripts', 'testbuild.sh'), 'gcc',
+                    'tests/recipes-driver', availability.LIBCORRAL_WRITER],
+                   check=True)
+    for name in 'tests', 'bench':
+        (PROGRAMS / name).symlink_to(Path(SOURCE, 'build-tests', 'gcc', name))
+
+
+def prepare(args: argparse.Namespace) -> Dict[str, str]:
+    """Compiles and downloads the other products and their clients. Returns the
+    versions of all products."""
+    availability.java_writer()
+    availability.etcd_writer()
+    etcd.load_generator()
+    return {'Corral': '%s, commit %s, static binaries of `%s`' % (
+                output(CORRALD, '--version').split()[1], args.commit,
+                os.path.basename(args.release)),
+            'ZooKeeper': '%s, on Java %s' % (
+                services.select_zookeeper(),
+                output('java', '--version').split()[1]),
+            'etcd': etcd.version(), **coordination.versions()}
 
 
 def describe_machine() -> Dict[str, str]:
@@ -69,199 +106,141 @@ def describe_machine() -> Dict[str, str]:
                 tempfile.gettempdir()).split())}
 
 
-def corral_version() -> str:
-    done = processes.capture([CORRALD, '--version'], status=0)
-    return done.stdout.split()[-1]
-
-
-def build(names: List[str]) -> str:
-    """Brings the programs up to date, and returns a description of the build.
-    The commit is known only for the test builds of this source tree."""
-    if os.path.dirname(BUILD) != os.path.join(SOURCE, 'build-tests'):
-        return '%s (unknown commit)' % corral_version()
-    make_targets = {'corrald', 'corral', 'corral-bench'}.union(
-        *(SECTIONS[name].make_targets for name in names))
-    subprocess.run([os.path.join(SOURCE, 'scripts', 'testbuild.sh'),
-                    os.path.basename(BUILD), *sorted(make_targets)],
-                   check=True)
-    git = 'git', '-C', SOURCE
-    details = [output(*git, 'rev-parse', '--short=8', 'HEAD') or
-               'unknown commit']
-    if output(*git, 'status', '--porcelain', '-uno', '--', '*.[ch]'):
-        details.append('modified')
-    if '--disable-lto' in output(os.path.join(BUILD, 'config.status'),
-                                 '--config'):
-        details.append('without link-time optimization')
-    return '%s (%s)' % (corral_version(), ', '.join(details))
-
-
-def prepare(product: str) -> str:
-    """Installs what a product needs, so that no download or compilation runs
-    during a measurement. Returns the product's version."""
-    if product == 'etcd':
-        version = etcd.version()
-        etcd.load_generator()
-        return version
-    java = re.search(r'version "(.*?)"', output('java', '-version'))
-    if not java:
-        raise SystemExit('cannot run java, which ZooKeeper needs')
-    return '%s on Java %s' % (services.select_zookeeper(), java[1])
-
-
-def warn_if_busy() -> None:
+def is_idle() -> bool:
     def ticks() -> List[int]:
         return list(map(int, Path('/proc/stat').read_text().split()[1:9]))
 
     before = ticks()
     time.sleep(1)
     used = [after - earlier for earlier, after in zip(before, ticks())]
-    busy = 1 - (used[3] + used[4]) / sum(used)
-    if busy > BUSY_SHARE:
-        print('warning: the machine is %.0f%% busy, which distorts the results'
-              % (busy * 100), file=sys.stderr)
+    return 1 - (used[3] + used[4]) / sum(used) <= BUSY_SHARE
 
 
-def provenance(record: Dict[str, Any], machine: Dict[str, str]) -> str:
-    products = ['%s %s' % item for item in record['versions'].items()]
-    text = 'Measured on %s with %s.' % (record['date'], ' and '.join(
-        filter(None, [', '.join(products[:-1]), products[-1]])))
-    if 'rows' not in record['results']:
-        rounds = len(next(iter(next(iter(
-            record['results'].values())).values())))
-        text += (' Each figure is the median of %d rounds.' % rounds
-                 if rounds > 1 else ' Each figure comes from one run.')
-    if record['options']:
-        text += ' The options were `%s`.' % record['options']
-    if record['machine'] != machine:
-        text += ' The machine was different: %s.' % '; '.join(
-            record['machine'].values())
-    return page.paragraph(text)
-
-
-def render(root: Path, records: Records) -> Dict[Path, str]:
+def render(root: Path, results: Results) -> Dict[Path, str]:
     """Returns the new contents of the pages and the charts."""
-    blocks: Dict[str, str] = {}
+    run = results['run']
     charts: sections.Charts = {}
-    names = [name for name in SECTIONS if name in records]
-    if names:
-        machine = records[names[0]]['machine']
-        blocks['machine'] = page.table([('Component', 'Description'),
-                                        *machine.items()])
-    for name in names:
-        blocks[name] = '%s\n\n%s' % (
-            SECTIONS[name].render(records[name]['results'], charts),
-            provenance(records[name], machine))
-    if headline := sections.headline(records):
-        blocks['headline'] = headline
+    blocks = {name: section.render(results[name], charts)
+              for name, section in SECTIONS.items() if name in results}
+    if len(blocks) == len(SECTIONS):
+        blocks['headline'] = sections.headline(results, run['versions'])
+    blocks['environment'] = page.table([
+        ('Item', 'Description'), ('Date', run['date']),
+        *run['versions'].items(), *run['machine'].items()])
     return {**{root / IMAGES / name: svg for name, svg in charts.items()},
             **{root / name: page.replace_blocks(
                 (root / name).read_text('utf-8'), blocks) for name in PAGES}}
 
 
-def load(root: Path) -> Records:
-    return json.loads((root / RESULTS).read_text('utf-8'),
+def load(path: Path) -> Results:
+    return json.loads(path.read_text('utf-8'),
                       parse_float=lambda text: float('%.4g' % float(text)))
 
 
-def save(root: Path, records: Records) -> None:
+def save(path: Path, results: Results) -> None:
     """Writes one line for each section."""
-    (root / RESULTS).write_text('{\n%s\n}\n' % ',\n'.join(
-        '"%s": %s' % (name, json.dumps(records[name], ensure_ascii=False))
-        for name in SECTIONS if name in records), 'utf-8')
+    path.write_text('{\n%s\n}\n' % ',\n'.join(
+        '"%s": %s' % (name, json.dumps(results[name], ensure_ascii=False))
+        for name in ('run', *SECTIONS) if name in results), 'utf-8')
 
 
-def publish(root: Path) -> None:
-    records = load(root)
-    save(root, records)  # Store the rounded figures.
-    for path, text in render(root, records).items():
+def publish(root: Path, results: Results) -> None:
+    save(root / RESULTS, results)
+    for path, text in render(root, results).items():
         path.write_text(text, 'utf-8')
 
 
-def measure(root: Path, args: argparse.Namespace, options: str) -> List[str]:
-    """Runs and saves the sections. Returns the names of failed ones."""
-    corral = build(args.only)
-    versions = {product: prepare(product) for product in sections.RIVALS
-                if any(product in SECTIONS[name].products
-                       for name in args.only)}
-    warn_if_busy()
+def measure(args: argparse.Namespace, progress: Path) -> List[str]:
+    """Runs the sections, and saves the results in the progress file after each
+    section. Returns the names of the sections that failed."""
+    run = {'versions': prepare(args), 'machine': describe_machine(),
+           'is_trial': args.trial}
+    results: Results = {
+        'run': {'date': datetime.date.today().isoformat(), **run}}
+    if args.resume:
+        results = load(progress) if progress.exists() else {'run': {}}
+        if any(results['run'].get(key) != run[key] for key in run):
+            raise SystemExit('cannot resume: %s does not contain a run of the '
+                             'same programs on this machine' % progress)
+    if not args.output and not any(is_idle() for _ in range(30)):
+        raise SystemExit('cannot measure on a busy machine: stop the other '
+                         'programs, or use --output')
+    save(progress, results)
     failed = []
     with measurements.Bench(args, {'ZooKeeper': services.ZooKeeper,
                                    'etcd': etcd.Etcd}) as bench:
-        for name in args.only:
+        for name in SECTIONS:
+            if name not in args.only or name in results:
+                continue
             began = time.monotonic()
             try:
-                results = SECTIONS[name].measure(bench)
+                results[name] = SECTIONS[name].measure(bench)
             except (Exception, SystemExit):
                 traceback.print_exc()
                 bench.stop_shared()
                 failed.append(name)
-                continue
-            save(root, {**load(root), name: {
-                'date': datetime.date.today().isoformat(),
-                'versions': {'Corral': corral, **{
-                    product: versions[product]
-                    for product in SECTIONS[name].products}},
-                'machine': describe_machine(), 'options': options,
-                'results': results}})
+            save(progress, results)
             print('%s: %.0f s' % (name, time.monotonic() - began), flush=True)
     return failed
 
 
 def copy_pages(root: Path) -> None:
-    """Copies the pages and the results into another directory, unless an
-    earlier run has done so."""
-    (root / IMAGES).mkdir(parents=True, exist_ok=True)
-    for name in *PAGES, RESULTS:
-        if not (root / name).exists():
-            (root / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(os.path.join(SOURCE, name), root / name)
+    for directory in IMAGES, os.path.dirname(PAGE), os.path.dirname(RESULTS):
+        (root / directory).mkdir(parents=True, exist_ok=True)
+    for name in PAGES:
+        shutil.copy(os.path.join(SOURCE, name), root / name)
 
 
-def main() -> int:
-    main_sections = [name for name in SECTIONS if not SECTIONS[name].is_slow]
-    parser = Options(
-        '%s\n\nMain sections: %s\nSlow sections: %s' % (
-            __doc__, ', '.join(main_sections),
-            ', '.join(name for name in SECTIONS if SECTIONS[name].is_slow)),
-        only=main_sections, rounds=5, seconds=2.0, scale=1.0, verbose=False)
-    parser.add('warm', 40.0, "the limit for ZooKeeper's warm-up, in seconds "
-               'for each server')
-    parser.add('all', False, 'run all sections')
+def parse_arguments() -> argparse.Namespace:
+    parser = Options('%s\nSections: %s' % (__doc__, ', '.join(SECTIONS)),
+                     only=list(SECTIONS), verbose=False)
+    parser.add('release', None, 'the static tarball to measure')
+    parser.add('commit', None, 'the commit from which the tarball was built')
+    parser.add('resume', False, 'continue an incomplete run')
     parser.add('render', False, 'only regenerate the pages from results.json')
-    parser.add('output', None, 'write copies of the pages into this directory '
-               'instead of changing the source tree')
-    parser.set_defaults(corrald=CORRALD, config=[])
+    parser.add('output', None, 'the directory for copies of the pages')
+    parser.add('trial', False, 'use tiny loads, to test the script')
     args = parser.parse_args()
     if not set(args.only) <= set(SECTIONS):
         parser.error('--only accepts ' + ', '.join(SECTIONS))
-    if min(args.rounds, args.seconds, args.warm, args.scale) <= 0:
-        parser.error('--rounds, --seconds, --warm and --scale must be '
-                     'positive')
-    if args.scale != 1 and not args.output:
-        parser.error('--scale requires --output')
-    args.only = [name for name in SECTIONS if args.all or name in args.only]
+    if (args.trial or set(args.only) != set(SECTIONS)) and not args.output:
+        parser.error('--only and --trial require --output, because the page '
+                     'shows one complete run')
+    if not args.render:
+        if not (args.release and args.commit):
+            parser.error('--release and --commit are required')
+        found = processes.capture(['git', '-C', SOURCE, 'rev-parse',
+                                   '--short=8', args.commit + '^{commit}'])
+        if found.returncode != 0:
+            parser.error('--commit: cannot find %s in git' % args.commit)
+        args.commit = found.stdout.strip()
+    vars(args).update(TRIAL if args.trial else FULL, corrald=CORRALD,
+                      config=[])
+    return args
+
+
+def main() -> int:
+    args = parse_arguments()
     root = Path(args.output or SOURCE)
-    copy_pages(root)
+    if args.output:
+        copy_pages(root)
     if args.render:
-        publish(root)
+        publish(root, load(root / RESULTS))
         return 0
+    if BUILD != str(PROGRAMS):
+        # The harness reads CORRAL_BUILD when it is imported.
+        stage_programs(args.release)
+        os.execve(sys.executable, [sys.executable, *sys.argv],
+                  {**os.environ, 'CORRAL_BUILD': str(PROGRAMS)})
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    failed = measure(root, args, ' '.join(
-        '--%s %g' % (name, getattr(args, name))
-        for name in ('seconds', 'warm', 'scale')
-        if getattr(args, name) != parser.get_default(name)))
-    checks = [name for name in targets.CHECKS
-              if name in args.only and name not in failed]
-    if checks:
-        table = targets.new_table()
-        for name in checks:
-            targets.print_rows(table, name, load(root)[name]['results'])
-    publish(root)
-    if failed:
-        print('these sections failed and were not updated:', *failed,
-              file=sys.stderr)
-    return int(bool(failed))
+    progress = Path(args.output or PROGRAMS.parent, 'bench-progress.json')
+    if failed := measure(args, progress):
+        raise SystemExit('cannot update the pages, because these sections '
+                         'failed: %s (repeat them with --resume)'
+                         % ', '.join(failed))
+    publish(root, load(progress))
+    return 0
 
 
 if __name__ == '__main__':

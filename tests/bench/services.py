@@ -17,12 +17,15 @@ import benchlib
 import holders
 import rig
 from harness import SOURCE, processes, zkwire
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, Member
 
 # Downloads and compiled helper programs are kept in this directory.
 TOOLS = os.path.join(SOURCE, 'build-tests', 'bench')
 HERE = os.path.dirname(os.path.abspath(__file__))
 
+# Together with the harness's initLimit and syncLimit, these are the settings
+# of ZooKeeper's zoo_sample.cfg.
+CONFIG = rig.CONFIG + 'tickTime=2000\n'
 ZOOKEEPER_HEAP = '1000m'  # The default of zkServer.sh.
 SECOND_IDENTITY_READS_PER_S = 5
 POLL_S = 0.1
@@ -115,6 +118,13 @@ class Service:
         self.ensemble.wait_serving(IDLE_DEADLINE_S)
         return time.monotonic() - began
 
+    def wait_in_sync(self, server: Member) -> None:
+        rig.wait_in_sync(self.ensemble, server)
+
+    def stop_gracefully(self, server: Member) -> None:
+        """Sends SIGTERM, as systemd and `zkServer.sh stop` do."""
+        server.stop()
+
     def command(self, hosts: str, arguments: str) -> List[str]:
         return benchlib.bench_command(hosts, '-w 0 --keep ' + arguments,
                                       self.pids)
@@ -187,7 +197,7 @@ def occasional_reads(ensemble: Ensemble) -> Iterator[None]:
 
 def new_ensemble(count: int, config: str = '', **options: Any) -> Ensemble:
     shape = Standalone if count == 1 else Ensemble
-    return shape(servers=count, config=rig.CONFIG + config, **options)
+    return shape(servers=count, config=CONFIG + config, **options)
 
 
 class Corral(Service):

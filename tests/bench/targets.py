@@ -13,6 +13,7 @@ disk        Bytes written for creates on three servers, compared with
 light       Sets at a fixed rate from one client at the leader of three
             servers, compared with the floor (see floor.c).
 
+No client queries the history, so the results exclude the cost of indexing.
 CPU time and bytes are counted for all threads until the servers are idle. All
 loads include the second identity unless noted otherwise. Each result is the
 median of the ratios of alternating rounds. --seconds applies to "light", and

@@ -8,13 +8,14 @@ from pathlib import Path
 from typing import Any, Dict, List
 from unittest import mock
 
-import benchlib  # noqa: F401 (sets the module path)
+import availability
 import measurements
 import page
 import report
 import sections
 import services
 import targets
+from availability import Period, Write
 from harness import SOURCE
 
 ROOT = Path(SOURCE)
@@ -25,8 +26,12 @@ def runs(name: str, *values: float) -> List[Dict[str, float]]:
 
 
 class Page(unittest.TestCase):
-    def test_the_pages_match_the_stored_results(self) -> None:
-        for path, text in report.render(ROOT, report.load(ROOT)).items():
+    def test_the_pages_match_one_complete_run(self) -> None:
+        results = report.load(ROOT / report.RESULTS)
+        self.assertCountEqual(results, ['run', *sections.SECTIONS],
+                              'run tests/bench/report.py')
+        self.assertFalse(results['run']['is_trial'])
+        for path, text in report.render(ROOT, results).items():
             self.assertEqual(path.read_text('utf-8'), text,
                              'run tests/bench/report.py --render')
 
@@ -35,7 +40,7 @@ class Page(unittest.TestCase):
         names = [name for path in report.PAGES for name in
                  page.block_names((ROOT / path).read_text('utf-8'))]
         self.assertCountEqual(names,
-                              [*sections.SECTIONS, 'machine', 'headline'])
+                              [*sections.SECTIONS, 'environment', 'headline'])
 
     def test_a_results_block_is_replaced_only_if_it_has_new_results(
             self) -> None:
@@ -46,23 +51,14 @@ class Page(unittest.TestCase):
 
     def test_a_report_section_shows_the_medians_versions_and_machine(
             self) -> None:
-        record = {'date': '2030-01-02', 'options': '', 'machine': {'CPU': 'A'},
-                  'versions': {'Corral': '1 (abc)', 'ZooKeeper': '3.9.3'},
-                  'results': {'Creates': {
-                      'Corral': runs('disk_bytes', 9000, 1234, 1),
-                      'ZooKeeper': runs('disk_bytes', 2, 3, 4)}}}
-        other = {**record, 'machine': {'CPU': 'B'}, 'results': {
-            'Idle': {'Corral': runs('session_bytes', 1)}}}
-        text = report.render(ROOT, {'disk': record, 'sessions': other})[
-            ROOT / report.PAGE]
-        for wanted in ('| Creates | Corral | 1,230 |', '| CPU | A |',
-                       'with Corral 1 (abc) and ZooKeeper 3.9.3.',
-                       'the median of 3 rounds', 'was different: B.'):
-            self.assertIn(wanted, ' '.join(text.split()))
-
-    def test_table_parsing_skips_interleaved_text_lines(self) -> None:
-        text = '| a |\n|---|\n| 1 |\nbar: ok\n| 2 |\n\n| b |\n|---|\n| 3 |\n'
-        self.assertEqual(page.first_table(text), [['a'], ['1'], ['2']])
+        text = report.render(ROOT, {
+            'run': {'date': '2030-01-02', 'machine': {'CPU': 'A'},
+                    'versions': {'Corral': '1, commit abc'}},
+            'sessions': {'Idle': {
+                'Corral': runs('session_bytes', 9000, 1234, 1)}}})
+        for wanted in ('| Idle | Corral | 1,230 |', '| CPU | A |',
+                       '| Corral | 1, commit abc |', '| Date | 2030-01-02 |'):
+            self.assertIn(wanted, text[ROOT / report.PAGE])
 
     def test_an_incomplete_warm_up_is_disclosed(self) -> None:
         warm: Any = {'Reads': {'ZooKeeper': runs('jit_share', 0.9, 0, 0)}}
@@ -90,6 +86,24 @@ class Measurements(unittest.TestCase):
         with contextlib.redirect_stderr(io.StringIO()):
             self.assertEqual(fail_once('etcd'), {'etcd': runs('cpu_us', 1)})
         self.assertRaises(SystemExit, fail_once, 'Corral')
+
+
+class Availability(unittest.TestCase):
+    def test_the_pause_ends_with_the_first_reply_to_any_client(self) -> None:
+        writes = [Write(client, end, end, 'ok') for client, ends in enumerate(
+            [(0, 9, 10, 12, 13, 16, 30), (0, 9, 10, 15, 16, 30)])
+            for end in ends]
+        writes.append(Write(1, 10, 11, 'connection loss'))
+        self.assertEqual(
+            availability.evaluate(writes, Period(10.5, 13)),
+            {'pause_ms': 2000, 'client_pause_ms': 5000, 'failed': 1})
+
+    def test_a_late_reply_is_a_failure_and_does_not_end_a_pause(self) -> None:
+        writes = [Write(0, 0, 0, 'ok'), Write(0, 1, 7, 'ok'),
+                  Write(0, 4, 8, 'ok')]
+        self.assertEqual(
+            availability.evaluate(writes, Period(0, 8)),
+            {'pause_ms': 8000, 'client_pause_ms': 8000, 'failed': 1})
 
 
 class Targets(unittest.TestCase):

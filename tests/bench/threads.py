@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """Measures how much work client threads take over from the event loop.
 
+Client threads do not reduce the total CPU time, so they help only if the event
+loop is saturated while other cores are idle.
+
 Each round measures every value of clientThreads. The table shows the medians
 of the event loop's CPU time per request, its requests per wakeup, the CPU time
 of the whole server, the throughput and the latency. CPU times carry over to
