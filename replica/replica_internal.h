@@ -108,7 +108,8 @@ struct replica {
     struct budget budget;
     struct buf scratch;
     /* The path of the current read, for log messages about slow or oversized
-     * replies. */
+     * replies. The path points into the request, so the function that sets this
+     * field must clear it before returning. */
     struct slice reading;
 
     zxid_t zxid_delivered;

@@ -99,6 +99,7 @@ static void send_virtual_znode(struct replica *r, struct conn *conn,
 
     r->reading = path;
     replies_send_in_order(r, conn, &reply, frame->received_ms);
+    r->reading = (struct slice){NULL, 0};
 }
 
 bool keeper_handle_request(struct replica *r, struct conn *conn,

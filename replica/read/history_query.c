@@ -132,7 +132,6 @@ void history_query_complete(struct replica *r, struct conn *conn,
     if (packet.len > r->config.reply_size_max) {
         struct blob *error;
 
-        r->reading = (struct slice){NULL, 0};
         reply_reject_oversized(r, conn, packet.len, &reply);
         error = reply_encode_blob(r, conn, &reply);
         send_or_queue_reply(r, conn, blob_bytes(error));

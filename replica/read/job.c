@@ -302,6 +302,7 @@ static void send_job_reply(struct replica *r, struct job *job)
         case JOB_NONE:
             UNREACHABLE();
     }
+    r->reading = (struct slice){NULL, 0};
 }
 
 bool job_try_in_one_step(struct replica *r, struct conn *conn,

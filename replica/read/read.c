@@ -228,7 +228,6 @@ bool run_read_request(struct replica *r, struct conn *conn,
     reply.xid = request.xid;
     reply.op = request.op;
     reply.zxid = r->zxid_delivered;
-    r->reading = (struct slice){NULL, 0};
     if (reply.code == ZK_OK) {
         r->reading = client_op_path(frame->op, &request);
         if (!slice_is_absent(r->reading) &&
@@ -238,11 +237,11 @@ bool run_read_request(struct replica *r, struct conn *conn,
             status = dispatch_read(r, conn, &request, &reply);
         }
     }
-    if (status != READ_ANSWER) {
-        return status == READ_INCREMENTAL &&
-               job_try_in_one_step(r, conn, frame);
+    if (status == READ_ANSWER) {
+        reply_send(r, conn, &reply);
+        count_reply(r, conn, request.op, request.xid, frame->received_ms);
     }
-    reply_send(r, conn, &reply);
-    count_reply(r, conn, request.op, request.xid, frame->received_ms);
-    return true;
+    r->reading = (struct slice){NULL, 0};
+    return status == READ_ANSWER ||
+           (status == READ_INCREMENTAL && job_try_in_one_step(r, conn, frame));
 }

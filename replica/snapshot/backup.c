@@ -184,7 +184,6 @@ void backup_on_store_result(struct replica *r,
     if (result->last || result->err != 0) {
         backup->conn_id = 0;
     }
-    r->reading = SLICE_LITERAL("");
     if (forwarded_take_request(r, request, &wait)) {
         reply.xid = wait.xid;
         replies_complete_request(r, request, &wait, &reply);

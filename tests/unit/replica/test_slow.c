@@ -52,6 +52,16 @@ Test(replica_slow_requests, step_latencies_are_recorded_for_successful_writes)
     }
 }
 
+/* A later slow request without a path, such as a replay, would report the path
+ * after the earlier request has been freed. */
+Test(replica_slow_requests, path_of_a_read_is_not_kept_after_the_reply)
+{
+    rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/a", false));
+    cr_assert_null(rig.replica->reading.ptr);
+    rig_ask(&rig, client, request_watch(ZK_OP_GET_CHILDREN, "/", false));
+    cr_assert_null(rig.replica->reading.ptr);
+}
+
 /* A long read spans many steps, so other reads run in between. */
 Test(replica_slow_requests, long_read_is_logged_with_its_own_path)
 {
