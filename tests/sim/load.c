@@ -18,7 +18,8 @@
 #include "tests/sim/sim_internal.h"
 
 #define SEEDS_PER_LOAD_SEED 64
-#define DELAY_US_MAX SIM_SECOND /* The limit of the invariant Fairness. */
+/* The limit of the invariant Fairness for each round trip to the leader. */
+#define DELAY_US_MAX SIM_SECOND
 
 #define LIGHT_CONNS 4
 #define HEAVY_CONNS 8
@@ -54,6 +55,8 @@ struct sent_request {
     bool lists_all;
     size_t size;
     uint64_t at_us;
+    /* The consecutive round trips to the leader that the reply may need. */
+    unsigned round_trips;
 };
 
 struct load_conn {
@@ -246,16 +249,39 @@ static void hang_up(struct load *load, struct load_conn *conn)
     }
 }
 
+/* Returns the round trips that a new request of the light client may need. A
+ * linearizable read that arrives during a round of confirmation waits for that
+ * round and for the next (replica/read/linearizable.c). Replies are sent in
+ * order, so the requests that follow such a read wait just as long. */
+static unsigned count_round_trips(const struct load *load,
+                                  const struct load_conn *conn, enum zk_op op)
+{
+    const struct sent_request *previous =
+        conn->sent.count > 0 ? ring_at(&conn->sent, conn->sent.count - 1)
+                             : NULL;
+
+    if (op == ZK_OP_GET_DATA && load->sim->options.linear_reads) {
+        return 2;
+    }
+    return previous != NULL ? previous->round_trips : 1;
+}
+
 static void send_request(struct load *load, struct load_conn *conn,
                          struct client_request *request, size_t size)
 {
     if (request->op == ZK_OP_AUTH) {
         request->xid = ZK_XID_AUTH;
     } else {
+        unsigned round_trips = count_round_trips(load, conn, request->op);
+
         request->xid = ++conn->xid;
-        *(struct sent_request *)ring_push(&conn->sent) = (struct sent_request){
-            request->xid, request->op, load_request_lists_all(request), size,
-            load->sim->now_us};
+        *(struct sent_request *)ring_push(&conn->sent) =
+            (struct sent_request){.xid = request->xid,
+                                  .op = request->op,
+                                  .lists_all = load_request_lists_all(request),
+                                  .size = size,
+                                  .at_us = load->sim->now_us,
+                                  .round_trips = round_trips};
         conn->sent_bytes += size;
     }
     buf_clear(&load->output);
@@ -275,12 +301,13 @@ static void check_fairness(struct load *load, const struct load_conn *conn)
     const struct sent_request *oldest = ring_first(&conn->sent);
 
     if (oldest != NULL && !faults_have_begun(load) &&
-        load->sim->now_us - oldest->at_us > DELAY_US_MAX) {
+        load->sim->now_us - oldest->at_us >
+            oldest->round_trips * DELAY_US_MAX) {
         sim_fail(load->sim,
                  "Fairness: server %u has not answered request %d (opcode %d) "
-                 "of the light client for a second at scale %u",
+                 "of the light client for %u s at scale %u",
                  conn->server, oldest->xid, (int)oldest->op,
-                 load->requests.scale);
+                 oldest->round_trips, load->requests.scale);
     }
 }
 

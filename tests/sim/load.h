@@ -6,7 +6,9 @@
  * The work of the servers takes virtual time.
  *
  * Fairness: until faults begin, every request of the light client is answered
- * within one virtual second.
+ * within one virtual second for each round trip to the leader that it may need.
+ * Only a linearizable read, and a request that is pipelined after such a read,
+ * may need two.
  *
  * List: a list of children agrees with the stat in the same reply. */
 #ifndef CORRAL_TESTS_SIM_LOAD_H
