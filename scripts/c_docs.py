@@ -12,6 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Dict, Iterator, List, Set, Tuple
 
+sys.dont_write_bytecode = True  # the sources may be read-only
+from generated_files import update  # noqa: E402
+
 HEADERS = 'client-lib/corral'
 READING_ORDER = ['corral.h', 'recipes.h', 'loop.h', 'history.h', 'follow.h',
                  'revert.h']
@@ -284,11 +287,6 @@ def reference(root: Path) -> str:
     return '\n\n'.join(block.rstrip('\n') for block in blocks) + '\n'
 
 
-def pages(root: Path) -> Dict[Path, str]:
-    """Returns the text that each generated page should have."""
-    return {root / 'docs/reference/c-api.md': reference(root)}
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
@@ -296,22 +294,9 @@ def main() -> int:
     parser.add_argument('source_dir', nargs='?', type=Path,
                         default=Path(__file__).parent.parent)
     options = parser.parse_args()
-    try:
-        stale = {path: text for path, text in pages(options.source_dir).items()
-                 if not path.exists() or path.read_text('utf-8') != text}
-    except (OSError, ValueError) as error:
-        print('c_docs: cannot generate the pages: %s' % error, file=sys.stderr)
-        return 1
-    for path, text in stale.items():
-        name = path.relative_to(options.source_dir)
-        if options.check:
-            print('%s is out of date; run scripts/c_docs.py' % name)
-        else:
-            path.write_text(text, 'utf-8')
-            print('updated %s' % name)
-    if not stale:
-        print('c_docs: ok')
-    return 1 if stale and options.check else 0
+    root = options.source_dir
+    return update(root, lambda: {'docs/reference/c-api.md': reference(root)},
+                  options.check, 'scripts/c_docs.py')
 
 
 if __name__ == '__main__':

@@ -31,6 +31,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Dict, Iterator, List, Set, Tuple, Union
 
+sys.dont_write_bytecode = True  # the sources may be read-only
+from generated_files import update  # noqa: E402
+
 ROOT = Path(__file__).resolve().parent.parent
 SOURCE = 'tools/corral/reference.md.in'
 COMPLETION = 'tools/corral/completion/corral'
@@ -361,25 +364,8 @@ def main() -> int:
     parser.add_argument('--check', action='store_true')
     parser.add_argument('program')
     options = parser.parse_args()
-    try:
-        stale = {name: text for name, text in generate(options.program).items()
-                 if not (ROOT / name).exists() or
-                 (ROOT / name).read_text('utf-8') != text}
-    except (OSError, KeyError, ValueError,
-            subprocess.CalledProcessError) as error:
-        print('cli_docs: cannot generate the reference: %s' % error,
-              file=sys.stderr)
-        return 1
-    for name, text in stale.items():
-        if options.check:
-            print('%s is out of date; run scripts/cli_docs.py %s' %
-                  (name, options.program))
-        else:
-            (ROOT / name).write_text(text, 'utf-8')
-            print('updated %s' % name)
-    if not stale:
-        print('cli_docs: ok')
-    return 1 if stale and options.check else 0
+    return update(ROOT, lambda: generate(options.program), options.check,
+                  'scripts/cli_docs.py ' + options.program)
 
 
 if __name__ == '__main__':

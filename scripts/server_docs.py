@@ -22,6 +22,7 @@ from typing import Callable, Dict, Iterator, List, Tuple
 
 sys.dont_write_bytecode = True  # the sources may be read-only
 from c_source import Call, calls, code, integer, string, unwrap  # noqa: E402
+from generated_files import update  # noqa: E402
 
 # Maps the name of each definition to its Markdown.
 Entries = Dict[str, str]
@@ -267,26 +268,11 @@ def main() -> int:
     parser.add_argument('source_dir', nargs='?', type=Path,
                         default=Path(__file__).parent.parent)
     options = parser.parse_args()
-    directory = options.source_dir / 'docs/reference'
-    try:
-        pages = {name: page(options.source_dir, name) for name in PAGES}
-    except (OSError, KeyError, ValueError) as error:
-        print('server_docs: cannot generate the pages: %s' % error,
-              file=sys.stderr)
-        return 1
-    stale = [name for name, text in pages.items()
-             if not (directory / name).exists() or
-             (directory / name).read_text('utf-8') != text]
-    for name in stale:
-        if options.check:
-            print('docs/reference/%s is out of date; run '
-                  'scripts/server_docs.py' % name)
-        else:
-            (directory / name).write_text(pages[name], 'utf-8')
-            print('updated docs/reference/%s' % name)
-    if not stale:
-        print('server_docs: ok')
-    return 1 if stale and options.check else 0
+    root = options.source_dir
+    return update(
+        root,
+        lambda: {'docs/reference/' + name: page(root, name) for name in PAGES},
+        options.check, 'scripts/server_docs.py')
 
 
 if __name__ == '__main__':
