@@ -63,7 +63,7 @@ static const char *const classes[] = {
     "admin.portUnification admin.forceHttps admin.needClientAuth "
     "ssl.protocol ssl.enabledProtocols ssl.ciphersuites ssl.crl "
     "ssl.hostnameVerification ssl.clientHostnameVerification "
-    "ssl.clientAuth ssl.handshakeDetectionTimeoutMillis "
+    "ssl.clientAuth "
     "ssl.x509.clientCertIdType ssl.x509.clientCertIdSanMatchType "
     "ssl.x509.clientCertIdSanMatchRegex "
     "ssl.x509.clientCertIdSanExtractRegex "

@@ -38,7 +38,6 @@ struct config_tls {
     /* If true, incoming connections come from other servers. The CA in tlsDir
      * also certifies clients, so only its server certificates are accepted. */
     bool between_servers;
-    uint32_t handshake_timeout_ms;
 };
 
 /* The ssl.x509.* keys, which select the part of a client certificate that
