@@ -141,6 +141,11 @@ static bool list_contains_word(const char *list, const char *word,
     return false;
 }
 
+bool text_is_confirmation(const char *answer)
+{
+    return slice_equal_text(slice_trim(slice_from_text(answer)), "yes");
+}
+
 bool text_has_word(const char *list, const char *word)
 {
     return list_contains_word(list, word, strncmp);

@@ -25,6 +25,9 @@ bool text_next_line(struct slice *text, struct slice *line);
 /* Returns the text without trailing line terminators. Spaces are kept, because
  * they may be part of a password. */
 struct slice text_trim_newlines(struct slice text);
+/* Returns true if the answer to a confirmation prompt is "yes", ignoring any
+ * surrounding white space. */
+bool text_is_confirmation(const char *answer);
 
 /* Returns true if `word` occurs in a list separated by commas, spaces or tabs.
  * Returns false if the list is NULL. */

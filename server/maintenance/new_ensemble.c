@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/text_file.h"
 #include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
@@ -333,13 +334,13 @@ static void print_next_steps(const struct recovery_run *recovery)
  * server may be serving clients or has newer data. */
 static int confirm_recovery(const struct recovery_run *recovery)
 {
-    char answer[16] = "";
+    char answer[256] = "";
 
     if (!recovery->options->assume_yes) {
         (void)printf("Type yes to continue: ");
         (void)fflush(stdout);
         return fgets(answer, sizeof(answer), stdin) != NULL &&
-                       strcmp(answer, "yes\n") == 0
+                       text_is_confirmation(answer)
                    ? 0
                    : report_failure(
                          "not confirmed (type yes, or use --yes in a script)");

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text_file.h"
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/import/as_owner.h"
@@ -103,11 +104,11 @@ static int report_failure(const char *why)
 
 static bool ask_for_confirmation(void)
 {
-    char answer[16] = "";
+    char answer[256] = "";
 
     (void)fputs("Type yes to continue: ", stderr);
     return fgets(answer, sizeof(answer), stdin) != NULL &&
-           strcmp(answer, "yes\n") == 0;
+           text_is_confirmation(answer);
 }
 
 /* Warns if the ensemble may depend on this server's data, and returns true if

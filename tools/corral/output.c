@@ -448,7 +448,7 @@ int cli_ask_confirmation(struct cli *cli, const char *what)
     (void)fprintf(stderr, "Type yes to continue: ");
     clearerr(stdin); /* An earlier question may have been answered by Ctrl-D. */
     if (!wait_for_answer(cli) || fgets(answer, sizeof(answer), stdin) == NULL ||
-        strcmp(answer, "yes\n") != 0) {
+        !text_is_confirmation(answer)) {
         return cli_error(cli,
                          cli->signal != 0
                              ? cli_signal_exit_status(cli, cli->signal)

@@ -119,7 +119,7 @@ def test_redaction_asks_for_confirmation_only_on_a_terminal() -> None:
     cli('create', '/secret')
     assert not is_redacted('no\r', *forget)
     assert not is_redacted('\x03')  # Ctrl-C in the shell
-    assert is_redacted('yes\r', *forget)
+    assert is_redacted('yes \r', *forget)
     assert is_redacted('', *forget, '--yes')
     cli(*forget)  # A job without a terminal is not asked.
     cli('log', '--yes', '/secret', status=2)

@@ -92,7 +92,7 @@ def lose(e: Ensemble) -> int:
     three.kill()
     said = run(one, answer='no\n')
     assert 'not confirmed' in said and said.endswith('= 1'), said
-    said = run(one, '--yes', '--no-lock-wait')
+    said = run(one, '--no-lock-wait', answer='yes\r\n')
     assert ' UTC.\n' in said and said.endswith('= 0'), said
     assert 'server promote 2 3\n' in said, said
     one.start()

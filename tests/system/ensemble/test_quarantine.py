@@ -67,7 +67,7 @@ def test_the_operator_can_confirm() -> None:
         one, two = e.followers()
         one.stop()
         two.stop()
-        moved, said = quarantine(one, typed='yes\n')
+        moved, said = quarantine(one, typed='yes \n')
         assert moved and NO_QUORUM in said, said
         moved, said = quarantine(two, '--yes')
         assert moved and NO_QUORUM in said, said

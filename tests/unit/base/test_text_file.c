@@ -91,6 +91,16 @@ static void first_line_is(struct slice bytes, const char *wanted, int wrong)
     (void)unlink(path);
 }
 
+Test(base_text_file, a_confirmation_is_the_word_yes_with_any_white_space)
+{
+    cr_expect(text_is_confirmation("yes"));
+    cr_expect(text_is_confirmation("yes\n"));
+    cr_expect(text_is_confirmation(" yes \r\n"));
+    cr_expect_not(text_is_confirmation("\n"));
+    cr_expect_not(text_is_confirmation("y\n"));
+    cr_expect_not(text_is_confirmation("yes no\n"));
+}
+
 Test(base_text_file, first_line_is_read_verbatim_without_bom_or_newline)
 {
     static char much[70000];
