@@ -7,15 +7,18 @@ The programs run in a root directory that has no C library, in private network
 and process namespaces. Programs for another architecture are emulated, which
 requires Linux 6.7 or later."""
 
+import fcntl
 import os
 import platform
 import re
 import select
+import shutil
 import socket
 import struct
 import subprocess
 import sys
 import tempfile
+import termios
 import threading
 import time
 from pathlib import Path
@@ -75,6 +78,33 @@ def wait_until(what: str, condition: Callable[[], bool]) -> None:
         time.sleep(0.1)
 
 
+class Terminal:
+    """A program that has a pseudoterminal as its controlling terminal."""
+
+    def __init__(self, root: Root, *command: str) -> None:
+        def enter() -> None:
+            fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+            os.chroot('.')
+
+        self.fd, theirs = os.openpty()
+        self.screen = bytearray()
+        self.process = subprocess.Popen(
+            command, stdin=theirs, stdout=theirs, stderr=theirs,
+            start_new_session=True,
+            **dict(root.options(TERM='xterm'), preexec_fn=enter))
+
+    def type(self, keys: bytes) -> None:
+        os.write(self.fd, keys)
+
+    def wait_for(self, what: str, text: bytes) -> None:
+        def is_shown() -> bool:
+            if select.select([self.fd], [], [], 0)[0]:
+                self.screen.extend(os.read(self.fd, 4096))
+            return text in self.screen
+
+        wait_until(what, is_shown)
+
+
 def answer_dns(listener: socket.socket) -> None:
     """Answers queries for the IPv4 addresses of all hosts but the first."""
     while True:
@@ -98,7 +128,7 @@ def prepare(root: Root) -> None:
     for name in 'proc', 'tmp':
         (root.path / name).mkdir()
     run('mount', '-t', 'proc', 'proc', root.path / 'proc')
-    for name in 'dev/null', 'dev/urandom':
+    for name in 'dev/null', 'dev/tty', 'dev/urandom':
         root.write(name, '')
         run('mount', '--bind', '/' + name, root.path / name)
     root.write('etc/hosts', '127.0.0.11 alpha.test\n')
@@ -204,19 +234,32 @@ def check_sasl(root: Root) -> None:
 
 def check_shell(root: Root) -> None:
     """Edits a command with Ctrl-A, although there is no terminal database."""
-    ours, theirs = os.openpty()
-    subprocess.Popen(['corral', *SERVERS, *ADMIN], stdin=theirs, stdout=theirs,
-                     stderr=theirs, **root.options(TERM='xterm'))
-    screen = bytearray()
+    shell = Terminal(root, 'corral', *SERVERS, *ADMIN)
+    shell.wait_for('the shell prompts', b'> ')
+    shell.type(b'/greeting\x01get \r')
+    shell.wait_for('the shell runs the edited command', b'hello')
 
-    def shows(text: bytes) -> bool:
-        if select.select([ours], [], [], 0)[0]:
-            screen.extend(os.read(ours, 4096))
-        return text in screen
 
-    wait_until('the shell prompts', lambda: shows(b'> '))
-    os.write(ours, b'/greeting\x01get \r')
-    wait_until('the shell runs the edited command', lambda: shows(b'hello'))
+def check_lock_on_terminal(root: Root) -> None:
+    """On a terminal, `corral lock` starts a monitor process, and stops the
+    monitor with a signal that QEMU must be able to deliver."""
+    holder = Terminal(root, 'corral', *SERVERS, *ADMIN, 'lock', '/lock', '--',
+                      'corral', '--version')
+    expect('the exit status of corral lock on a terminal',
+           holder.process.wait(DEADLINE_S), 0)
+
+
+def check_upgrade(root: Root) -> None:
+    """Replaces the file of a running corral with another program. The reaper
+    process of a lock must still be started from the original file."""
+    copy = shutil.copy(root.path / 'bin/corral', root.path / 'tmp')
+    shell = Terminal(root, '/tmp/corral', *SERVERS, *ADMIN)
+    shell.wait_for('the shell prompts', b'> ')
+    os.remove(copy)
+    shutil.copy(root.path / 'bin/corral-dump', copy)
+    shell.type(b'lock /lock -- corral %s get /greeting\r' %
+               ' '.join(SERVERS + ADMIN).encode())
+    shell.wait_for('a replaced corral runs a command under a lock', b'hello')
 
 
 def check_kerberos(root: Root) -> None:
@@ -257,6 +300,10 @@ def check(root: Root, version: str, emulator: str) -> None:
         check_lock(root)
         check_failure(root, servers[0])
         check_shell(root)
+        check_lock_on_terminal(root)
+        # QEMU emulates /proc/self/exe with the path of the program.
+        if not emulator:
+            check_upgrade(root)
         check_sasl(root)
     except (Failure, subprocess.TimeoutExpired) as error:
         raise Failure(''.join(
