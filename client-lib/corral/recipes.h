@@ -29,11 +29,13 @@
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
- * again. The recipe deletes any leftover znodes in the background. If the
- * session survives the LOST state, the recipe delays deleting the znode of a
- * lock, partition or queue item by a third of the timeout, so that the holder
- * has time to stop. To end the delay early, destroy the lock handle, or finish
- * or return the item.
+ * again. The recipe deletes any leftover znodes in the background.
+ *
+ * The session may still be alive when the state becomes LOST. To give the
+ * holder time to stop, the recipe then keeps the znode of a lock, partition or
+ * queue item for a third of the session timeout. To release a lock sooner,
+ * destroy its handle. To release an item sooner, finish or return the item. A
+ * partition is kept for the whole period unless you close the client.
  *
  * Outages. If the client's state becomes LOST, a blocking function stops
  * waiting, and any cleanup continues in the background. An interrupted write

@@ -150,7 +150,8 @@ static void serve_metrics(void *arg, struct http_request *request)
                "Number of open client connections",
                relay_count_connections(proxy->relay));
     add_metric(&out, "corral_proxy_handshakes_total", "counter",
-               "Number of handshakes that clients have sent to a server",
+               "Number of client connections that have asked to open or resume "
+               "a session",
                counts.handshakes);
     add_metric(&out, "corral_proxy_moves_total", "counter",
                "Number of disconnections that were hidden from a client",
@@ -164,8 +165,9 @@ static void serve_metrics(void *arg, struct http_request *request)
                "leader had not confirmed the session in time",
                counts.unconfirmed);
     add_metric(&out, "corral_proxy_overtaken_requests_total", "counter",
-               "Number of requests that failed during a move because a later "
-               "write had been applied",
+               "Number of requests that failed with a connection loss during a "
+               "move. The proxy could not resend these requests, because they "
+               "would have seen a write that the same client sent after them",
                counts.overtaken);
     http_answer(request, 200, "text/plain; version=0.0.4; charset=utf-8",
                 buf_bytes(&out));
