@@ -307,18 +307,25 @@ static void begin_undo(struct plan_reader *job)
 
 /* ---- revert -------------------------------------------------------------- */
 
+/* Returns true if the znode was re-created without its earlier data or ACL. */
+static bool lost_data_or_acl(const struct corral_difference *item)
+{
+    return (item->differs & CORRAL_DIFFERS_REPLACED) != 0 &&
+           ((item->differs & CORRAL_DIFFERS_ACL) != 0 ||
+            ((item->differs & CORRAL_DIFFERS_DATA) != 0 &&
+             item->from->data_len > 0));
+}
+
 /* Adds rows for the deleted znodes whose names now belong to other znodes, so
- * that the plan lists the data that it does not restore. */
+ * that the plan lists the data and the ACLs that it does not restore. */
 static void add_replaced_rows(struct plan *plan, const struct corral_diff *diff)
 {
-    const int lost = CORRAL_DIFFERS_REPLACED | CORRAL_DIFFERS_DATA;
-
     for (size_t i = 0; i < diff->count; i++) {
         const struct corral_difference *item = &diff->items[i];
         struct slice path = slice_from_text(item->path);
 
-        if ((item->differs & lost) == lost && item->from->data_len > 0 &&
-            path_is_valid(path) && plan_find_row(plan, path) == NULL) {
+        if (lost_data_or_acl(item) && path_is_valid(path) &&
+            plan_find_row(plan, path) == NULL) {
             struct plan_row *row = plan_add_row(plan, path);
 
             row->states[PLAN_THEN] = item->from;

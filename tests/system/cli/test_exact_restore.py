@@ -278,6 +278,24 @@ def test_revert_reports_but_keeps_a_new_znode_that_reuses_a_deleted_name(
         equal([step['action'] for step in plan['steps']], ['stays', 'create'])
 
 
+def test_revert_reports_a_parent_that_was_recreated_without_its_acl() -> None:
+    with served('') as (conn, cli):
+        create(conn, '/app')
+        create(conn, '/app/jobs', acl=ONLY_BOB)
+        raise_counter(conn, '/app/jobs', 7)
+        old = create(conn, '/app/jobs/n-', SEQUENTIAL)
+        before = snapshot(conn, '/app')
+        cli(*BOB, 'deleteall', '/app')
+        create(conn, '/app')
+        create(conn, '/app/jobs')
+        plan, = cli.json(*BOB, 'revert', '--deleted', '/app', '-y')
+        equal([(step['action'], step['path']) for step in plan['steps']],
+              [('stays', '/app/jobs'), ('create', old)])
+        equal(counter(conn, '/app/jobs'), 8)
+        cli(*BOB, 'revert', '/app/jobs', '--at', plan['zxid'], '-y')
+        equal(snapshot(conn, '/app'), before)
+
+
 def test_import_reserves_sequence_numbers_before_creating_children() -> None:
     with served('') as (conn, cli):
         create(conn, '/q')
