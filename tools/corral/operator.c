@@ -293,8 +293,8 @@ static int open_any_socket(const struct cli *cli, bool may_retry,
             cli, CLI_UNREACHABLE,
             "cannot find an operator socket in " OPERATOR_SOCKET_SYSTEM_DIR
             " or " OPERATOR_SOCKET_USER_DIR
-            " (run corral on a server's machine as the user that runs the "
-            "server, or specify the socket with --socket PATH)",
+            " (check that a server is running on this machine, and run corral "
+            "as the server's user or specify the socket with --socket PATH)",
             geteuid());
     }
     socket_list_deinit(&list);

@@ -171,7 +171,8 @@ def test_the_role_does_not_follow_the_session_to_tcp() -> None:
 
 
 def test_requests_for_the_socket_fail_clearly() -> None:
-    says(7, 'cannot find an operator socket', '--operator', 'ls', '/')
+    says(7, 'cannot find an operator socket.*check that a server is running',
+         '--operator', 'ls', '/')
     says(7, 'no server is listening.*/tmp/none', '--socket', '/tmp/none',
          'status')
     says(7, 'no server is listening.*/tmp/none', 'status',
