@@ -215,6 +215,22 @@ bool tls_has_output(const struct tls_stream *stream)
     return stream->out_at < stream->out.len;
 }
 
+/* Returns true if send() failed because the server closed a new connection, and
+ * the server's last message is still unread. In TLS 1.3, a client begins to
+ * write before the server has checked its certificate, so that message is
+ * usually an alert that explains the rejection. Preserves errno. */
+static bool has_unread_rejection(const struct tls_stream *stream)
+{
+    int error = errno;
+    uint8_t byte;
+    bool unread = (error == ECONNRESET || error == EPIPE) &&
+                  !stream->established && !SSL_is_server(stream->ssl) &&
+                  recv(stream->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+
+    errno = error;
+    return unread;
+}
+
 int tls_flush(struct tls_stream *stream)
 {
     while (tls_has_output(stream)) {
@@ -223,6 +239,9 @@ int tls_flush(struct tls_stream *stream)
 
         if (sent < 0 && errno == EINTR) {
             continue;
+        }
+        if (sent < 0 && has_unread_rejection(stream)) {
+            break; /* Discard the output. tls_recv() will report the failure. */
         }
         if (sent < 0) {
             if (errno != EAGAIN) {

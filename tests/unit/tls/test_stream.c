@@ -181,6 +181,36 @@ Test(tls_stream, handshake_error_suggests_that_the_peer_does_not_use_tls)
                      "the other end does not use TLS");
 }
 
+/* The server sends an alert and closes the socket before the client's first
+ * write, which therefore cannot be delivered. */
+Test(tls_stream, failed_write_does_not_hide_the_rejection_of_a_client)
+{
+    struct tls_settings strict = {.own.file = own.file,
+                                  .trust.file = authority.file,
+                                  .peer = TLS_PEER_MUST,
+                                  .server = true};
+    struct buf why = {0};
+    int results[2];
+    uint8_t byte;
+
+    open_ends("server.test");
+    tls_stream_destroy(ends[1]);
+    tls_context_destroy(contexts[1]);
+    cr_assert_eq(tls_context_create(&strict, &contexts[1], &why), 0);
+    ends[1] = tls_stream_create(contexts[1], fds[1], NULL);
+    shake_hands(results);
+    cr_assert_eq(results[0], 0, "%s", tls_error_message(ends[0]));
+    cr_assert_eq(results[1], ERR_CLOSED);
+    cr_assert_eq(shutdown(fds[1], SHUT_RDWR), 0);
+
+    cr_assert_eq(tls_send(ends[0], "x", 1), 1, "%s",
+                 tls_error_message(ends[0]));
+    cr_assert_eq(tls_recv(ends[0], &byte, 1), -1);
+    cr_assert_eq(errno, EPROTO);
+    cr_assert_str_eq(tls_error_message(ends[0]),
+                     "the other end requires a client certificate");
+}
+
 /* A trailing dot makes the resolver skip its search list. */
 Test(tls_stream, trailing_dot_in_the_host_name_is_ignored)
 {
