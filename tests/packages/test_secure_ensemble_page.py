@@ -78,6 +78,16 @@ def type_on_server(server: machines.Server, step: Step) -> None:
                    .replace('echo 1', 'echo %d' % server.number))
 
 
+def check_installation(server: machines.Server) -> None:
+    """Runs the last commands of install.md, which leads readers to this page.
+    Servers that still contain znodes afterwards cannot form an ensemble."""
+    _, section = Path(SOURCE, 'docs', 'install.md').read_text().split(
+        '## Checking the installation')
+    for command, output in re.findall(r'^    \$ (.*)\n((?:    [^$].*\n)*)',
+                                      section, re.M):
+        equal(server.run(command).split(), output.split())
+
+
 def edit_configuration(server: machines.Server) -> None:
     key, = re.findall(r'remove the `(\w+)` line', PAGE)
     file = server.path('/etc/corral/zoo.cfg')
@@ -112,6 +122,7 @@ def script_fixture() -> Iterator[None]:
             type_on_workstation(step)
         install, *restart = steps('Configure the servers')
         for server in servers:
+            check_installation(server)
             type_on_server(server, install)
             edit_configuration(server)
             for step in restart:

@@ -97,7 +97,7 @@ def test_the_static_tarball_becomes_a_service_as_documented() -> None:
     tarball = RELEASE.static('x86_64')
     commands, = re.findall(r'^    cd corral-.*-linux-.*\n(?:    .*\n)+',
                            Path(SOURCE, 'docs/install.md').read_text(), re.M)
-    install = 'umask 077; cd /srv; tar -xpf %s\n%s' % (
+    install = 'umask 077; cd /srv; tar --no-same-permissions -xf %s\n%s' % (
         tarball.name, commands.replace('sudo ', ''))
     with verify_packages.booted() as machine:
         machine.copy([tarball], '/srv')
