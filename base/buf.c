@@ -36,7 +36,8 @@ uint8_t *buf_extend(struct buf *buf, size_t n)
     uint8_t *start;
 
     CHECK(n <= SIZE_MAX - buf->len);
-    if (buf->len + n > buf->capacity) {
+    /* Allocate even if n is 0, because NULL + 0 is undefined behavior. */
+    if (buf->len + n > buf->capacity || buf->data == NULL) {
         size_t wanted = max_size(buf->len + n, 64);
 
         buf->data = mem_grow(buf->data, &buf->capacity, wanted, 1);

@@ -107,6 +107,15 @@ Test(base_blob, blob_copies_its_data_and_is_reference_counted)
     blob_unref(NULL);
 }
 
+Test(base_buf, extending_an_unused_buffer_by_zero_returns_a_valid_pointer)
+{
+    struct buf buf = {0};
+
+    cr_assert_not_null(buf_extend(&buf, 0));
+    cr_assert_eq(buf.len, 0);
+    buf_deinit(&buf);
+}
+
 Test(base_buf, buffer_keeps_its_contents_while_growing)
 {
     struct buf buf;
