@@ -27,9 +27,10 @@
 #define REDACTIONS_BYTES_MAX (UINT64_C(1) << 30)
 #define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
 
+/* corral status shows at most 119 bytes of this reason. */
 static const char corrupt_reason[] =
-    "dataDir/history/forgotten is corrupt: if the server does not rebuild it, "
-    "copy it from another server, or delete it and redact the values again";
+    "dataDir/history/forgotten is corrupt: if this persists, copy it from "
+    "another server, or delete it and redact again";
 
 /* The state of searching or rewriting one file. */
 struct eraser {

@@ -169,13 +169,30 @@ def test_corrupt_list_of_redactions_is_rebuilt() -> None:
         root(server)('set', '/key', 'public')
         root(server)('log', '--redact', '/key')
         wait_for(marker.exists, 'the list to be marked as replicated')
-        server.stop()
-        (history / 'forgotten').write_bytes(b'garbage')
-        server.start()
-        wait_for(lambda: root(server).result('log', '/key')[0] == 0,
-                 'the history to resume')
-        equal(values(server, '/key'), [None, b'public'])
+        for contents in b'garbage', b'':
+            server.stop()
+            (history / 'forgotten').write_bytes(contents)
+            server.start()
+            wait_for(lambda: root(server).result('log', '/key')[0] == 0,
+                     'the history to resume')
+            equal(values(server, '/key'), [None, b'public'])
         equal(values(server.restart(), '/key'), [None, b'public'])
+
+
+def test_status_shows_the_whole_remedy_for_a_corrupt_list() -> None:
+    with CorralServer(SLOW) as server:
+        write_secret(server)
+        server.stop()
+        path = pathlib.Path(server.data_dir, 'history', 'forgotten')
+        path.unlink(missing_ok=True)
+        path.write_bytes(b'garbage')
+        server.start()
+        with h.Wire(server.address, SUPER) as wire:
+            reason = wire.page(h.LOG, '/key')['reason'].decode()
+        assert 'is corrupt' in reason, reason
+        wait_for(lambda: 'is corrupt' in root(server)('status'), 'the status')
+        status = ' '.join(root(server)('status').split())
+        assert reason in status, status
 
 
 if __name__ == '__main__':
