@@ -8,7 +8,8 @@ are looked up among the string constants of the programs and of the source.
 
 To record a release, set CORRAL_BUILD to its build directory and run:
 
-    interface.py SOURCE_DIR >tests/released/VERSION/interface.txt
+    PYTHONPATH=tests /usr/bin/python3 tests/harness/interface.py SOURCE_DIR \\
+        >tests/released/VERSION/interface.txt
 
 SOURCE_DIR only supplies the names to try."""
 
@@ -361,7 +362,7 @@ def literals(text: str, shape: str) -> Set[str]:
 
 def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
     """Returns the names that are worth trying, for each kind."""
-    code = read(source, '**/*.c')
+    code = read(source, '**/*.c', '**/*.def')
     commands = build.command(literals(read(source, 'tools/**/*.c'),
                                       r'[a-z4][\w-]+(?: [a-z-]+)?'))
     topics = ''.join(build.output('corral', 'help', topic)
@@ -376,6 +377,7 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
                        *('-' + letter for letter in string.ascii_letters)}]
     words = literals(read(source, 'http/**/*.c', 'server/**/*.c'), '[a-z_]+')
     routes = build.route(
+        ['GET /v1'] +
         ['%s /v1/%s' % (method, word) for word in words
          for method in ('GET', 'POST', 'PUT', 'DELETE')] +
         ['GET %s/%s' % (top, word) for word in words
@@ -384,6 +386,9 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
         '`[^`]*`', read(source, 'docs/reference/http-api.md')))))
     keys = literals(read(source, 'server/**/*.c', 'server/config/*.def',
                          'proto/config_keys.def'), r'[A-Za-z0-9][\w.]+')
+    # Some metrics and most wait reasons appear only in rare situations.
+    rare = {*re.findall(r'(?m)^(?:METRIC|RENAMED\w*)\((\w+)', code),
+            *re.findall(r'(?m)^WAIT\(\w+,\s*"(\w+)"', code)}
     return {
         'command': commands, 'option': options,
         'route': [*routes, *('%s?%s' % (route, name) for name in parameters
@@ -393,7 +398,7 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
                 for prefix in ('', 'ssl.', 'ssl.quorum.')],
         'event': re.findall(r'(?m)^EVENT\((\w+)',
                             read(source, 'server/log/events.def')),
-        'constant': literals(code, r'corral_\w+') | set(re.findall(
+        'constant': rare | literals(code, r'corral_\w+') | set(re.findall(
             r'\b(?:cli_)?json_\w+\((?:[^,;"]*,\s*)?"(\w+)"', code)) | (
                 literals(code, r'[a-z]+_\w+') &
                 set(re.findall(r'`(\w+)`', read(source, 'docs/**/*.md'))))}
