@@ -3,12 +3,12 @@
 Curator, kazoo and an earlier release of libcorral. Each holder checks that it
 is alone and that the fencing tokens increase, and every contender must finish.
 
-    [LONG=yes] [LIBCORRAL_RELEASED=PATH] test_lock_contenders.py
+    [LONG=yes] test_lock_contenders.py
 
 LONG=yes runs 100 contenders of the current library instead of 4, and also uses
-Apache ZooKeeper. LIBCORRAL_RELEASED is the libcorral.so.0 of an earlier
-release. Without it, the current library stands in for that release, with the
-layout that creates the same znodes."""
+Apache ZooKeeper and the libcorral of release 0.4.0. Otherwise, the current
+library stands in for that release, with the layout that creates the same
+znodes."""
 
 import contextlib
 import os
@@ -16,7 +16,7 @@ import tempfile
 import threading
 from typing import Any, Iterator, List, Optional, Tuple
 
-from harness import SOURCE, apache_server, named_tests
+from harness import SOURCE, apache_server, named_tests, releases
 from harness.checks import equal
 from harness.claim_agent import Agent
 from harness.claim_servers import (PATIENT_MS, Contest, Server,
@@ -25,7 +25,6 @@ from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
 from harness.padding import pad
 from harness.processes import capture
 
-RELEASED = os.environ.get('LIBCORRAL_RELEASED')
 # The contenders of each side, and the acquisitions of each contender.
 OURS, THEIRS, TIMES = (100, 30, 4) if os.environ.get('LONG') else (4, 2, 8)
 PER_SESSION = OURS // 10 or 2
@@ -125,13 +124,13 @@ def test_lock_is_exclusive_with_kazoo_contenders(s: Server) -> None:
 @each_server_if_long
 def test_lock_is_exclusive_with_an_earlier_libcorral(s: Server) -> None:
     def add_released(contest: Round) -> None:
-        if RELEASED is None:
+        if library is None:
             contest.add_libcorral(THEIRS, 'kazoo-only')
         else:
             contest.add_libcorral(THEIRS, command=[
-                released_agent(os.path.abspath(RELEASED)), s.hosts,
-                str(PATIENT_MS)])
+                released_agent(library), s.hosts, str(PATIENT_MS)])
 
+    library = releases.library_if_long('0.4.0')
     contend(s, add_released)
 
 

@@ -4,6 +4,7 @@ by their addresses."""
 
 import contextlib
 import copy
+import functools
 import itertools
 import json
 import os
@@ -15,6 +16,7 @@ from typing import Any, Dict, Iterator, List
 
 import real_system  # This import makes the modules below available.
 import yaml  # type: ignore
+from harness import releases
 from harness.checks import wait_for
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
@@ -37,13 +39,29 @@ def enter_engine() -> None:
     sys.exit(status)
 
 
+def build_and_load(*command: str) -> None:
+    """Runs an image.py, and loads the image as corral:VERSION and
+    corral:latest."""
+    with tempfile.NamedTemporaryFile(prefix='corral-image-') as archive:
+        run(*command, '--out', archive.name)
+        run('docker', 'load', '--input', archive.name)
+
+
 def load_image(build: str, tag: str) -> None:
     """Makes an image of the programs in a build directory, and loads it."""
-    with tempfile.NamedTemporaryFile(prefix='corral-image-') as archive:
-        run(os.path.join(real_system.SOURCE, 'tools/container/image.py'),
-            '--build', build, '--out', archive.name)
-        run('docker', 'load', '--input', archive.name)
+    build_and_load(
+        os.path.join(real_system.SOURCE, 'tools/container/image.py'),
+        '--build', build)
     run('docker', 'tag', 'corral:latest', tag)
+
+
+@functools.lru_cache(None)
+def released_image(version: str) -> str:
+    """Loads the image of an earlier release, and returns its name."""
+    current = run('docker', 'image', 'inspect', '--format', '{{.Id}}', IMAGE)
+    build_and_load(*releases.image_command(version))
+    run('docker', 'tag', current.strip(), IMAGE)  # Loading moved this tag.
+    return 'corral:' + version
 
 
 def read_services(name: str) -> Dict[str, Any]:

@@ -14,7 +14,7 @@ from typing import IO, Any, Callable, NoReturn, Optional, TypeVar, cast
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(SOURCE, 'tests'))
-from harness import named_tests  # noqa: E402
+from harness import releases  # noqa: E402
 from harness.programs import BUILD  # noqa: E402
 
 SCRIPT = os.path.join(HERE, 'kubernetes-cluster.sh')
@@ -23,9 +23,6 @@ RUNNING = os.environ.get('CORRAL_TEST_CLUSTER')
 DIRECTORY = RUNNING or os.path.join(SOURCE, 'build-tests', 'cluster')
 STATE = os.path.join(DIRECTORY, 'state')
 NODES = 'node1', 'node2', 'node3'
-# The commit of each release, and the path of its image.py.
-RELEASES = {'0.3.0': ('765da80d', 'container/image.py'),
-            '0.4.0': ('d9761a1f', 'tools/container/image.py')}
 
 T = TypeVar('T')
 
@@ -133,23 +130,9 @@ def load_current_image() -> None:
 
 @functools.lru_cache(None)
 def load_release(version: str) -> str:
-    """Loads the image corral:VERSION, and returns that release's source. The
-    programs are built unless CORRALD_RELEASED belongs to that release."""
-    commit, script = RELEASES[version]
-    source = os.path.join(DIRECTORY, 'release-' + version)
-    if not os.path.exists(source):
-        archive = subprocess.run(['git', '-C', SOURCE, 'archive', commit],
-                                 stdout=subprocess.PIPE)
-        if archive.returncode != 0:
-            raise named_tests.Skip('the Git history lacks release ' + version)
-        os.mkdir(source)
-        subprocess.run(['tar', '-xC', source], input=archive.stdout,
-                       check=True)
-    corrald = os.environ.get('CORRALD_RELEASED')
-    built = corrald and run(corrald, '--version').split()[1] == version
-    load_image(version, os.path.join(source, script), *(
-        ['--build', os.path.dirname(corrald)] if corrald and built else []))
-    return source
+    """Loads the image corral:VERSION, and returns that release's source."""
+    load_image(version, *releases.image_command(version))
+    return releases.tree(version)
 
 
 def skip(reason: str) -> NoReturn:

@@ -4,8 +4,7 @@ image, Bitnami's and Confluent's.
 
 Run as root: tests/real/test_docker.py [TEST...]
 
-Most upgrade tests also need CORRALD_RELEASED, the absolute path of the corrald
-in the build directory of an earlier release."""
+The upgrade tests build earlier releases from the Git history."""
 
 import contextlib
 import glob
@@ -19,20 +18,16 @@ from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import docker_compose  # This import makes the modules below available.
 import yaml  # type: ignore
-from harness import apache_server, certificates, named_tests
+from harness import apache_server, certificates, named_tests, releases
 from harness.checks import wait_for
 from harness.guard_support import HOLDER, Program
 from harness.java_clients import curator_agent, curator_new, current_curator
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
-from docker_compose import single
+from docker_compose import released_image, single
 from kazoo.client import KazooClient
 from real_system import SOURCE, attempt, run
 
-RELEASED = os.environ.get('CORRALD_RELEASED', '')
-HAS_RELEASED_IMAGE = RELEASED != '' and os.path.exists(
-    os.path.join(os.path.dirname(RELEASED), 'corral-container'))
-RELEASED_IMAGE = 'corral-released'
 CONFLUENT = {'ZOOKEEPER_CLIENT_PORT': 2181}
 TEMPORARY = 'will be lost when the container is removed'
 
@@ -417,12 +412,6 @@ def test_volumes_written_by_every_release_are_readable() -> None:
                 assert kazoo.exists('/n398') and kazoo.exists('/new'), archive
 
 
-def require_released_image() -> None:
-    if not HAS_RELEASED_IMAGE:
-        raise named_tests.Skip('CORRALD_RELEASED does not name the corrald of '
-                               'release 0.3.0 or later')
-
-
 def kill_during_starts(server: Server) -> None:
     server.project.compose('create', server.name)
     for seconds in 0, 0.05, 0.2:
@@ -464,30 +453,28 @@ def check_upgrade(old: Callable[[Dict[str, Any]], Dict[str, Any]]) -> None:
                 assert len(names) == 5000 + 9
 
 
-def test_upgrade_from_the_released_image_keeps_sessions_and_data() -> None:
-    require_released_image()
-    check_upgrade(lambda service: dict(service, image=RELEASED_IMAGE))
+def test_upgrade_from_the_released_images_keeps_sessions_and_data() -> None:
+    for image in map(released_image, ('0.3.0', '0.4.0')):
+        check_upgrade(lambda service: dict(service, image=image))
 
 
 def test_upgrade_from_a_custom_image_keeps_sessions_and_data() -> None:
     """Release 0.2.0 had no image, so its users ran corrald as root."""
-    if not RELEASED:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    corrald = releases.tree('0.2.0', 'corrald') + '/corrald'
     script = """echo $$ZOO_MY_ID >/data/myid
         printf '%s\\n' dataDir=/data dataLogDir=/datalog initLimit=10 \\
             syncLimit=5 $$ZOO_SERVERS >/conf/zoo.cfg
         exec /old-corrald /conf/zoo.cfg"""
     check_upgrade(lambda service: dict(
         service, entrypoint=['sh', '-ec', script], healthcheck={},
-        volumes=[*service['volumes'], RELEASED + ':/old-corrald:ro']))
+        volumes=[*service['volumes'], corrald + ':/old-corrald:ro']))
 
 
 def test_upgrade_keeps_data_in_anonymous_volumes_and_warns() -> None:
     """Release 0.3.0 ignored a volume at /bitnami without variables, and kept
     the log in an anonymous volume if only /data had a name."""
-    require_released_image()
     for volume in '/bitnami', '/data':
-        with single(image=RELEASED_IMAGE,
+        with single(image=released_image('0.3.0'),
                     volumes=['only:' + volume]) as server:
             create(server.up().wait_healthy(), '/kept')
             server.service['image'] = IMAGE
@@ -507,14 +494,14 @@ def test_upgrade_keeps_data_in_anonymous_volumes_and_warns() -> None:
 
 def test_rollback_of_a_server_with_one_volume_keeps_the_data() -> None:
     """Release 0.3.0 must be told where the log is, as upgrading.md says."""
-    require_released_image()
+    old_image = released_image('0.3.0')
     for volume, variables in (
             ('/data', {'ZOO_DATA_LOG_DIR': '/data/corral-log'}),
             ('/bitnami', {'ALLOW_ANONYMOUS_LOGIN': 'yes'})):
         with single(volumes=['only:' + volume]) as server:
             create(server.up().wait_healthy(), '/first')
             server.kill()
-            server.service['image'] = RELEASED_IMAGE
+            server.service['image'] = old_image
             if volume == '/data':
                 check_refuses(server, 'batch 1 was durable')
             server.service['environment'] = variables
@@ -762,8 +749,6 @@ def script_fixture() -> Iterator[None]:
     docker_compose.enter_engine()
     # Java cannot read the limits of a cgroup that has no controllers.
     os.environ['JAVA_TOOL_OPTIONS'] = '-XX:-UseContainerSupport'
-    if HAS_RELEASED_IMAGE:
-        docker_compose.load_image(os.path.dirname(RELEASED), RELEASED_IMAGE)
     docker_compose.load_image(BUILD, IMAGE)
     yield
 

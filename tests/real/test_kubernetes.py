@@ -4,9 +4,8 @@ under the "restricted" Pod Security profile.
 
     test_kubernetes.py [TEST...]
 
-The upgrade tests build releases 0.3.0 and 0.4.0 from the Git history, unless
-CORRALD_RELEASED is the path of that release's corrald. The exit status is 77
-if the cluster cannot be installed."""
+The upgrade tests build releases 0.3.0 and 0.4.0 from the Git history. The exit
+status is 77 if the cluster cannot be installed."""
 
 import contextlib
 import json

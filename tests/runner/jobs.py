@@ -84,6 +84,7 @@ SMOKE = 'tests/system/server/test_smoke.py'
 LIMITS = 'tests/system/server/test_limits.py'
 HOSTILE = 'tests/system/server/test_hostile.py'
 TOOLS = 'tests/system/cli/test_tools.py'
+ROLLING = 'tests/system/ensemble/test_rolling.py'
 KUBERNETES_SMOKE = 'tests/real/test_kubernetes_smoke.py'
 DIFFERENTIAL = 'tests/interop/differential.py'
 
@@ -252,11 +253,12 @@ class Table:
                 test(name + '-campaign', path + ' ' + EXPENSIVE_CAMPAIGN)
             else:
                 test(name, path)
-        test('ensemble-rolling-0.3.0',
-             'tests/system/ensemble/test_rolling.py --release 0.3.0')
-        self.script('ensemble-rolling-0.4.0',
-                    'tests/system/ensemble/test_rolling.py --release 0.4.0',
-                    env=env, retry=True, long_only=True)
+        # The job ensemble-rolling above upgrades from release 0.1.0.
+        test('ensemble-rolling-0.3.0', ROLLING + ' --release 0.3.0')
+        for version in '0.2.0', '0.4.0':
+            self.script('ensemble-rolling-' + version,
+                        ROLLING + ' --release ' + version,
+                        env=env, retry=True, long_only=True)
         # Run these scripts again with the sockets on client threads.
         for path in SMOKE, LIMITS:
             test(script_name(path) + '-threads', path, CLIENT_THREADS='2')

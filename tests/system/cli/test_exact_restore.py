@@ -2,10 +2,10 @@
 """undo, revert and import restore znodes exactly, and in several transactions
 if necessary.
 
-    [CORRALD_RELEASED=PATH] [LONG=yes] test_exact_restore.py
+    [LONG=yes] test_exact_restore.py
 
-CORRALD_RELEASED is the corrald of release 0.4.0. Without it, the older servers
-run the current release with peer protocol version 6."""
+With LONG=yes, the older servers run release 0.4.0. Otherwise, they run the
+current release with peer protocol version 6."""
 
 import contextlib
 import os
@@ -13,14 +13,13 @@ import random
 import tempfile
 from typing import Any, Dict, Iterator, List, Tuple
 
-from harness import named_tests, seeds, zkwire
+from harness import named_tests, releases, seeds, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 from harness.zkwire import Conn
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
 BOB = ('--auth', 'digest:bob:secret')
 SMALL = 'jute.maxbuffer=20000\n'
 EXPIRY = 'znode.container.checkIntervalMs=50\n'
@@ -364,7 +363,7 @@ def test_a_large_deleteall_is_reversed_by_one_command() -> None:
 
 def select_release(member: Member, old: bool) -> None:
     member.config = 'peerProtocolVersion=6\n' if old else ''
-    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+    member.binary = releases.program_if_long('0.4.0') if old else None
 
 
 def restart(member: Member, old: bool) -> None:

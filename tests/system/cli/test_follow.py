@@ -8,7 +8,6 @@ import hmac
 import http.client
 import itertools
 import json
-import os
 import pathlib
 import re
 import signal
@@ -21,7 +20,8 @@ from typing import Any, List, Tuple
 import kazoo.exceptions
 from kazoo.client import KazooClient
 
-from harness import apache_server, dropin, history_wire, named_tests, zkwire
+from harness import (apache_server, dropin, history_wire, named_tests,
+                     releases, zkwire)
 from harness.change_feed import (LONG, UNKNOWN, Event, end_sessions, fill,
                                  is_too_old, last_id, once, operator, server,
                                  writer)
@@ -318,15 +318,12 @@ def test_passwords_are_checked_on_other_servers_and_after_restarts() -> None:
                 assert b'different credentials' in error, error
 
 
-def test_cursors_work_in_an_ensemble_with_an_older_release() -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if not released:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
+def check_cursors_in_a_mixed_ensemble(released: str) -> None:
     with NamedPorts(3, config=SUPER_CONFIG) as servers:
         servers.start().wait_serving()
         old, new = servers.followers()
         old.stop()
-        old.binary = os.path.abspath(released)
+        old.binary = released
         old.start().wait_serving()
         for issuer, reader in (old, new), (new, old):
             cursor = last_id(once(
@@ -337,6 +334,11 @@ def test_cursors_work_in_an_ensemble_with_an_older_release() -> None:
             equal(changes(same.json(*resume)), [('created', path, 'new')])
             other = Cli(reader.hosts, CORRAL_AUTH='digest:other:secret')
             equal(other.result(*resume)[0], UNKNOWN)
+
+
+def test_cursors_work_in_an_ensemble_with_an_older_release() -> None:
+    for version in '0.3.0', '0.4.0':
+        check_cursors_in_a_mixed_ensemble(releases.program(version))
 
 
 def test_a_cursor_stays_valid_if_credentials_are_added_or_reordered() -> None:

@@ -2,24 +2,20 @@
 """Checks how servers report why they are not serving, and how corral status
 diagnoses each state.
 
-    [CORRALD_RELEASED=PATH] test_wait_reasons.py
+    [LONG=yes] test_wait_reasons.py
 
-CORRALD_RELEASED is the corrald of release 0.3.0, with its corral in the same
-directory. If it is set, each case also runs with those servers, and both
+With LONG=yes, each case also runs with the servers of release 0.3.0, and both
 versions of corral status diagnose both versions of the server."""
 
 import json
-import os
-from typing import Any, Dict, Iterator, Type
+from typing import Any, Dict, Iterator, Optional, Type
 
-from harness import named_tests
+from harness import named_tests, releases
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.processes import capture
 from harness.programs import CORRAL
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
-RELEASED_CLI = os.path.join(os.path.dirname(RELEASED or ''), 'corral')
 CONFIG = 'diskReserve=0\npreAllocSize=1024\nreconfigEnabled=true\n'
 JOIN = 'joinEnsemble=true\n'
 
@@ -62,10 +58,15 @@ STATES = {
 }
 
 
+def released(name: str) -> Optional[str]:
+    return releases.program_if_long('0.3.0', name)
+
+
 def ensembles(servers: int,
               kind: Type[Ensemble] = NamedPorts) -> Iterator[Ensemble]:
     """Yields a stopped ensemble for each version of the server."""
-    for binary in [None, os.path.abspath(RELEASED)] if RELEASED else [None]:
+    old_server = released('corrald')
+    for binary in [None, old_server] if old_server else [None]:
         with kind(servers, config=CONFIG) as ensemble:
             for member in ensemble.servers:
                 member.binary = binary
@@ -101,8 +102,8 @@ def check(member: Member, code: str, sentence: str, *advice: str) -> None:
     found = diagnosis(CORRAL, member)
     assert found['problem'].startswith(problem), found
     assert current_advice in found['advice'], found
-    if RELEASED:
-        found = diagnosis(RELEASED_CLI, member)
+    if old_cli := released('corral'):
+        found = diagnosis(old_cli, member)
         equal(found['problem'], sentence)
         assert released_advice in found['advice'], found
 
@@ -200,8 +201,8 @@ def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
         check(one, 'no_quorum',
               'no quorum of the voters is connected; no link to: 2')
         assert 'running standalone' in status(CORRAL, ensemble.hosts)
-        if RELEASED:
-            assert 'it runs alone' in status(RELEASED_CLI, ensemble.hosts)
+        if old_cli := released('corral'):
+            assert 'it runs alone' in status(old_cli, ensemble.hosts)
         two.stop()
         two.start()
         check(one, 'no_quorum', 'no quorum of the voters is connected; no '
@@ -214,9 +215,9 @@ def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
               '--new-ensemble begins the ensemble with them; without data: 2')
         wait_for(lambda: 'is waiting for the server that has data' in
                  status(CORRAL, ensemble.hosts), 'the diagnosis of server 2')
-        if RELEASED:
+        if old_cli:
             assert 'empty, waiting for the server with data' in status(
-                RELEASED_CLI, ensemble.hosts)
+                old_cli, ensemble.hosts)
 
 
 if __name__ == '__main__':

@@ -2,23 +2,22 @@
 """Tests how libcorral, the CLI and the HTTP API use removeRecursive,
 listWithData and large multis, on servers with and without these features.
 
-    [CORRALD_RELEASED=PATH] test_keeper_operations.py
+    [LONG=yes] test_keeper_operations.py
 
-CORRALD_RELEASED is the corrald of release 0.3.0. If it is set, that release is
-also tested, both as the connected server and as the leader."""
+With LONG=yes, release 0.3.0 is also tested, both as the connected server and
+as the leader."""
 
 import base64
 import contextlib
 import ctypes
 import json
-import os
 import resource
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Dict, List, Optional, Tuple
 
 from kazoo.security import make_acl
 
-from harness import apache_server, libcorral, named_tests, zkwire
+from harness import apache_server, libcorral, named_tests, releases, zkwire
 from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -184,9 +183,7 @@ def test_deletion_is_not_atomic_with_an_older_peer_protocol() -> None:
 
 
 def test_tools_fall_back_with_a_leader_of_an_older_release() -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if not released:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    released = releases.program('0.3.0')
     ensemble = Ensemble()
     for member in ensemble.servers:
         member.binary = released

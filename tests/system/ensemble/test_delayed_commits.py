@@ -1,24 +1,23 @@
 """Checks what clients see while COMMITs are delayed: on each kind of server,
 with slow disks, and alongside servers of an older release.
 
-    [CORRALD_RELEASED=PATH] test_delayed_commits.py
+    [LONG=yes] test_delayed_commits.py
 
-CORRALD_RELEASED is an older release's corrald; without
-it, servers of this release that speak the protocol of 0.1.0 stand in."""
+With LONG=yes, the older servers run each earlier release in turn. Otherwise,
+they run the current release with the peer protocol of 0.1.0."""
 
 import contextlib
 import itertools
 import os
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Optional
 
-from harness import named_tests, zkwire
+from harness import named_tests, releases, zkwire
 from harness.checks import wait_for
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 from harness.zkwire import NODE_EXISTS
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
 BURST = 5
 
 
@@ -92,19 +91,26 @@ def serve(e: Ensemble) -> None:
     e.wait_serving()
 
 
-def set_release(member: Member, older: bool) -> None:
-    if RELEASED:
-        member.binary = os.path.abspath(RELEASED) if older else None
+def older_programs() -> List[Optional[str]]:
+    """Returns the corrald of each release, or only None for the stand-in."""
+    if not os.environ.get('LONG'):
+        return [None]
+    return [releases.program(release) for release in releases.COMMITS]
+
+
+def set_release(member: Member, released: Optional[str], older: bool) -> None:
+    if released:
+        member.binary = released if older else None
     else:
         member.config = 'peerProtocolVersion=2\n' if older else ''
 
 
-def check_mixed(older_leads: bool) -> None:
+def check_mixed(released: Optional[str], older_leads: bool) -> None:
     """Checks an ensemble in the middle of an upgrade, in which the leader has
     a follower and an observer of each release."""
     with Ensemble(observers=2) as e:
         for member in e.servers:
-            set_release(member, older=True)
+            set_release(member, released, older=True)
         serve(e)
         for member in e.servers:
             member.stop()
@@ -112,7 +118,7 @@ def check_mixed(older_leads: bool) -> None:
         rest = [m for m in e.servers if m not in first]
         for members, older in (first, older_leads), (rest, not older_leads):
             for member in members:
-                set_release(member, older)
+                set_release(member, released, older)
                 if not member.binary:
                     member.config += NO_RESTART_WAIT
                 member.start()
@@ -129,11 +135,13 @@ def test_reads_are_consistent_on_followers_and_observers() -> None:
 
 
 def test_reads_are_consistent_with_a_leader_of_an_older_release() -> None:
-    check_mixed(older_leads=True)
+    for released in older_programs():
+        check_mixed(released, older_leads=True)
 
 
 def test_reads_are_consistent_with_followers_of_an_older_release() -> None:
-    check_mixed(older_leads=False)
+    for released in older_programs():
+        check_mixed(released, older_leads=False)
 
 
 def test_reads_are_consistent_with_slow_disks() -> None:

@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 from typing import Dict, Iterator, List, Optional, Sequence
 
-from harness import SOURCE, named_tests
+from harness import SOURCE, named_tests, releases
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, NamedPorts
@@ -429,13 +429,11 @@ def test_removed_server_with_the_same_id_is_named(_: str) -> None:
 
 
 def test_older_release_is_refused(_: str) -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if released is None:
-        raise named_tests.Skip('CORRALD_RELEASED names no older corrald')
-    with ensemble(servers=1) as e:
-        setattr(e.servers[0], 'binary', released)
-        e.start().wait_serving()
-        Joiner(e).fails('does not support --join')
+    for released in map(releases.program, releases.COMMITS):
+        with ensemble(servers=1) as e:
+            setattr(e.servers[0], 'binary', released)
+            e.start().wait_serving()
+            Joiner(e).fails('does not support --join')
 
 
 if __name__ == '__main__':

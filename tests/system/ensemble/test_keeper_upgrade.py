@@ -3,19 +3,17 @@
 every server supports them, during a rolling upgrade from release 0.3.0 and
 during a rollback.
 
-    [CORRALD_RELEASED=PATH] test_keeper_upgrade.py
+    [LONG=yes] test_keeper_upgrade.py
 
-CORRALD_RELEASED is the corrald of release 0.3.0. Without it, the older servers
-run the current release with peer protocol version 5."""
+With LONG=yes, the older servers run release 0.3.0. Otherwise, they run the
+current release with peer protocol version 5."""
 
-import os
 from typing import Any, List, Tuple
 
-from harness import named_tests, zkwire
+from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
 OLD_CONFIG = 'peerProtocolVersion=5\n'
 ALL_FEATURES = b'\xff\xea'
 WITHOUT_WRITES = b'\xc5\xaa'
@@ -24,7 +22,7 @@ ROWS = 10001  # One more operation than a multi can have in release 0.3.0.
 
 def select_release(member: Member, old: bool) -> None:
     member.config = OLD_CONFIG if old else ''
-    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+    member.binary = releases.program_if_long('0.3.0') if old else None
 
 
 def restart(member: Member, old: bool) -> None:

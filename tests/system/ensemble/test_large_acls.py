@@ -2,13 +2,13 @@
 """A checkpoint stores each large ACL once, and the ACL still reaches backups,
 the history, other servers and older releases.
 
-CORRALD_RELEASED may name the corrald of release 0.4.0. Otherwise, a server of
-this release with peerProtocolVersion=6 stands in for that release."""
+With LONG=yes, the older servers run release 0.4.0. Otherwise, they run the
+current release with peer protocol version 6."""
 
 import os
 from pathlib import Path
 
-from harness import history_wire as h, named_tests
+from harness import history_wire as h, named_tests, releases
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
@@ -17,7 +17,6 @@ from harness.processes import capture
 from harness.programs import CORRALD, CORRAL_DUMP
 from harness.server_process import ServerProcess
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
 CONFIG = SUPER_CONFIG + 'forceSync=no\ncheckpointMs=20\n'
 ACL = [(31, b'digest', b'user%04d:%s=' % (n, b'A' * 27))
        for n in range(400)] + [(31, b'world', b'anyone')]
@@ -67,7 +66,7 @@ def expect_history(server: ServerProcess, zxid: int) -> None:
 
 
 def use_older_release(member: Member) -> None:
-    member.binary = RELEASED
+    member.binary = releases.program_if_long('0.4.0')
     member.config = CONFIG + 'peerProtocolVersion=6\n'
 
 

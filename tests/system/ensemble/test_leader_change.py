@@ -4,22 +4,19 @@ keep running. While the clients write continuously, the leadership is moved by
 command, and leaders are terminated and killed. No connection may be closed,
 and every write must be applied exactly once and in order.
 
-    [CORRALD_RELEASED=PATH] test_leader_change.py
+    [LONG=yes] test_leader_change.py
 
-If CORRALD_RELEASED names the corrald of an older release, one server runs that
-release. That server has no clients, but leads in turn."""
+With LONG=yes, one server runs release 0.4.0. That server has no clients, but
+leads in turn."""
 
 import contextlib
-import os
 import signal
 from typing import Callable, List
 
-from harness import named_tests, zkwire
+from harness import named_tests, releases, zkwire
 from harness.background import Background
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
-
-RELEASED = os.environ.get('CORRALD_RELEASED')
 
 
 class Writer(Background):
@@ -89,16 +86,16 @@ def stop_leader(e: Ensemble, number: int) -> None:
 
 
 def test_writers_survive_leader_changes() -> None:
+    released = releases.program_if_long('0.4.0')
     with Ensemble(servers=3, observers=1) as e:
-        if RELEASED:
-            e.servers[0].binary = os.path.abspath(RELEASED)
+        e.servers[0].binary = released
         e.start().wait_serving()
         for target in e.voters:
             if target is not e.leader():
                 write_during(e.servers, lambda: move_leadership(e, target))
         for number in signal.SIGTERM, signal.SIGKILL:
             stop_leader(e, number)
-            if RELEASED:
+            if released:
                 if e.leader() is not e.servers[0]:
                     move_leadership(e, e.servers[0])
                 stop_leader(e, number)

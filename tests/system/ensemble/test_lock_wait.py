@@ -12,7 +12,7 @@ import signal
 import subprocess
 from typing import Any, Iterator
 
-from harness import named_tests, zkwire
+from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
@@ -142,10 +142,7 @@ def test_the_wait_survives_failures_until_the_operator_ends_it() -> None:
         leader.wait_log('event=lock_wait_ended ')
 
 
-def test_a_server_of_an_older_release_grants_no_lock() -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if released is None:
-        raise named_tests.Skip('CORRALD_RELEASED names no older corrald')
+def check_older_server_grants_no_lock(released: str) -> None:
     with Ensemble(config='maxSessionTimeout=600000\n').running() as e:
         one, two, _ = e.servers
         for server in e.servers:
@@ -162,6 +159,11 @@ def test_a_server_of_an_older_release_grants_no_lock() -> None:
             assert isinstance(refused.exception, OperationTimeoutError)
             one.corral('session', 'end', lock_wait(one)['session'])
             zk.create('/lock', ephemeral=True)
+
+
+def test_a_server_of_an_older_release_grants_no_lock() -> None:
+    for version in releases.COMMITS:
+        check_older_server_grants_no_lock(releases.program(version))
 
 
 def test_the_wait_covers_the_longest_stored_session_timeout() -> None:

@@ -5,11 +5,10 @@ clients: no session is lost, and no operation fails other than by a lost
 connection that a retry mends. Then the upgrade is finished, and a server of
 release 0.1.0 is refused, while a later one comes back.
 
-    [CORRALD_RELEASED=PATH] test_rolling.py [--full] [--kind apache]
-                                            [--release VERSION]
+    [LONG=yes] test_rolling.py [--full] [--kind apache] [--release VERSION]
 
-CORRALD_RELEASED is an older release's corrald. Without it a server of this
-release that speaks the protocol of --release (0.1.0) stands in for it. From
+With LONG=yes, the older servers run --release (default: 0.1.0). Otherwise,
+they run the current release with the peer protocol of that release. From
 0.3.0 on, a subtree ACL and the history must also survive every step. In CI 10
 kazoo and 10 bench clients and one round; --full: 50 of each, three rounds.
 Apache's servers are only restarted."""
@@ -18,15 +17,13 @@ import argparse
 import contextlib
 import functools
 import logging
-import os
-import subprocess
 import time
 from typing import Callable, List
 
 from kazoo.client import KazooState
 from kazoo.retry import KazooRetry
 
-from harness import named_tests
+from harness import named_tests, releases
 from harness.background import Background
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
@@ -38,7 +35,6 @@ from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
-RELEASED = os.environ.get('CORRALD_RELEASED')
 PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5, '0.4.0': 6}
 TIMEOUT_S = 20
 
@@ -47,9 +43,7 @@ parser.add_argument('--full', action='store_true')
 parser.add_argument('--kind', default='corral')
 parser.add_argument('--release', default='0.1.0', choices=PEER_VERSIONS)
 args, case_arguments = parser.parse_known_args()
-RELEASE = args.release if RELEASED is None else subprocess.run(
-    [RELEASED, '--version'], stdout=subprocess.PIPE, text=True,
-    check=True, timeout=60).stdout.split()[1]
+RELEASE = args.release
 # Since 0.2.0 servers read what this release writes.
 READS_ALL = RELEASE != '0.1.0'
 HAS_HISTORY = args.kind == 'corral' and RELEASE not in ('0.1.0', '0.2.0')
@@ -91,9 +85,8 @@ class Client(Background):
 
 def older(member: Member) -> None:
     """Its next start is of the last release."""
-    if RELEASED:
-        member.binary = os.path.abspath(RELEASED)
-    else:
+    member.binary = releases.program_if_long(RELEASE)
+    if not member.binary:
         member.config = 'peerProtocolVersion=%d\n' % PEER_VERSIONS[RELEASE]
 
 
@@ -202,7 +195,8 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
     one.corral('member', 'promote', str(last.id))
     one.corral('member', 'demote', str(last.id))
     leader = e.leader()
-    if RELEASED:  # on data that it cannot read, and leaves alone
+    if releases.program_if_long(RELEASE):
+        # The real release cannot read the data, and leaves it unchanged.
         restart(last, older)
         assert last.wait_exit() != 0
         assert 'by a newer version of Corral' in last.log_text()[-1000:]

@@ -2,25 +2,23 @@
 """Ensembles whose members are maintained in zoo.cfg. The ensemble records its
 voters and their disks by itself, and follows edits of the server.N lines.
 
-    [CORRALD_RELEASED=PATH] test_static_members.py
+    [LONG=yes] test_static_members.py
 
-CORRALD_RELEASED is the corrald of release 0.4.0. Without it, the older servers
-run the current release with peer protocol version 6."""
+With LONG=yes, the older servers run release 0.4.0. Otherwise, they run the
+current release with peer protocol version 6."""
 
 import os
 import shutil
 from typing import Dict, Iterable, List, Set
 from unittest import mock
 
-from harness import named_tests
+from harness import named_tests, releases
 from harness.checks import equal, wait_for
 from harness.ensemble import NO_RESTART_WAIT, Growing, Member, NamedPorts
 from harness.fenced import SUPER, hashed
 from harness.kazoo_client import Kazoo
 from harness.processes import capture
 from harness.programs import CORRALD
-
-RELEASED = os.environ.get('CORRALD_RELEASED')
 
 
 class Edited(NamedPorts):
@@ -111,7 +109,7 @@ def test_the_first_leader_cannot_vote_after_its_disk_is_reverted() -> None:
 
 def select_release(member: Member, old: bool) -> None:
     member.config = 'peerProtocolVersion=6\n' if old else NO_RESTART_WAIT
-    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+    member.binary = releases.program_if_long('0.4.0') if old else None
 
 
 def test_a_server_with_a_reverted_disk_cannot_vote_after_upgrade_and_rollback(

@@ -3,13 +3,12 @@
 shows the author of a change only to administrators. Each test hides a secret
 in its own subtree, and runs every query for every later zxid.
 
-CORRALD_RELEASED is the corrald of release 0.2.0, for a mixed ensemble."""
+LONG=yes adds a mixed ensemble with release 0.2.0."""
 
 import http.client
-import os
 from typing import Any, Iterator, List, Sequence
 
-from harness import history_wire as h, named_tests, zkwire
+from harness import history_wire as h, named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
@@ -281,12 +280,10 @@ def test_a_session_close_is_attributed_to_its_requester() -> None:
 def test_a_leader_of_an_older_release_records_no_authors() -> None:
     """The authors of writes through the older server are recorded while a
     newer server leads."""
-    released = os.environ.get('CORRALD_RELEASED')
-    if not released:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    released = releases.program('0.2.0')
     with Ensemble(config=NO_RESTART_WAIT + SUPER_CONFIG) as mixed:
         old = mixed.servers[2]
-        old.binary = os.path.abspath(released)
+        old.binary = released
         old.config = SUPER_CONFIG
         mixed.start().wait_serving()
         expected: List[Any] = []

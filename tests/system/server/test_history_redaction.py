@@ -2,12 +2,10 @@
 """A redaction reaches every server, however and whenever it catches up, and
 the number of redactions is unlimited."""
 
-import os
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, List, Tuple
 
-from harness import history_wire as h, named_tests, zkwire
+from harness import history_wire as h, named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -210,19 +208,14 @@ def test_a_recursive_acl_change_skips_the_redactions() -> None:
         equal(root('getacl', PARENT + '/0000000000'), before)
 
 
-def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if not released:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
-    replicates = b' 0.3.' not in subprocess.check_output(
-        [released, '--version'])
+def check_upgrade_and_rollback(released: str, replicates: bool) -> None:
     with NamedPorts(3, config=CONFIG) as ensemble:
         for member in ensemble.servers:
-            member.binary = os.path.abspath(released)
+            member.binary = released
         ensemble.start().wait_serving()
         root = Cli(ensemble.hosts, CORRAL_AUTH='digest:' + SUPER)
         paths: list[str] = []
-        for binary in None, os.path.abspath(released), None:
+        for binary in None, released, None:
             for member in ensemble.followers() + [ensemble.leader()]:
                 member.stop()
                 member.binary = binary
@@ -239,6 +232,11 @@ def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
         wait_for(lambda: len({member.info().get('Zxid')
                               for member in ensemble.servers}) == 1,
                  'all servers to have the same zxid')
+
+
+def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
+    check_upgrade_and_rollback(releases.program('0.3.0'), replicates=False)
+    check_upgrade_and_rollback(releases.program('0.4.0'), replicates=True)
 
 
 if __name__ == '__main__':

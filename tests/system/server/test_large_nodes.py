@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 from typing import Any, Dict, Optional, Tuple
 
-from harness import named_tests, zkwire
+from harness import named_tests, releases, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
@@ -132,14 +132,14 @@ def test_http_api_accepts_values_up_to_jute_maxbuffer() -> None:
 
 
 def test_write_too_large_for_an_older_server_is_rejected() -> None:
-    """The write is rejected both while the older server is running and while
-    it is down. CORRALD_RELEASED must be release 0.2.0 or older."""
+    """The write is rejected both while the server of release 0.2.0 is running
+    and while it is down."""
+    released = releases.program_if_long('0.2.0')
     long, short = b'x' * (5 << 20), b'x' * (1 << 20)
     with Ensemble(config=CONFIG) as e:
         old = e.servers[0]
-        released = os.environ.get('CORRALD_RELEASED')
         if released:
-            old.binary = os.path.abspath(released)
+            old.binary = released
             old.config = ''
         else:
             old.config += 'peerProtocolVersion=3\n'

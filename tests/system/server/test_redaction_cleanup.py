@@ -8,7 +8,7 @@ import pathlib
 import time
 from typing import Any, List
 
-from harness import history_wire as h, named_tests
+from harness import history_wire as h, named_tests, releases
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -145,9 +145,7 @@ def test_cleanup_stops_after_a_merge_of_several_rounds() -> None:
 
 
 def test_the_previous_release_opens_a_log_without_records() -> None:
-    released = os.environ.get('CORRALD_RELEASED')
-    if not released:
-        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    released = releases.program('0.4.0')
     with NamedPorts(2, config=FAST).running() as ensemble:
         write_secret(ensemble.leader())
         root(ensemble)('set', '/key', 'public')
@@ -156,7 +154,7 @@ def test_the_previous_release_opens_a_log_without_records() -> None:
             wait_until_erased(member)
         for member in ensemble.servers:
             member.kill()
-            member.binary = os.path.abspath(released)
+            member.binary = released
         ensemble.start().wait_serving()
         equal(root(ensemble)('get', '/key'), 'public')
 
