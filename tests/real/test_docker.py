@@ -461,13 +461,16 @@ def test_upgrade_from_the_released_images_keeps_sessions_and_data() -> None:
 def test_upgrade_from_a_custom_image_keeps_sessions_and_data() -> None:
     """Release 0.2.0 had no image, so its users ran corrald as root."""
     corrald = releases.tree('0.2.0', 'corrald') + '/corrald'
+    # The current image lacks some libraries of that release.
+    mounts = ['%s:/old-libraries/%s:ro' % (path, name) for name, path in
+              re.findall(r'(\S+) => (/\S+)', run('ldd', corrald))]
     script = """echo $$ZOO_MY_ID >/data/myid
         printf '%s\\n' dataDir=/data dataLogDir=/datalog initLimit=10 \\
             syncLimit=5 $$ZOO_SERVERS >/conf/zoo.cfg
-        exec /old-corrald /conf/zoo.cfg"""
+        LD_LIBRARY_PATH=/old-libraries exec /old-corrald /conf/zoo.cfg"""
     check_upgrade(lambda service: dict(
         service, entrypoint=['sh', '-ec', script], healthcheck={},
-        volumes=[*service['volumes'], corrald + ':/old-corrald:ro']))
+        volumes=[*service['volumes'], *mounts, corrald + ':/old-corrald:ro']))
 
 
 def test_upgrade_keeps_data_in_anonymous_volumes_and_warns() -> None:

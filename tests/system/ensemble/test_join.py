@@ -429,11 +429,14 @@ def test_removed_server_with_the_same_id_is_named(_: str) -> None:
 
 
 def test_older_release_is_refused(_: str) -> None:
-    for released in map(releases.program, releases.COMMITS):
+    for version in releases.COMMITS:
+        released = releases.program(version)
+        # Release 0.1.0 creates no operator credentials.
+        login: Optional[List[str]] = [] if version == '0.1.0' else None
         with ensemble(servers=1) as e:
             setattr(e.servers[0], 'binary', released)
             e.start().wait_serving()
-            Joiner(e).fails('does not support --join')
+            Joiner(e, login=login).fails('does not support --join')
 
 
 if __name__ == '__main__':

@@ -162,7 +162,8 @@ def check_older_server_grants_no_lock(released: str) -> None:
 
 
 def test_a_server_of_an_older_release_grants_no_lock() -> None:
-    for version in releases.COMMITS:
+    """Release 0.1.0 cannot join a recovered ensemble at all."""
+    for version in '0.2.0', '0.3.0', '0.4.0':
         check_older_server_grants_no_lock(releases.program(version))
 
 
