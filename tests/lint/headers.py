@@ -73,7 +73,9 @@ def main() -> int:
     for path in releases:
         header = 'client-lib/corral/' + os.path.basename(path)
         then, now = declared(path), declared(header)
-        assert len(then) > 5, 'not read: %s' % path
+        with open(path) as f:
+            exported = len(re.findall(r'^CORRAL_API ', f.read(), re.M))
+        assert len(then) >= exported > 0, 'not read: %s' % path
         complaints += ['%s: %s is not what it was in %s' % (header, name, path)
                        for name in then
                        if not still_has(name, then[name], now.get(name, ''))]
