@@ -281,4 +281,11 @@ EXTRA_DIST += tests/released/0.1.0/corral/corral.h \
 	tests/released/0.4.0/corral/recipes.h \
 	tests/released/0.4.0/corral/revert.h \
 	tests/released/0.4.0/data.tar.xz \
-	tests/released/0.4.0/interface.txt
+	tests/released/0.4.0/interface.txt \
+	tests/released/0.5.0/corral/corral.h \
+	tests/released/0.5.0/corral/follow.h \
+	tests/released/0.5.0/corral/history.h \
+	tests/released/0.5.0/corral/loop.h \
+	tests/released/0.5.0/corral/recipes.h \
+	tests/released/0.5.0/corral/revert.h \
+	tests/released/0.5.0/interface.txt
