@@ -120,6 +120,7 @@ tests:
           - {labels: '{alertname="CorralHistoryPaused", severity="info"}', value: 1}
 
   - name: the tree approaches its memory limit
+    interval: 1m
     input_series:
       - {series: 'up{job="corral", instance="1"}', values: 1x20}
       - {series: 'corral_tree_memory_bytes{job="corral", instance="1"}', values: 80+1x20}
@@ -134,6 +135,7 @@ tests:
           - {labels: '{alertname="CorralTreeMemory", severity="critical"}', value: 1}
 
   - name: a server has quarantined lost writes
+    interval: 1m
     input_series:
       - {series: 'up{job="corral", instance="1"}', values: 1x20}
       - {series: 'corral_lost_writes{job="corral", instance="1"}', values: 1x20}
