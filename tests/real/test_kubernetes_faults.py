@@ -264,10 +264,14 @@ class Campaign:
 
     def create_new_ensemble(self) -> None:
         """Only the writes that the chosen pod lacks may be lost."""
-        status = cluster.refused(
-            lambda: self.corral.exec(0, 'corral', 'status'))
-        newest = re.search(r'Server (\d+) \S+ has the newest data', status)
-        assert newest, status
+        def status() -> str:
+            return cluster.refused(
+                lambda: self.corral.exec(0, 'corral', 'status'))
+
+        # The name of a replaced pod can briefly resolve to its old address.
+        newest = wait_for(
+            lambda: re.search(r'Server (\d+) \S+ has the newest data',
+                              status()), 'the server with the newest data')
         ordinal = int(newest[1]) - 1
         self.report('new-ensemble', ordinal)
         earlier = set(self.writer.acknowledged)
