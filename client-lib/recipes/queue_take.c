@@ -231,7 +231,14 @@ static void on_synced(void *arg, const struct corral_result *result)
     (void)result;
 }
 
-/* Reads the tickets, the locks and the entries in one round trip. */
+static void list_tickets(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+
+    queue_tickets_list(&queue->tickets);
+}
+
+/* Reads the locks, the tickets and the entries in one round trip. */
 static void refresh_view(struct corral_queue *queue)
 {
     bool last_attempt = false;
@@ -250,7 +257,6 @@ static void refresh_view(struct corral_queue *queue)
         /* A lagging server must not make the queue appear empty. */
         (void)corral_sync(queue->recipe.client, queue->path, on_synced, NULL);
     }
-    queue_tickets_list(&queue->tickets);
     queue_view_refresh(&queue->view, QUEUE_REFRESH_TAKE);
 }
 
@@ -428,7 +434,8 @@ void queue_consumer_init(struct corral_queue *queue)
                                       .entries_path = queue->entries,
                                       .taken_path = queue->taken,
                                       .refreshed = on_view_refreshed,
-                                      .count_wanted = count_wanted_entries};
+                                      .count_wanted = count_wanted_entries,
+                                      .list_tickets = list_tickets};
     queue_tickets_init(&queue->tickets, &queue->recipe, queue->waiting_path,
                        on_tickets_changed);
     recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);

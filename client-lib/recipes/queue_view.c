@@ -425,8 +425,13 @@ void queue_view_refresh(struct queue_view *view, enum queue_refresh mode)
     view->mode = mode;
     view->refreshing = true;
     if (mode == QUEUE_REFRESH_TAKE) {
+        /* Another consumer can replace its ticket with a lock between the two
+         * listings. In the opposite order, both would appear, and the take
+         * would skip an entry that no consumer wants. In this order, neither
+         * appears, and the take at worst loses a race and tries again. */
         list_children(view, &view->locks_read, view->taken_path,
                       on_locks_listed);
+        view->list_tickets(view->recipe);
     }
     if (mode == QUEUE_REFRESH_TAKE && view->subscription != NULL) {
         /* Use get, which requires the same permission as a listing. In some

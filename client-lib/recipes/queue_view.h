@@ -30,8 +30,8 @@
 #include "client-lib/recipes/retry.h"
 
 enum queue_refresh {
-    /* Read the entries and the locks in one round trip, and subscribe if the
-     * queue is long. */
+    /* Read the locks, the tickets and the entries in one round trip, and
+     * subscribe if the queue is long. */
     QUEUE_REFRESH_TAKE,
     /* List the locks only if there are entries. Used by waiting consumers. */
     QUEUE_REFRESH_POLL,
@@ -40,7 +40,7 @@ enum queue_refresh {
 };
 
 struct queue_view {
-    /* The owner sets these five fields, and zeroes the rest. */
+    /* The owner sets these six fields, and zeroes the rest. */
     struct recipe *recipe;
     const char *entries_path, *taken_path;
     /* Receives the result of each refresh. May destroy the recipe. */
@@ -48,6 +48,8 @@ struct queue_view {
     /* Returns the number of unlocked entries that a refresh must find, if the
      * queue has that many. */
     size_t (*count_wanted)(const void *recipe);
+    /* Requests the listing of the tickets for QUEUE_REFRESH_TAKE. */
+    void (*list_tickets)(void *recipe);
 
     enum queue_refresh mode; /* the mode of the latest refresh */
     bool refreshing;         /* queue_view_refresh() has not completed yet */

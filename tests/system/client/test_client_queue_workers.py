@@ -15,7 +15,7 @@ import signal
 import socket
 import subprocess
 import time
-from typing import Any, Iterator, List, Sequence
+from typing import Any, Callable, Iterator, List, Optional, Sequence
 
 from kazoo.security import make_acl, make_digest_acl
 
@@ -151,6 +151,55 @@ def test_waiting_takes_share_the_items_in_order(address: Address, zk: Kazoo,
         equal(tickets(zk, path), [])
         equal([data_of(a.start('take', handles[0][1], 0)) for _ in range(2)],
               ['1', '5'])
+
+
+class InterleavingProxy(Proxy):
+    """Runs the next action after each listing of the tickets, before the
+    server receives any later request. The listing must include a ticket from
+    add_ticket()."""
+
+    def __init__(self, target: Address) -> None:
+        self.actions: List[Callable[[], object]] = []
+        self.withheld: Optional[bytes] = None
+        super().__init__(target)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'down':
+            if self.withheld is not None and b'-0123456789abcdef-' in data:
+                self.actions.pop(0)()
+                withheld, self.withheld = self.withheld, None
+                self._pass(withheld, self.pairs[0][1], 'up')
+        elif self.withheld is not None:
+            self.withheld += data
+            return True
+        elif self.actions and b'/waiting\0' in data:
+            head, path_end, self.withheld = data.partition(b'/waiting\0')
+            data = head + path_end
+        return super()._pass(data, sink, way)
+
+
+@on_each
+def test_a_consumer_that_locks_an_item_during_a_refresh_is_counted_once(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """The take must not skip one item for the other consumer's ticket and
+    another item for the lock that has replaced the ticket."""
+    def take_first_item() -> None:
+        put_together(zk, path, [100, 100, 200])
+        with zk.transaction() as transaction:
+            transaction.create(path + '/taken/entry-100-0000000000')
+            transaction.delete(first)
+
+    for name in '/entries', '/taken':
+        zk.ensure_path(path + name)
+    add_ticket(zk, path)
+    add_ticket(zk, path)
+    first, second = (path + '/waiting/' + name for name in tickets(zk, path))
+    with contextlib.closing(InterleavingProxy(address)) as proxy, \
+            Agent(proxy.hosts, PATIENT_MS) as a:
+        # Deleting the predecessor causes a second listing. After the first
+        # listing, the take would ignore the tickets because they appear old.
+        proxy.actions = [lambda: zk.delete(second), take_first_item]
+        equal(data_of(a.start('take', a.make('queue', path), -1)), '1')
 
 
 @on_each
