@@ -17,6 +17,8 @@
 /* Maximum number of buckets by which the table shrinks when one element is
  * removed. This lets memory usage fall as quickly as the number of elements. */
 #define DROPPED_PER_REMOVE 4
+/* Maximum number of buckets that hash_table_grow_toward() adds. */
+#define ADDED_PER_GROW 16
 /* The prefetch distance in buckets. Splitting a bucket prefetches data for the
  * split that will happen this many splits later. */
 #define PREFETCH_AHEAD 4
@@ -126,36 +128,11 @@ void hash_table_add(struct hash_table *table, struct hash_link *link,
     table->count++;
 }
 
-void hash_table_reserve(struct hash_table *table, size_t count)
+void hash_table_grow_toward(struct hash_table *table, size_t count)
 {
-    struct hash_link *links = NULL;
-    size_t buckets_count = count / 3 * 4 + BUCKETS_MIN;
-
-    if (buckets_count <= table->buckets_count) {
-        return;
-    }
-    for (size_t i = 0; i < table->buckets_count; i++) {
-        struct hash_bucket *bucket = hash_table_bucket_at(table, i);
-
-        while (bucket->first != NULL) {
-            struct hash_link *link = bucket->first;
-
-            bucket->first = link->chain;
-            link->chain = links;
-            links = link;
-        }
-        bucket->bits = 0;
-    }
-    allocate_buckets(table, buckets_count);
-    table->buckets_count = buckets_count;
-    while (table->mask < buckets_count - 1) {
-        table->mask = table->mask * 2 + 1;
-    }
-    while (links != NULL) {
-        struct hash_link *next = links->chain;
-
-        bucket_insert(hash_table_bucket(table, links->hash), links);
-        links = next;
+    for (int i = 0; i < ADDED_PER_GROW && FULL(table->buckets_count) < count;
+         i++) {
+        split_next_bucket(table);
     }
 }
 

@@ -50,9 +50,10 @@ void hash_table_init(struct hash_table *table);
 void hash_table_deinit(struct hash_table *table);
 void hash_table_add(struct hash_table *table, struct hash_link *link,
                     uint32_t hash);
-/* Grows the table to hold `count` elements, rehashing all existing elements at
- * once. */
-void hash_table_reserve(struct hash_table *table, size_t count);
+/* Adds a few buckets, unless the table can already hold `count` elements. If
+ * this is called before each insertion, the table reaches that size while most
+ * buckets are empty, so few elements have to be moved. */
+void hash_table_grow_toward(struct hash_table *table, size_t count);
 void hash_table_remove(struct hash_table *table, struct hash_link *link);
 /* Destroys the table incrementally. Stores up to max elements in `links` for
  * the caller to free, and returns their number. *at is a cursor that must be 0

@@ -4,9 +4,6 @@
 #include "base/mem.h"
 #include "znode/tree_internal.h"
 
-/* The maximum number of hash table slots to preallocate, because the expected
- * znode count may be wrong. */
-#define EXPECTED_MAX ((size_t)1 << 24)
 /* The number of znodes of a replaced tree that are freed for each loaded
  * record, and in each call of tree_free_old_znodes(). */
 #define FREED_PER_RECORD 4
@@ -36,6 +33,7 @@ void tree_load_begin(struct tree *tree)
     tree->digest = 0;
     tree->data_size = 0;
     tree->nodes_memory = 0;
+    tree->load_expected = 0;
     tree->load_parent = NULL;
     buf_clear(&tree->load_last);
     tree_create_builtin(tree);
@@ -44,8 +42,7 @@ void tree_load_begin(struct tree *tree)
 
 void tree_load_reserve(struct tree *tree, uint64_t count)
 {
-    hash_table_reserve(&tree->nodes,
-                       count < EXPECTED_MAX ? (size_t)count : EXPECTED_MAX);
+    tree->load_expected = (size_t)count;
 }
 
 int tree_load_acl(struct tree *tree, const struct acl_record *record)
@@ -201,6 +198,7 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     }
     copy_record_fields(tree, node, record, loaded_acl);
     node->flags |= quota_flags_for_path(path);
+    hash_table_grow_toward(&tree->nodes, tree->load_expected);
     tree_insert(tree, parent, node, path);
     index_loaded_znode(tree, node, path);
     return 0;
@@ -209,6 +207,7 @@ int tree_load(struct tree *tree, const struct znode_record *record)
 void tree_load_end(struct tree *tree)
 {
     tree->loading = false;
+    tree->load_expected = 0;
     tree->load_parent = NULL;
     buf_deinit(&tree->load_last);
     buf_deinit(&tree->load_parent_path);

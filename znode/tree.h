@@ -255,8 +255,9 @@ size_t tree_dirty_bytes(const struct tree *tree);
  * This is fast, because the old znodes are freed incrementally by later calls
  * of tree_load(), tree_apply() and tree_free_old_znodes(). */
 void tree_load_begin(struct tree *tree);
-/* Preallocates space for the expected number of znodes. This call is optional,
- * but it makes loading faster. */
+/* Sets the expected number of znodes, for which the next calls of tree_load()
+ * allocate space incrementally. This call is optional, but it makes loading
+ * faster. */
 void tree_load_reserve(struct tree *tree, uint64_t count);
 /* Adds the znode of one checkpoint record. The records include the built-in
  * znodes. Parents must precede their children, and key order is fastest.

@@ -55,6 +55,7 @@ struct tree {
     struct list cursors; /* the open cursors (struct tree_cursor) */
     struct apply_work work;
     bool loading;
+    size_t load_expected; /* the count from tree_load_reserve(), or 0 */
     struct buf load_last; /* the greatest path loaded so far */
     /* The parent path of the most recently loaded record. */
     struct buf load_parent_path;

@@ -96,7 +96,15 @@ Test(base_hash_table, table_grows_and_shrinks_incrementally)
         cr_assert_geq(table.buckets_count, added);
         cr_assert_leq(table.buckets_count, 3 * added);
         if (phase == 1) {
-            hash_table_reserve(&table, COUNT);
+            size_t before;
+
+            do {
+                before = table.buckets_count;
+                hash_table_grow_toward(&table, COUNT);
+                cr_assert_leq(table.buckets_count, before + 16);
+            } while (table.buckets_count > before);
+            cr_assert_geq(table.buckets_count, COUNT);
+            cr_assert_leq(table.buckets_count, 2 * COUNT);
             check_all();
         }
     }

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "proto/record.h"
+#include "znode/tree_internal.h"
 
 static struct world world;
 
@@ -30,6 +31,26 @@ static int load(const char *path, uint64_t owner, uint64_t sequence)
                                   .sequence = sequence};
 
     return tree_load(world.tree, &record);
+}
+
+Test(znode_load, space_for_the_expected_znodes_is_allocated_incrementally)
+{
+    enum { EXPECTED = 10000 };
+    const struct hash_table *nodes = &world.tree->nodes;
+    size_t before;
+    char path[16];
+
+    tree_load_begin(world.tree);
+    before = nodes->buckets_count;
+    tree_load_reserve(world.tree, EXPECTED);
+    for (int i = 0; i < EXPECTED / 10; i++) {
+        (void)snprintf(path, sizeof(path), "/%d", i);
+        cr_assert_eq(load(path, 0, 0), 0);
+        cr_assert_leq(nodes->buckets_count, before + 16);
+        before = nodes->buckets_count;
+    }
+    cr_assert_geq(nodes->buckets_count, EXPECTED);
+    tree_load_end(world.tree);
 }
 
 Test(znode_load, records_that_form_no_valid_tree_are_rejected)
