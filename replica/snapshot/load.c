@@ -4,9 +4,11 @@
 #include "base/err.h"
 #include "replica/replica_internal.h"
 
-/* Normally one chunk is loaded per step. Once this many are queued, they are
- * loaded without yielding, so that they do not exhaust memory. */
+/* Normally one chunk is loaded per step, but on average up to two arrive per
+ * step. Once CHUNKS_WAITING_MAX are queued, a step loads CHUNKS_PER_STEP_MAX,
+ * so that the chunks do not exhaust memory. */
 #define CHUNKS_WAITING_MAX 16
+#define CHUNKS_PER_STEP_MAX 3
 
 /* The number of znodes to prefetch ahead in the hash table, because every
  * lookup would otherwise miss the CPU cache. */
@@ -128,10 +130,18 @@ void load_records(struct replica *r, struct slice list)
 
 void load_chunk(struct replica *r, struct blob *payload)
 {
+    uint64_t left = budget_left(&r->budget);
+    uint64_t share = r->config.slice_units / CHUNKS_PER_STEP_MAX + 1;
+
     load_records(r, blob_bytes(payload));
     blob_unref(payload);
-    if (r->route.queue.count < CHUNKS_WAITING_MAX) {
-        budget_yield(&r->budget); /* Load only one chunk per step. */
+    if (r->route.queue.count < CHUNKS_WAITING_MAX || left <= share) {
+        budget_yield(&r->budget);
+    } else {
+        /* Count the chunk as a fixed share of the step. The tree charges only
+         * for the lookups of long paths, so its charges would let chunks with
+         * long paths pile up, and would not limit chunks with short paths. */
+        budget_grant(&r->budget, left - share);
     }
 }
 

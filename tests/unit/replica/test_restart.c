@@ -2,8 +2,10 @@
  * prevents a start. */
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/rig.h"
 
 static struct rig rig;
@@ -51,6 +53,47 @@ static void expect_same_after_restart(void)
     cr_assert_eq(after.ephemerals, before.ephemerals);
     cr_assert_eq(after.zxid, before.zxid);
     cr_assert_gt(after.epoch, before.epoch);
+}
+
+/* The checkpoint begins with znodes whose parents have long paths, which are
+ * expensive to look up. The remaining znodes cost no budget. */
+Test(replica_restart, loading_limits_the_queued_chunks_and_the_chunks_per_step)
+{
+    static char text[141 * 1024];
+    struct test_client *client = rig_connect(&rig);
+    const struct ring *queue;
+    size_t len = sizeof(text) - 1024, queued_max = 0;
+    char path[16];
+
+    memset(text, 'a', len);
+    text[0] = '/';
+    for (int i = 0; i < 80; i++) {
+        snprintf(path, sizeof(path), "/b%d", i);
+        rig_make(&rig, client, path, text);
+        rig_make(&rig, client, text, "");
+        text[len++] = '/';
+        text[len++] = 'a';
+    }
+    rig_pass(&rig, 2000);
+    rig_crash(&rig, 0);
+    rig_start(&rig);
+    queue = &rig.replica->route.queue;
+    /* Imitate the wake-ups of an event loop whose disk keeps up. */
+    while (rig.replica->load.active) {
+        size_t queued;
+
+        rig.hold = true;
+        while (rig_disk(&rig)) {
+        }
+        queued = queue->count;
+        queued_max = queued > queued_max ? queued : queued_max;
+        rig_continue(&rig);
+        cr_assert(!rig.replica->load.active || queued <= queue->count + 3);
+        rig_flush(&rig);
+    }
+    cr_assert(queued_max >= 16 && queued_max <= 20, "%zu", queued_max);
+    rig_settle(&rig);
+    cr_assert(rig.serving);
 }
 
 Test(replica_restart, an_empty_server_restarts_with_the_same_state)
