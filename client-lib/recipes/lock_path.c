@@ -27,6 +27,9 @@ enum {
     REPORT_DELAY_MS = 1000,
     /* The number of failed writes after which a report is dropped. */
     CONFLICTS_MAX = 16,
+    /* The number of releases after which a report is sent without a delay, to
+     * limit the memory usage of a busy lock. */
+    RELEASES_MAX = 1024,
     WRITES_MAX = 6, /* the operations that delete the paths of a semaphore */
     DATA_SIZE = 64
 };
@@ -66,12 +69,19 @@ bool lock_path_is_marker(const void *data, size_t len)
 
 /* ---- reporting and deleting ---------------------------------------------- */
 
+/* The arguments of one call of lock_path_release(). */
+struct release {
+    int64_t zxid;
+    int count;
+};
+
 struct report {
     struct map_link link; /* the entry in lock_paths.scheduled */
     struct corral *client;
     char *path;
-    uint64_t count; /* the number of children that this client has to report */
-    int64_t zxid;   /* the oldest zxid that was recorded with those children */
+    /* An array of struct release. The releases are kept separately, because the
+     * path may have been deleted and created again between two of them. */
+    struct buf releases;
     int64_t due_ms;
     enum {
         REPORT_READ,
@@ -86,6 +96,7 @@ struct report {
     bool semaphore;
     int32_t version;
     int64_t czxid;
+    uint64_t count; /* the number of children that this client has to report */
     uint64_t total; /* the stored count plus this client's count */
     /* The version of the semaphore's znode, or -1 to keep that znode. */
     int32_t semaphore_version;
@@ -205,8 +216,24 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     return code;
 }
 
+/* Returns the number of released children that belonged to the znode that was
+ * read, as opposed to an earlier znode with the same path. */
+static uint64_t count_released_children(const struct report *report)
+{
+    struct release release;
+    uint64_t count = 0;
+
+    for (size_t at = 0; at < report->releases.len; at += sizeof(release)) {
+        memcpy(&release, report->releases.data + at, sizeof(release));
+        if (release.zxid >= report->czxid) {
+            count += (uint64_t)release.count;
+        }
+    }
+    return count;
+}
+
 /* Parses the result of the read. Returns false unless libcorral has created the
- * path before this client used it, and the path still has its original ACL. */
+ * path, and the path still has its original ACL. */
 static bool parse_path_data(struct report *report,
                             const struct corral_result *result)
 {
@@ -221,12 +248,12 @@ static bool parse_path_data(struct report *report,
     report->czxid = result->stat->czxid;
     report->version = result->stat->version;
     report->semaphore_version = -1;
-    if (report->czxid > report->zxid || result->stat->aversion != 0 ||
-        !slice_starts_with(data, marker) ||
+    if (result->stat->aversion != 0 || !slice_starts_with(data, marker) ||
         !parse_uint(parse_until(slice_after(data, marker.len), ' '), 10,
                     INT64_MAX, &count)) {
         return false;
     }
+    report->count = count_released_children(report);
     report->total = count + report->count;
     (void)format_data(expected, report->semaphore, count, report->czxid);
     return slice_equal_text(data, expected);
@@ -294,8 +321,16 @@ static void on_step_reply(void *arg, const struct corral_result *result)
         return;
     }
     client_get_watch_audit_state(report->client)->cleanup.running--;
+    buf_deinit(&report->releases);
     mem_free(report->path);
     mem_free(report);
+}
+
+/* Takes ownership of a report that is no longer scheduled. */
+static void start_report(struct report *report)
+{
+    client_get_watch_audit_state(report->client)->cleanup.running++;
+    retry_start_detached(report->client, send_step, on_step_reply, report);
 }
 
 /* Starts the reports that are due at now_ms. Returns the next scheduled report,
@@ -313,8 +348,7 @@ static const struct report *start_due_reports(struct corral *client,
             return report;
         }
         map_remove(&audit->lock_paths->scheduled, link);
-        audit->cleanup.running++;
-        retry_start_detached(client, send_step, on_step_reply, report);
+        start_report(report);
     }
     return NULL;
 }
@@ -366,7 +400,7 @@ void lock_path_release(struct corral *client, const char *path, int count,
 {
     struct lock_paths *paths;
     struct map_link *link;
-    struct report *report;
+    struct report *report = NULL;
 
     if (result_code_for_state(corral_state(client)) != CORRAL_OK) {
         return;
@@ -376,16 +410,24 @@ void lock_path_release(struct corral *client, const char *path, int count,
     if (link != NULL) {
         report = MAP_ENTRY(link, struct report, link);
         map_remove(&paths->scheduled, link);
-    } else {
+        if (count > 0 &&
+            report->releases.len == RELEASES_MAX * sizeof(struct release)) {
+            /* This report cannot delete the path of the busy lock, because the
+             * current release is left to the next report. */
+            start_report(report);
+            report = NULL;
+        }
+    }
+    if (report == NULL) {
         report = MEM_NEW(struct report);
         report->client = client;
         report->path = mem_copy_text(path);
-        report->zxid = INT64_MAX;
     }
-    if (count > 0 && zxid < report->zxid) {
-        report->zxid = zxid;
+    if (count > 0) {
+        struct release release = {.zxid = zxid, .count = count};
+
+        buf_append(&report->releases, slice_make(&release, sizeof(release)));
     }
-    report->count += (uint64_t)count;
     report->due_ms = clock_boot_ms() + paths->delay_ms;
     map_add_bytes(&paths->scheduled, &report->link,
                   slice_from_text(report->path));

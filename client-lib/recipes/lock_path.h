@@ -11,9 +11,9 @@
  *
  * A client reports the children that it has deleted when one to two seconds
  * pass without another release under the path, or when the client is closed. A
- * busy lock therefore costs no additional requests. The path's stat reveals how
- * many children have ever been created. If the new count would equal that
- * number, the client deletes the path instead of updating the count.
+ * busy lock costs only one report for every 1,024 releases. The path's stat
+ * reveals how many children have ever been created. If the new count would
+ * equal that number, the client deletes the path instead of updating the count.
  *
  * If a child is never reported, the path is never deleted. This is intended for
  * the children that kazoo creates, but also happens if a libcorral client

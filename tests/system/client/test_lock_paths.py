@@ -88,6 +88,36 @@ def test_a_contended_lock_path_is_deleted_once_it_is_idle(s: Server) -> None:
 
 
 @each_reaping_server
+def test_a_lock_path_that_has_replaced_a_container_is_deleted(
+        s: Server) -> None:
+    """Both clients use the container and the new path before they report."""
+    path = s.path()
+    with s.agent() as a, s.agent() as b:
+        a.new('l', 'lock', path, 'curator')
+        b.new('l', 'lock', path, 'kazoo')
+        for agents in (a, b), (b, a):
+            agents[0].take('l')
+            agents[1].acquire('l')
+            s.wait_children(path, 2)
+            agents[0].give('l')
+            equal(agents[1].wait('acquired l'), 'CORRAL_OK')
+            agents[1].give('l')
+            wait_for(lambda: not s.zk.exists(path), 'the deletion of the path')
+
+
+def test_the_path_of_a_busy_lock_is_deleted() -> None:
+    """The client reports the first 1,024 releases separately."""
+    s = reaping_server('corral')
+    path = s.path()
+    with s.agent() as a:
+        a.new('l', path=path)
+        for _ in range(1030):
+            a.take('l')
+            a.give('l')
+        wait_for(lambda: not s.zk.exists(path), 'the deletion of the path')
+
+
+@each_reaping_server
 def test_a_path_that_kazoo_has_used_is_kept(s: Server) -> None:
     """kazoo either gives up while libcorral holds the lock, or acquires the
     lock after the release."""
