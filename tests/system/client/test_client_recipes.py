@@ -312,10 +312,13 @@ def test_parents_are_containers_that_go_at_any_time():
         with Server(kind, ('znode.container.checkIntervalMs=10',)) as s:
             contest = Contest(s)
             contest.path += '/below/it'
+            parent = os.path.dirname(contest.path)
+            # Wait while the clients are open, because corral_close() limits
+            # the duration of the cleanup.
             contest.run([('lock', 'kazoo')] * 2 + [('lock', 'curator')], [],
-                        30)
-            wait_for(lambda: not s.zk.exists(os.path.dirname(contest.path)),
-                     'the parents to go')
+                        30, before_count=lambda: wait_for(
+                            lambda: not s.zk.exists(parent),
+                            'the deletion of the parents'))
 
 
 @each_server

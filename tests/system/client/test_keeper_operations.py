@@ -7,11 +7,11 @@ listWithData and large multis, on servers with and without these features.
 With LONG=yes, release 0.3.0 is also tested, both as the connected server and
 as the leader."""
 
-import base64
 import contextlib
 import ctypes
 import json
 import resource
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Dict, List, Optional, Tuple
 
@@ -291,6 +291,8 @@ def test_a_listing_with_stats_does_not_keep_every_child_path_in_memory(
             multi.commit()
         reply = web('GET', '/v1/children%s?stat&limit=%d' % (parent, count))
         equal(len(reply.json['children']), count)
+        if uses_asan(CORRAL):  # AddressSanitizer keeps 256 MB of freed memory.
+            return
         with open('/proc/%d/status' % web.process.pid) as status:
             peak_kb = int(status.read().split('VmHWM:')[1].split()[0])
         assert peak_kb * 1024 < count * len(parent), peak_kb
@@ -322,14 +324,24 @@ def test_a_tree_too_large_for_one_transaction_is_deleted() -> None:
 
 def test_concurrent_listings_of_large_values_use_little_memory() -> None:
     def count_children(number: int) -> int:
-        user = base64.b64encode(b'user%d:secret' % (number % 35)).decode()
-        reply = web('GET', '/v1/children/p?values&limit=%d' % limit,
-                    Authorization='Basic ' + user)
-        equal(reply.status, 200)
+        # The gateway rejects a request that has been queued for 30 s, which
+        # can happen with AddressSanitizer on a busy machine.
+        for _ in range(3):
+            began = time.monotonic()
+            reply = web('GET', '/v1/children/p?values&limit=%d' % limit,
+                        Corral_Session=sessions[number % len(sessions)])
+            if (reply.status != 503 or reply.json['error'] != 'BUSY' or
+                    time.monotonic() - began < 29):
+                break
+        equal(reply.status, 200, reply.text[:200])
         return len(reply.json['children']) + reply.json['left']
 
-    with server_and_web() as (server, web), Kazoo(server.hosts) as zk, \
-            ThreadPoolExecutor(40) as pool:
+    with server_and_web('maxSessionTimeout=120000\n') as (server, web), \
+            Kazoo(server.hosts) as zk, ThreadPoolExecutor(40) as pool:
+        # The gateway's shared sessions have a timeout of 6 s, which is too
+        # short for this load on a busy machine.
+        sessions = [web('POST', '/v1/session?raw&timeout=120000').text.strip()
+                    for _ in range(35)]
         create_children(zk, '/p', {str(i): b'v' * 1000000 for i in range(10)})
         if not uses_asan(CORRAL):  # AddressSanitizer reserves terabytes.
             resource.prlimit(web.process.pid, resource.RLIMIT_DATA,
