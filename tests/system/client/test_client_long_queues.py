@@ -26,6 +26,7 @@ from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, Address, agent,
 PING, REMOVE_WATCHES, ADD_WATCH, CHILDREN_PAGE = 11, 18, 106, 1001
 FIRST_CHILDREN, UNKNOWN_OPCODE = 1011, 999
 NOTIFICATION_XID = -1
+LIVENESS_SYNC_XID = -17  # periodically confirms a session on ZooKeeper
 LONG = 300  # enough items for a consumer to subscribe
 
 
@@ -72,7 +73,7 @@ class CountingProxy(Proxy):
         if way == 'down' and b'entry-' in frame:
             self.saw_listing.set()
             self.pass_listings.wait(30)
-        if way == 'up' and opcode != PING:
+        if way == 'up' and opcode != PING and xid != LIVENESS_SYNC_XID:
             self.requests[opcode] += 1
             if opcode in self.hidden_opcodes:
                 return frame[:8] + struct.pack('>i', UNKNOWN_OPCODE) + \
