@@ -233,7 +233,7 @@ static uint64_t count_released_children(const struct report *report)
 }
 
 /* Parses the result of the read. Returns false unless libcorral has created the
- * path, and the path still has its original ACL. */
+ * path before this client last used it, and the path has its original ACL. */
 static bool parse_path_data(struct report *report,
                             const struct corral_result *result)
 {
@@ -254,6 +254,9 @@ static bool parse_path_data(struct report *report,
         return false;
     }
     report->count = count_released_children(report);
+    if (report->count == 0 && report->releases.len > 0) {
+        return false;
+    }
     report->total = count + report->count;
     (void)format_data(expected, report->semaphore, count, report->czxid);
     return slice_equal_text(data, expected);
