@@ -36,8 +36,13 @@ HOSTS = {'alpha.test': '127.0.0.11', 'beta.test': '127.0.0.12',
 ADMIN = '--tls-dir', '/corral-certs/clients/admin'
 SERVERS = '--servers', ','.join(HOSTS)
 DEADLINE_S = 60
-# The emulated processor has only the first version of the architecture.
-CPU = 'cortex-a53'
+QEMU_SETTINGS = {
+    # The emulated processor has only the first version of the architecture.
+    'QEMU_CPU': 'cortex-a53',
+    # Without a reserved address space, a temporary mapping of QEMU can block
+    # the program's heap. If the first brk() of malloc() fails and a later call
+    # succeeds, a static glibc aborts with an assertion in sysmalloc().
+    'QEMU_RESERVED_VA': '64G'}
 # These variables are set when the script runs itself inside the namespaces.
 INSIDE, EMULATOR = 'CORRAL_VERIFY_ROOT', 'CORRAL_VERIFY_EMULATOR'
 
@@ -47,7 +52,7 @@ class Root:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        self.environment = {'PATH': '/bin', 'QEMU_CPU': CPU}
+        self.environment = {'PATH': '/bin', **QEMU_SETTINGS}
 
     def write(self, name: str, text: str) -> None:
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -267,8 +272,8 @@ def check_kerberos(root: Root) -> None:
     output = run(
         '/usr/bin/python3', ROOT / 'tests/system/security/test_sasl.py',
         'test_the_cli_authenticates_with_tickets_or_a_keytab',
-        env=dict(os.environ, PYTHONPATH=str(ROOT / 'tests'), QEMU_CPU=CPU,
-                 CORRAL_BUILD=str(root.path / 'bin')))
+        env=dict(os.environ, PYTHONPATH=str(ROOT / 'tests'),
+                 CORRAL_BUILD=str(root.path / 'bin'), **QEMU_SETTINGS))
     expect('the Kerberos test', output.splitlines()[-1],
            '1 passed, 0 failed, 0 skipped')
 
