@@ -64,6 +64,7 @@ static int emulate_zkserver_script(const char *const *args)
 {
     const char *dir = NULL, *what;
     char *file;
+    int status = EXIT_USAGE;
 
     if (args[0] != NULL && strcmp(args[0], "--config") == 0 &&
         args[1] != NULL) {
@@ -73,21 +74,21 @@ static int emulate_zkserver_script(const char *const *args)
     what = args[0] != NULL ? args[0] : "";
     file = choose_config_file(dir, *what != '\0' ? args[1] : NULL);
     if (strcmp(what, "start-foreground") == 0) {
-        return exec_server(file);
+        status = exec_server(file);
+    } else if (strcmp(what, "status") == 0) {
+        status = health_check(file);
+    } else if (strcmp(what, "version") == 0) {
+        status = program_exec((const char *[]){"corrald", "--version", NULL});
+    } else {
+        (void)fputs("usage: zkServer.sh [--config DIR] start-foreground|status "
+                    "[zoo.cfg]\n"
+                    "       zkServer.sh version\n"
+                    "To start or stop the server, start or stop the "
+                    "container.\n",
+                    stderr);
     }
-    if (strcmp(what, "status") == 0) {
-        return health_check(file);
-    }
-    if (strcmp(what, "version") == 0) {
-        return program_exec((const char *[]){"corrald", "--version", NULL});
-    }
-    (void)fputs(
-        "usage: zkServer.sh [--config DIR] start-foreground|status [zoo.cfg]\n"
-        "       zkServer.sh version\n"
-        "To start or stop the server, start or stop the container.\n",
-        stderr);
     mem_free(file);
-    return EXIT_USAGE;
+    return status;
 }
 
 /* Emulates zkCli.sh by executing corral. Authenticates with Bitnami's
