@@ -229,10 +229,14 @@ class Run:
         """Leaves so little free space that the server can keep serving only if
         it gives up its history."""
         member = self.any()
-        self.disks[member].free_bytes(3 << 20)
+
+        def has_paused(wire: h.Wire) -> bool:
+            # Deleting old chapters can free enough space for the newest one.
+            self.disks[member].free_bytes(3 << 20)
+            return bool(wire.page(h.CHAPTERS, '/')['outcome'] == h.OFF)
+
         with h.Wire(member.address) as wire:
-            wait_for(lambda: wire.page(h.CHAPTERS, '/')['outcome'] == h.OFF,
-                     'the history to give way', 60)
+            wait_for(lambda: has_paused(wire), 'the history to give way', 60)
         self.write()
         assert member.alive()
         self.disks[member].heal()
