@@ -108,7 +108,15 @@ def test_callbacks_and_threads(s):
         asked, called = a.ask('storm %s 1500' % path).split(' ')[1:]
         equal(called, asked, 'callbacks of the storm')
         assert int(asked) > 100, asked
-        s.wait_children(path, 0)
+        # Destroying the handle does not wait for the server, which may still
+        # have to create and delete about 900 contenders. The next contender of
+        # the same session is queued after all of them, so a leaked znode would
+        # keep it from acquiring the lock.
+        a.new('l', path=path)
+        a.take('l', deadline_s=120)
+        equal(s.children(path), [a.node('l')], 'contenders after the storm')
+        a.give('l')
+        equal(s.children(path), [], 'contenders after the release')
 
 
 @each_server
