@@ -229,18 +229,17 @@ async function readStale() {
 async function onWatchesStarted(paths) {
     for (const path of paths) {
         const item = tree.find(path);
+        const shown = path === node.path ? node.content?.stat : null;
 
-        if (path === node.path || item?.open) {
+        if (shown || item?.open) {
             const now = await api.json(apiPath("node", path),
                 { query: { nodata: true } }).catch(() => null);
-            const shown = node.content?.stat;
 
-            /* A read that is still in progress may predate the watch. */
-            if (path === node.path && (node.loading ||
-                now?.stat.mzxid !== shown?.mzxid || now?.stat.pzxid !== shown?.pzxid)) {
+            if (shown && (now?.stat.mzxid !== shown.mzxid ||
+                now?.stat.pzxid !== shown.pzxid)) {
                 node.refresh();
             }
-            if (item?.open && now?.stat.pzxid !== item.pzxid) {
+            if (item?.open && now?.stat.pzxid !== item.stat?.pzxid) {
                 tree.refresh(path);
             }
         }
