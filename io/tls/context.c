@@ -130,6 +130,11 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
          err == 0 && i < count; i++) {
         X509 *certificate = sk_X509_value(contents.certificates, i);
 
+        /* Decode the extensions before threads share the certificate. OpenSSL
+         * would otherwise cache them during the first handshake, with atomic
+         * operations that ThreadSanitizer cannot see. */
+        (void)X509_get_extension_flags(certificate);
+        ERR_clear_error(); /* Verification reports invalid extensions. */
         /* Advertise the CA's name, so that a client with several certificates
          * can choose the right one. */
         if (X509_STORE_add_cert(store, certificate) != 1 ||
