@@ -5,6 +5,7 @@
  * logged on a standalone server or if the thread waits for the disk. A busy or
  * starved thread and a stopped process must not be treated as hung, unless one
  * wake-up never ends. */
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
@@ -190,10 +191,16 @@ static int wait_for_stall(void *watchdog)
 static void a_loop_blocked_in_the_kernel_does_not_abort(void)
 {
     static _Alignas(16) char stack[256 * 1024];
+    /* Call the C library directly, because TSan's wrapper of clone() assumes
+     * that the child has a separate address space. */
+    void *symbol = dlsym(RTLD_NEXT, "clone");
+    int (*libc_clone)(int (*)(void *), void *, int, void *, ...);
     struct watchdog *watchdog = start(true);
 
-    CHECK(clone(wait_for_stall, stack + sizeof(stack), CLONE_VM | CLONE_VFORK,
-                watchdog) > 0);
+    CHECK(symbol != NULL);
+    memcpy((void *)&libc_clone, (const void *)&symbol, sizeof(libc_clone));
+    CHECK(libc_clone(wait_for_stall, stack + sizeof(stack),
+                     CLONE_VM | CLONE_VFORK, watchdog) > 0);
     CHECK(watchdog_stall_count(watchdog) > 0);
     watchdog_stop(watchdog);
 }
