@@ -115,7 +115,11 @@ class CorralServer(ServerProcess):
 
     def __exit__(self, kind, value, trace):
         if kind is not None:
-            print("---- the server's log ----\n" + self.log_text()[-8000:])
+            log = self.log_text()
+            # Include a ThreadSanitizer report from its beginning.
+            report = log.find("WARNING: ThreadSanitizer")
+            print("---- the server's log ----\n" +
+                  log[report if report >= 0 else -8000:])
         self.close()
 
     # How it is done
