@@ -12,8 +12,7 @@ that need a longer chain of events than seeds draw in that time, or are outside
 of the simulator, must fail other tests instead (BY_TESTS). A mutation is found
 if the median of its tries is below the limit; with --any, if one try finds it,
 which is then the last. `--mutations sample` uses CORRAL_TEST_SEED to choose
-three. It omits the bugs in SLOW, which have their own limit and number of
-tries. Exit status 1: one was not found.
+three. Exit status 1: one was not found.
 """
 import argparse
 import os
@@ -37,6 +36,7 @@ BY_TESTS = {
     53: ('unit-replica', 'replica_members_change/*'),
     54: ('unit-server-peer', 'net_peer_handshake/*'),
     63: ('unit-replica', 'replica_delayed_commit/*'),
+    97: ('unit-replica', 'replica_scheduler/*'),
     99: ('unit-replica', 'replica_budget/*'),
     105: ('unit-replica', 'replica_keeper_versions/*'),
     107: ('unit-replica', 'replica_session_confirmation/*'),
@@ -50,12 +50,8 @@ BY_TESTS = {
 # The options of corral-sim for the bugs that ordinary seeds rarely reach.
 OPTIONS = {
     **dict.fromkeys(range(69, 96), ['--history']),
-    **dict.fromkeys(range(96, 101), ['--load']),
+    **dict.fromkeys((96, 98, 100), ['--load']),
 }
-# The bugs that can take more than 20 CPU seconds to detect.
-SLOW = (97,)
-SLOW_LIMIT = 600
-SLOW_TRIES = 3
 FOUND = {127: 'crash', 128: 'liveness', 129: 'correctness'}
 
 
@@ -112,8 +108,7 @@ def main():
     args.build = os.path.abspath(args.build)
     numbers = numbers_here()
     if args.mutations == 'sample':
-        quick = [number for number in numbers if number not in SLOW]
-        numbers = sorted(random.Random(SEED).sample(quick, 3))
+        numbers = sorted(random.Random(SEED).sample(numbers, 3))
     elif args.mutations != 'all':
         numbers = [int(n) for n in args.mutations.split(',')]
     missed = []
@@ -121,8 +116,6 @@ def main():
         tries, found = [], []
         name, which = BY_TESTS.get(number, ('corral-sim', ''))
         most, limit = 1 if which else args.tries, args.limit
-        if number in SLOW:
-            most, limit = min(most, SLOW_TRIES), SLOW_LIMIT
         with mutant.built(args.build, number, ['tests/' + name],
                           args.cc) as directory:
             program = os.path.join(directory, name)

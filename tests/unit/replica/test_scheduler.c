@@ -499,6 +499,38 @@ Test(replica_scheduler, a_waiting_write_survives_its_clients_disconnect)
     }
 }
 
+/* A write that waits for its client's earlier read is applied as soon as that
+ * client disconnects, even if another client's list has become exclusive in the
+ * meantime. That list must restart again. */
+Test(replica_scheduler, an_exclusive_list_sees_the_write_of_a_closed_connection)
+{
+    const struct replica *r = rig.replica;
+
+    /* Occupy the disk, so that the two deletes are committed together. */
+    rig_send(&rig, readers[1], request_set("/n000", "", -1));
+    rig_send(&rig, readers[1], request_delete("/p/n000", -1));
+    rig_send(&rig, readers[0], list("/p"));
+    rig_send(&rig, writer, list("/"));
+    rig_send(&rig, writer, request_delete("/p/n001", -1));
+
+    /* The first delete restarts the list while the second delete is waiting. */
+    for (int steps = 0; job_allows_delivery(r) || r->job.count < CHILDREN / 2;
+         steps++) {
+        one_step();
+        cr_assert_lt(steps, STEPS_MAX);
+    }
+    cr_assert(r->delivery.active && r->delivery.waits_for_job);
+
+    rig_hang_up(&rig, writer);
+    one_step();
+    cr_assert_null(tree_find(r->tree, SLICE_LITERAL("/p/n001")));
+    cr_assert_eq(readers[0]->asked_count, 1);
+    rig_settle(&rig);
+    cr_assert_not_null(strstr(text_of(readers[0]), "(n002 n003 "), "%.60s",
+                       text_of(readers[0]));
+    cr_assert_not_null(strstr(text_of(readers[0]), "n798 n799)\n"));
+}
+
 Test(replica_scheduler, a_write_after_many_long_reads_does_not_block_others)
 {
     keep_busy(readers[0], 20, list("/p"));
