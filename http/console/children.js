@@ -95,11 +95,15 @@ export class Children {
     refresh() {
         if (this.timer === 0) {
             this.timer = window.setTimeout(async () => {
-                const began = Date.now();
+                const began = Date.now(), { pzxid } = this;
 
                 await this.load();
                 this.timer = window.setTimeout(() => {
                     this.timer = 0;
+                    if (this.pzxid !== pzxid) {
+                        /* The children changed during the reload or the pause. */
+                        this.refresh();
+                    }
                 }, PAUSE_FACTOR * (Date.now() - began));
             }, 0);
         }

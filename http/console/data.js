@@ -43,7 +43,11 @@ export class Data {
         this.wanted = null;
         /** @type {Draft | null} */
         this.draft = null;
-        this.notice = h("p", { class: "notice", hidden: true });
+        this.notice = h("p", { class: "notice", hidden: true },
+            "Another client modified the data after you started editing. ",
+            button(null, "Compare", () => showDialog("Changes by another client", [
+                renderDiff(/** @type {Draft} */ (this.draft).before, this.bytes)],
+            "Close", async () => true, "note")));
         this.element = h("div", { class: "data" });
     }
 
@@ -56,31 +60,16 @@ export class Data {
         const before = this.content;
 
         this.content = content;
-        if (before?.stat.mzxid === content.stat.mzxid) {
-            this.notice.hidden = true;
-            return;
+        if (before?.stat.mzxid !== content.stat.mzxid) {
+            this.bytes = bytesOf(content);
+            if (this.draft === null) {
+                this.draw();
+            } else if (!this.changed) {
+                this.edit();
+            }
         }
-        this.bytes = bytesOf(content);
-        if (this.draft === null) {
-            this.draw();
-        } else if (!this.changed) {
-            this.edit();
-        } else if (content.stat.mzxid !== this.draft.replaces.stat.mzxid) {
-            this.showNotice("Another client modified the data after you started editing.",
-                button(null, "Compare", () => showDialog("Changes by another client", [
-                    renderDiff(/** @type {Draft} */ (this.draft).before,
-                        this.bytes)], "Close", async () => true, "note")));
-        }
-    }
-
-    /**
-     * Shows a notice above the editor.
-     * @param {string} text
-     * @param {HTMLElement} [more]
-     */
-    showNotice(text, more) {
-        setChildren(this.notice, text, " ", more);
-        this.notice.hidden = false;
+        this.notice.hidden = this.draft === null ||
+            this.draft.replaces.stat.mzxid === content.stat.mzxid;
     }
 
     /* ---- Viewing ---- */

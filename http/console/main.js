@@ -229,17 +229,18 @@ async function readStale() {
 async function onWatchesStarted(paths) {
     for (const path of paths) {
         const item = tree.find(path);
-        const shown = path === node.path ? node.content?.stat : null;
 
-        if (shown || item?.open) {
+        if (path === node.path || item?.open) {
             const now = await api.json(apiPath("node", path),
                 { query: { nodata: true } }).catch(() => null);
+            const shown = node.content?.stat;
 
-            if (shown && (now?.stat.mzxid !== shown.mzxid ||
-                now?.stat.pzxid !== shown.pzxid)) {
+            /* A read that is still in progress may predate the watch. */
+            if (path === node.path && (node.loading ||
+                now?.stat.mzxid !== shown?.mzxid || now?.stat.pzxid !== shown?.pzxid)) {
                 node.refresh();
             }
-            if (item?.open && now?.stat.pzxid !== item.stat?.pzxid) {
+            if (item?.open && now?.stat.pzxid !== item.pzxid) {
                 tree.refresh(path);
             }
         }

@@ -42,6 +42,10 @@ export class Node {
         this.ontab = () => { }; // Called when the user selects a tab.
         /** @type {Content | null} */
         this.content = null;
+        // The sequence numbers of the latest read that has started and of the
+        // latest read that has finished. Responses can arrive in any order.
+        this.readStarted = 0;
+        this.readFinished = 0;
         // Access was denied, so do not watch the znode: a subtree ACL would
         // deny the watch too.
         this.forbidden = false;
@@ -59,6 +63,7 @@ export class Node {
         this.body = h("div", { class: "side" });
         // The tab and path for which the body was last rendered.
         this.drawn = "";
+        this.renders = 0; // Identifies the latest rendering of the body.
         this.element = h("section", { class: "node", "aria-label": "Znode" },
             this.head, this.body);
     }
@@ -99,14 +104,29 @@ export class Node {
         }
     }
 
+    /** Returns true while the latest read is waiting for its response. */
+    get loading() {
+        return this.readFinished < this.readStarted;
+    }
+
+    /**
+     * Records that a read has finished. Returns false if the result is obsolete,
+     * because a later read has finished or the user has opened another znode.
+     * @param {number} read the sequence number of the read
+     * @param {string} path
+     */
+    finishRead(read, path) {
+        this.readFinished = Math.max(this.readFinished, read);
+        return read === this.readFinished && path === this.path;
+    }
+
     async read() {
-        const { path } = this;
+        const { path } = this, read = ++this.readStarted;
 
         try {
             const content = await api.getWithEtag(apiPath("node", path));
 
-            if (path !== this.path) {
-                /* The user has navigated to another znode in the meantime. */
+            if (!this.finishRead(read, path)) {
                 return;
             }
             this.forbidden = false;
@@ -116,7 +136,7 @@ export class Node {
         } catch (error) {
             const known = this.content?.path === path;
 
-            if (path !== this.path) {
+            if (!this.finishRead(read, path)) {
                 return;
             }
             this.forbidden = isForbidden(error);
@@ -323,9 +343,10 @@ export class Node {
         if (wanted !== this.drawn || this.activeTab === "details") {
             this.drawn = wanted;
 
+            const render = ++this.renders;
             const side = await this.renderTab(content);
 
-            if (wanted === this.drawn) {
+            if (render === this.renders && wanted === this.drawn) {
                 setChildren(this.body, side);
             }
         }

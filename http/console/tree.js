@@ -8,6 +8,7 @@ import { escapeInvisible, formatCount } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Stat} Stat */
+/** @typedef {{stat: Stat, left: number, children: import("./api.js").ChildNode[]}} Page */
 
 // Row heights in pixels. Narrow screens use taller rows for touch input.
 const ROW = 28, ROW_NARROW = 42;
@@ -29,7 +30,12 @@ class Item {
         /** @type {Item[]} */
         this.children = [];
         this.left = 0; // The number of children that have not been loaded yet.
+        this.pzxid = NaN; // The znode's pzxid when the children were last reloaded.
         this.loading = false;
+        // The sequence numbers of the latest reload that has started and of the
+        // latest reload that has finished. Responses can arrive in any order.
+        this.loadStarted = 0;
+        this.loadFinished = 0;
         this.forbidden = false; // A request for the children has been denied.
         // When a change was last noticed, in milliseconds since the Unix epoch.
         this.changed = 0;
@@ -113,20 +119,29 @@ export class Tree {
      */
     async load(item) {
         const limit = Math.min(10000, Math.max(PAGE, item.children.length + 20));
-        const old = new Map(item.children.map((child) => [child.path, child]));
+        const load = ++item.loadStarted;
         const page = await this.fetchChildren(item, { limit }).catch((error) => {
             if (!isForbidden(error)) {
                 throw error;
             }
+            return null;
+        });
+
+        if (load < item.loadFinished) {
+            return;
+        }
+        item.loadFinished = load;
+        item.pzxid = page?.stat.pzxid ?? NaN;
+        if (page === null) {
             /* Collapse the item. The znode's page reports the permission
              * error. */
             item.open = false;
             item.stat = null;
             item.forbidden = true;
-            return [];
-        });
+        }
+        const old = new Map(item.children.map((child) => [child.path, child]));
 
-        item.children = page.map((child) => {
+        item.children = page === null ? [] : this.applyPage(item, page).map((child) => {
             const known = old.get(child.path);
 
             if (known === undefined) {
@@ -143,16 +158,23 @@ export class Tree {
     /**
      * @param {Item} item
      * @param {Record<string, string | number | boolean>} query
-     * @returns {Promise<Item[]>}
+     * @returns {Promise<Page>}
      */
-    async fetchChildren(item, query) {
-        const page = await api.json(apiPath("children", item.path),
+    fetchChildren(item, query) {
+        return api.json(apiPath("children", item.path),
             { query: { stat: true, ...query } });
+    }
 
+    /**
+     * Updates an item from a page of its children, and returns new items for
+     * those children.
+     * @param {Item} item
+     * @param {Page} page
+     */
+    applyPage(item, page) {
         item.stat = page.stat;
         item.left = page.left;
-        return page.children.map((
-            /** @type {import("./api.js").ChildNode} */ child) =>
+        return page.children.map((child) =>
             new Item(join(item.path, child.name), child.stat, item.depth + 1));
     }
 
@@ -172,7 +194,7 @@ export class Tree {
                 try {
                     const page = await this.fetchChildren(item, { limit: PAGE, after });
 
-                    page.forEach((child) => item.add(child));
+                    this.applyPage(item, page).forEach((child) => item.add(child));
                 } finally {
                     item.loading = false;
                 }

@@ -27,6 +27,26 @@ T = TypeVar('T')
 DEADLINE_S = 60
 MOVING = (ElementClickInterceptedException, NoSuchElementException,
           StaleElementReferenceException)
+# Delays the next fetch() of a URL with the given prefix until resume() is
+# called. The argument of resume() is called after the page has handled the
+# response.
+DELAY = """const [prefix, stage] = arguments, real = window.fetch;
+const pause = () => new Promise((resolve) => { window.resume = resolve; });
+window.resume = null;
+window.fetch = async (url, options) => {
+    if (!url.startsWith(prefix)) {
+        return real(url, options);
+    }
+    window.fetch = real;
+    if (stage === "request") {
+        (await pause())();
+        return real(url, options);
+    }
+    const response = await real(url, options), body = await response.json();
+    response.json = async () => body;
+    setTimeout(await pause());
+    return response;
+};"""
 
 
 class Browser:
@@ -119,6 +139,21 @@ class Browser:
     def open_node(self, path: str) -> None:
         self.go(path)
         self.see('^%s$' % path.rpartition('/')[2], '.node h1')
+
+    @contextlib.contextmanager
+    def delayed(self, stage: str, prefix: str,
+                trigger: Callable[[], object]) -> Iterator[None]:
+        """Calls trigger(), which must make the page fetch a URL with the given
+        prefix. Delays the "request" or the JSON "response", depending on the
+        stage, until the end of the block."""
+        self.driver.execute_script(DELAY, prefix, stage)
+        trigger()
+        self.until(lambda: self.driver.execute_script(
+            'return window.resume !== null'), 'a request for ' + prefix)
+        try:
+            yield
+        finally:
+            self.driver.execute_async_script('window.resume(arguments[0])')
 
     def complaints(self) -> List[str]:
         """Returns the errors that the browser has logged, such as script

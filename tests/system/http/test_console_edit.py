@@ -349,6 +349,82 @@ def test_saving_detects_a_recreated_znode() -> None:
     page.click('dialog button', 'Discard')
 
 
+# ---- concurrent changes ----------------------------------------------------
+
+def test_a_conflict_notice_survives_a_reload_of_the_znode() -> None:
+    make('/twice', b'before')
+    edit('/twice')
+    page.type('.data textarea', 'typed')
+    equal(web('PUT', '/v1/node/twice', 'theirs').status, 200)
+    notice = page.find('.data .notice', 'Another client modified')
+    # A new child makes the console read the same version of the data again.
+    make('/twice/child', b'')
+    page.find('.tabs button', 'Children 1')
+    displayed = notice.is_displayed()
+    page.click('#save')
+    page.see('theirs', 'dialog .old')
+    equal(data('/twice'), b'theirs')
+    page.click('dialog button', 'Overwrite')
+    page.until(lambda: not asks_before_it_leaves(), 'nothing unsaved')
+    equal(data('/twice'), b'typed')
+    assert displayed, 'the conflict notice disappeared'
+
+
+def test_a_late_response_does_not_replace_newer_data() -> None:
+    make('/late', b'before')
+    with page.delayed('response', 'v1/node/late?', lambda: page.go('/late')):
+        equal(web('PUT', '/v1/node/late', 'theirs').status, 200)
+        page.see('theirs', '.data pre')
+    equal(page.text(page.find('.data pre')).strip(), 'theirs')
+
+
+def test_a_late_response_does_not_replace_an_edited_acl() -> None:
+    make('/slow', b'x')
+    page.open_node('/slow')
+    with page.delayed('response', 'v1/acl/slow?',
+                      lambda: page.click('#side-acl')):
+        page.click('#side-data')
+        page.click('#side-acl')
+        page.click('.access button', 'Add')
+    rows = page.driver.execute_script(
+        'return document.querySelectorAll(".access tbody tr").length')
+    page.click('#side-data')
+    page.click('#side-acl')
+    page.click('.access button', 'Cancel')
+    page.click('#side-data')
+    equal(rows, 2)
+
+
+def test_a_late_response_does_not_remove_a_child_from_the_tree() -> None:
+    make('/branch', b'')
+    make('/branch/older', b'')
+    page.go('/branch?tab=data')
+    page.find('.tree .selected', 'branch')
+    with page.delayed('response', 'v1/children/branch?',
+                      lambda: page.click('.tree .selected .twist')):
+        make('/branch/newer', b'')
+        page.find('.tree .row', 'newer')
+    assert 'newer' in page.text(page.find('.tree'))
+
+
+def test_a_znode_that_is_created_before_its_watch_appears() -> None:
+    with page.delayed('request', 'v1/watch?path=%2Fearly',
+                      lambda: page.go('/early?tab=data')):
+        page.see('does not exist', '.node')
+        make('/early', b'theirs')
+    page.see('theirs', '.data pre')
+
+
+def test_a_child_that_is_created_during_a_reload_is_listed() -> None:
+    make('/list', b'')
+    make('/list/first', b'')
+    with page.delayed('response', 'v1/children/list?stat=&limit=10000',
+                      lambda: page.go('/list?tab=children')):
+        make('/list/second', b'')
+        page.find('.tabs button', 'Children 2')
+    page.see('second', '.child-list')
+
+
 def test_the_browser_logs_no_errors() -> None:
     equal(page.complaints(), [])
     json.loads(web('GET', '/v1').body)
