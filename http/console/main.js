@@ -240,7 +240,8 @@ async function onWatchesStarted(paths) {
                 now?.stat.mzxid !== shown?.mzxid || now?.stat.pzxid !== shown?.pzxid)) {
                 node.refresh();
             }
-            if (item?.open && now?.stat.pzxid !== item.pzxid) {
+            if (item !== null &&
+                now?.stat.pzxid !== (item.open ? item.pzxid : item.stat?.pzxid)) {
                 tree.refresh(path);
             }
         }

@@ -17,8 +17,9 @@ export class Rows {
         this.make = make;
         this.count = 0;
         /**
-         * Called after each redraw with the index of the last visible row.
-         * @type {(last: number) => void}
+         * Called after each redraw with the indexes of the first and last visible
+         * rows.
+         * @type {(first: number, last: number) => void}
          */
         this.onseen = () => { };
         this.space = h("div", { class: "rows-space" });
@@ -54,7 +55,7 @@ export class Rows {
             rows.push(row);
         }
         this.space.replaceChildren(...rows);
-        this.onseen(Math.min(this.count, first + visible) - 1);
+        this.onseen(first, Math.min(this.count, first + visible) - 1);
     }
 
     /**

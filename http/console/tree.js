@@ -30,6 +30,9 @@ class Item {
         /** @type {Item[]} */
         this.children = [];
         this.left = 0; // The number of children that have not been loaded yet.
+        // The name at which the loaded pages end. The last item in "children"
+        // can be beyond this name if that child was fetched individually.
+        this.after = "";
         this.pzxid = NaN; // The znode's pzxid when the children were last reloaded.
         this.loading = false;
         // The sequence numbers of the latest reload that has started and of the
@@ -78,7 +81,7 @@ export class Tree {
                 "aria-activedescendant": "selected",
                 onkeydown: (/** @type {KeyboardEvent} */ event) =>
                     this.handleKey(event) });
-        this.rows.onseen = (last) => this.readMore(last);
+        this.rows.onseen = (first, last) => this.readMore(first, last);
         this.element = this.rows.element;
     }
 
@@ -174,27 +177,31 @@ export class Tree {
     applyPage(item, page) {
         item.stat = page.stat;
         item.left = page.left;
+        item.after = page.children[page.children.length - 1]?.name ?? "";
         return page.children.map((child) =>
             new Item(join(item.path, child.name), child.stat, item.depth + 1));
     }
 
     /**
-     * Loads the next page of children if the last visible row is a placeholder.
+     * Loads the next page of children if a placeholder is visible.
+     * @param {number} first the index of the first visible row
      * @param {number} last the index of the last visible row
      */
-    readMore(last) {
-        const row = this.shown[last];
+    readMore(first, last) {
+        const row = this.shown.slice(first, last + 1).find(({ more }) => more);
 
-        if (row?.more && !row.item.loading) {
-            const { item } = row;
-            const after = nameOf(item.children[item.children.length - 1].path);
+        if (row !== undefined && !row.item.loading) {
+            const { item } = row, { after } = item;
 
             item.loading = true;
             runAndReportErrors(async () => {
                 try {
                     const page = await this.fetchChildren(item, { limit: PAGE, after });
 
-                    this.applyPage(item, page).forEach((child) => item.add(child));
+                    /* Discard the page if a reload has moved the end of the list. */
+                    if (after === item.after) {
+                        this.applyPage(item, page).forEach((child) => item.add(child));
+                    }
                 } finally {
                     item.loading = false;
                 }
@@ -233,9 +240,16 @@ export class Tree {
 
             if (!item.open) {
                 await this.expand(item);
+            } else if (this.find(wanted) === null) {
+                /* The child may be new. Reload the list instead of appending the
+                 * child, because the next reload would move its row out of view. */
+                await this.refresh(item.path);
             }
             let child = item.children.find((one) => one.path === wanted);
 
+            if (child === undefined && item.left === 0) {
+                break;
+            }
             if (child === undefined) {
                 /* The child may be on a page that is not loaded yet, so
                  * fetch it individually. */
@@ -250,8 +264,10 @@ export class Tree {
             item = child;
         }
         this.draw();
-        this.rows.scrollToRow(this.shown.findIndex((row) =>
-            row.item.path === path && !row.more));
+        if (path === this.selected) {
+            this.rows.scrollToRow(this.shown.findIndex((row) =>
+                row.item.path === path && !row.more));
+        }
     }
 
     /* ---- Live updates ---- */

@@ -401,10 +401,67 @@ def test_a_late_response_does_not_remove_a_child_from_the_tree() -> None:
     page.go('/branch?tab=data')
     page.find('.tree .selected', 'branch')
     with page.delayed('response', 'v1/children/branch?',
-                      lambda: page.click('.tree .selected .twist')):
+                      lambda: page.find('.tree').send_keys(Keys.RIGHT)):
         make('/branch/newer', b'')
         page.find('.tree .row', 'newer')
     assert 'newer' in page.text(page.find('.tree'))
+
+
+def make_children(parent: str, count: int) -> None:
+    """Creates a znode with the children n000, n001 and so on."""
+    paths = [parent] + ['%s/n%03d' % (parent, i) for i in range(count)]
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': path} for path in paths])).status, 200)
+
+
+# Returns true if the selected row has this path and is scrolled into view.
+IN_VIEW = """const row = document.querySelector(".tree .selected");
+const box = row?.getBoundingClientRect();
+return row?.title === arguments[0] && row.contains(
+    document.elementFromPoint(box.x + box.width / 2, box.y + 5));"""
+
+
+def see_selected(path: str) -> None:
+    page.until(lambda: page.driver.execute_script(IN_VIEW, path),
+               path + ' in the visible part of the tree')
+
+
+def test_the_tree_scrolls_to_a_znode_that_it_has_not_listed_yet() -> None:
+    make_children('/tall', 80)
+    page.go('/tall/n079?tab=data')
+    see_selected('/tall/n079')
+    with page.delayed('response', 'v1/children/tall?',
+                      lambda: make('/tall/first', b'')):
+        page.go('/tall/first?tab=data')
+        see_selected('/tall/first')
+    see_selected('/tall/first')
+
+
+def test_a_late_response_does_not_scroll_to_an_earlier_selection() -> None:
+    make_children('/earlier', 80)
+    with page.delayed('response', 'v1/children/earlier?',
+                      lambda: page.go('/earlier/n079?tab=data')):
+        page.go('/earlier?tab=data')
+        see_selected('/earlier')
+    see_selected('/earlier')
+
+
+def test_the_tree_counts_a_child_that_is_created_before_the_watch() -> None:
+    make('/leaf', b'')
+    with page.delayed('request', 'v1/watch?path=%2Fleaf',
+                      lambda: page.go('/leaf?tab=data')):
+        see_selected('/leaf')
+        make('/leaf/child', b'')
+    page.see('^1$', '.tree .selected .count')
+
+
+def test_a_link_to_a_distant_child_hides_no_other_children() -> None:
+    make_children('/wide', 310)  # The tree loads 300 children at a time.
+    page.go('/wide/n309?tab=data')
+    page.find('.tree .selected', 'n309')
+    page.driver.execute_script(
+        'document.querySelector(".tree").scrollBy(0, 100)')
+    page.find('.tree .row', 'n300')
 
 
 def test_a_znode_that_is_created_before_its_watch_appears() -> None:
