@@ -70,6 +70,18 @@ def test_a_wrong_password_is_shown_as_unverified() -> None:
     page.see('Log in', '#login')
 
 
+def follow_ranking_link(text: str) -> None:
+    """Clicks a link until the URL changes. The page redraws the rankings
+    periodically, so a slow click can miss the link."""
+    before = page.driver.current_url
+
+    def followed() -> bool:
+        page.click('.ranks a', text)
+        return bool(page.driver.current_url != before)
+
+    page.until(followed, 'the target of the link ' + text)
+
+
 def test_top_subtrees_and_addresses_link_to_their_pages() -> None:
     make('/' + ODD)
     make('/%s/jobs' % ODD)
@@ -78,10 +90,10 @@ def test_top_subtrees_and_addresses_link_to_their_pages() -> None:
     page.go('ensemble')
     page.log_in(SUPER)
     page.see(r'Addresses\s+127.0.0.1', '.ranks')
-    page.click('.ranks a', '%s/jobs' % ODD)
+    follow_ranking_link('%s/jobs' % ODD)
     page.see('^jobs$', '.node h1')
     page.go('ensemble')
-    page.click('.ranks a', '127.0.0.1')
+    follow_ranking_link('127.0.0.1')
     page.find('.sessions th', '127.0.0.1')
     equal(page.find('.page input').get_attribute('value'), '127.0.0.1')
 
