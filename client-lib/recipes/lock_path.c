@@ -82,6 +82,7 @@ struct report {
     /* An array of struct release. The releases are kept separately, because the
      * path may have been deleted and created again between two of them. */
     struct buf releases;
+    bool created; /* this client has created the path */
     int64_t due_ms;
     enum {
         REPORT_READ,
@@ -233,7 +234,8 @@ static uint64_t count_released_children(const struct report *report)
 }
 
 /* Parses the result of the read. Returns false unless libcorral has created the
- * path before this client last used it, and the path has its original ACL. */
+ * path and the path has its original ACL. Also returns false if this client has
+ * only used an earlier znode with the same path. */
 static bool parse_path_data(struct report *report,
                             const struct corral_result *result)
 {
@@ -254,7 +256,7 @@ static bool parse_path_data(struct report *report,
         return false;
     }
     report->count = count_released_children(report);
-    if (report->count == 0 && report->releases.len > 0) {
+    if (report->count == 0 && report->releases.len > 0 && !report->created) {
         return false;
     }
     report->total = count + report->count;
@@ -398,8 +400,8 @@ static struct lock_paths *get_lock_paths(struct corral *client)
     return audit->lock_paths;
 }
 
-void lock_path_release(struct corral *client, const char *path, int count,
-                       int64_t zxid)
+static void schedule_report(struct corral *client, const char *path,
+                            struct release release, bool created)
 {
     struct lock_paths *paths;
     struct map_link *link;
@@ -413,7 +415,7 @@ void lock_path_release(struct corral *client, const char *path, int count,
     if (link != NULL) {
         report = MAP_ENTRY(link, struct report, link);
         map_remove(&paths->scheduled, link);
-        if (count > 0 &&
+        if (release.count > 0 &&
             report->releases.len == RELEASES_MAX * sizeof(struct release)) {
             /* This report cannot delete the path of the busy lock, because the
              * current release is left to the next report. */
@@ -426,14 +428,20 @@ void lock_path_release(struct corral *client, const char *path, int count,
         report->client = client;
         report->path = mem_copy_text(path);
     }
-    if (count > 0) {
-        struct release release = {.zxid = zxid, .count = count};
-
+    report->created = report->created || created;
+    if (release.count > 0) {
         buf_append(&report->releases, slice_make(&release, sizeof(release)));
     }
     report->due_ms = clock_boot_ms() + paths->delay_ms;
     map_add_bytes(&paths->scheduled, &report->link,
                   slice_from_text(report->path));
+}
+
+void lock_path_release(struct corral *client, const char *path, int count,
+                       int64_t zxid)
+{
+    schedule_report(client, path,
+                    (struct release){.zxid = zxid, .count = count}, false);
 }
 
 /* ---- creating ------------------------------------------------------------ */
@@ -472,7 +480,8 @@ static void on_created(void *arg, const struct corral_result *result)
 
     if (code == CORRAL_OK) {
         /* Schedule the deletion now, in case no child is ever created. */
-        lock_path_release(creation->client, creation->path, 0, 0);
+        schedule_report(creation->client, creation->path, (struct release){0},
+                        true);
         creation->done(creation->arg, result);
     } else if (code == CORRAL_NODE_EXISTS && !creation->semaphore) {
         creation->done(creation->arg, &(struct corral_result){0});

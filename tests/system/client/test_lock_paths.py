@@ -306,6 +306,42 @@ def test_a_recreated_lock_path_used_by_kazoo_is_kept(s: Server) -> None:
     check_kept(s, path, lock)
 
 
+class DelayedCreation(Proxy):
+    """Delays requests that create a lock path while `may_create` is clear."""
+
+    def __init__(self, s: Server) -> None:
+        self.may_create = threading.Event()
+        self.delayed = threading.Event()
+        self.may_create.set()
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up' and b'libcorral lock 0' in data and \
+                not self.may_create.is_set():
+            self.delayed.set()
+            self.may_create.wait(30)
+        return super()._pass(data, sink, way)
+
+
+@each_reaping_server
+def test_a_recreated_path_is_deleted_after_a_cancellation(s: Server) -> None:
+    path = s.path()
+    proxy = DelayedCreation(s)
+    with contextlib.closing(proxy), Agent(proxy.hosts, PATIENT_MS) as a:
+        a.new('l', path=path)
+        a.take('l')
+        a.give('l')
+        s.zk.delete(path, recursive=True)
+        proxy.may_create.clear()
+        a.acquire('l')
+        assert proxy.delayed.wait(30)
+        a.release('l')
+        proxy.may_create.set()
+        equal(a.wait('released l'), 'CORRAL_OK')
+        s.zk.sync(path)
+        wait_for(lambda: not s.zk.exists(path), 'the deletion of the path')
+
+
 @each_reaping_server
 def test_a_lock_path_with_copied_metadata_is_not_deleted(s: Server) -> None:
     original, copy = s.path(), s.path()
