@@ -167,8 +167,12 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
             &settings->revoked, "no certificate revocation list found", why);
     }
     for (int i = 0; err == 0 && i < count; i++) {
-        if (X509_STORE_add_crl(store, sk_X509_CRL_value(contents.revoked, i)) !=
-            1) {
+        X509_CRL *crl = sk_X509_CRL_value(contents.revoked, i);
+
+        /* Sort the entries before threads share the list. OpenSSL would
+         * otherwise sort them during the first handshake. */
+        sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+        if (X509_STORE_add_crl(store, crl) != 1) {
             err = contents_report_error(&settings->revoked, NULL, why);
         }
     }
