@@ -236,7 +236,7 @@ class Run:
             return bool(wire.page(h.CHAPTERS, '/')['outcome'] == h.OFF)
 
         with h.Wire(member.address) as wire:
-            wait_for(lambda: has_paused(wire), 'the history to give way', 60)
+            wait_for(lambda: has_paused(wire), 'the history to pause', 60)
         self.write()
         assert member.alive()
         self.disks[member].heal()

@@ -264,14 +264,16 @@ class Campaign:
 
     def create_new_ensemble(self) -> None:
         """Only the writes that the chosen pod lacks may be lost."""
-        def status() -> str:
-            return cluster.refused(
+        def complete_status() -> str:
+            text = cluster.refused(
                 lambda: self.corral.exec(0, 'corral', 'status'))
+            return '' if 'did not report their data' in text else text
 
         # The name of a replaced pod can briefly resolve to its old address.
         newest = wait_for(
             lambda: re.search(r'Server (\d+) \S+ has the newest data',
-                              status()), 'the server with the newest data')
+                              complete_status()),
+            'the server with the newest data', 90)
         ordinal = int(newest[1]) - 1
         self.report('new-ensemble', ordinal)
         earlier = set(self.writer.acknowledged)
