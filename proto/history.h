@@ -71,8 +71,8 @@ enum zk_history_outcome {
     /* The point in time precedes the history or falls into a gap. A subscriber
      * to CHANGES must read the current state again. */
     ZK_HISTORY_UNKNOWN,
-    /* The index is catching up. The client should repeat the request
-     * immediately. */
+    /* The index is catching up, or the query has timed out. The client should
+     * repeat the request immediately. */
     ZK_HISTORY_BUSY,
     /* This server keeps no history. The reply's reason field explains why. */
     ZK_HISTORY_OFF,
@@ -169,6 +169,7 @@ struct history_client_query {
     zxid_t now; /* the last transaction that the server has applied */
     uint8_t cluster_id[16];
     struct slice epochs; /* the epoch table as of `now` (proto/epoch_table.h) */
+    int32_t timeout_ms;  /* how long a running query may block its connection */
     bool administers;
 };
 

@@ -31,10 +31,11 @@ enum {
      * to be closed. */
     FILES_OPEN_MS = 100,
     NOTIFY_INTERVAL_MS = 20,
-    /* The timeout after which a query fails with ZK_HISTORY_BUSY. A pending
-     * query blocks the later requests of its connection, including pings. The
-     * event loop sends the error if the history thread is waiting for a disk or
-     * a CPU. */
+    /* The timeout after which a queued query fails with ZK_HISTORY_BUSY,
+     * because a pending query blocks the later requests of its connection and
+     * the pings that follow them. A running query fails after its timeout_ms,
+     * but no earlier than a queued query. The event loop sends the error if the
+     * history thread is waiting for a disk or a CPU. */
     QUERY_TIMEOUT_MS = 700,
     TIMEOUT_CHECK_MS =
         250,           /* interval of the event loop's check for timeouts */
@@ -49,6 +50,7 @@ enum {
 
 enum message_type {
     MESSAGE_QUERY,
+    MESSAGE_ABANDONED, /* a query that the event loop has already failed */
     MESSAGE_NOTIFY,
     MESSAGE_MEMORY,
     MESSAGE_UNSUBSCRIBE,
@@ -84,6 +86,10 @@ struct history_thread {
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* protected by the mutex */
+    /* The query that the history thread is working on, or NULL if there is none
+     * or the event loop has failed it. Protected by the mutex. The event loop
+     * may read only type, question and submitted_ms. */
+    const struct history_message *running;
     /* Protected by the mutex. redactions_arena is NULL once the history thread
      * has taken ownership of the list. */
     struct redaction_list redactions;
@@ -126,15 +132,10 @@ static void refuse_as_busy(struct history_thread *thread,
     mailbox_put(&thread->replies, &message->link);
 }
 
-static bool refuse_if_overdue(struct history_thread *thread,
-                              struct history_message *message, int64_t now_ms)
+static bool is_overdue(const struct history_message *message, int64_t now_ms)
 {
-    if (message->type != MESSAGE_QUERY ||
-        now_ms - message->submitted_ms < QUERY_TIMEOUT_MS) {
-        return false;
-    }
-    refuse_as_busy(thread, &message->question, message);
-    return true;
+    return message->type == MESSAGE_QUERY &&
+           now_ms - message->submitted_ms >= QUERY_TIMEOUT_MS;
 }
 
 /* ---- functions that run on the history thread ---- */
@@ -187,26 +188,47 @@ static void publish_status(struct history_thread *thread)
     CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
 }
 
+/* Replaces the running query, and returns the previous value. */
+static const struct history_message *
+exchange_running(struct history_thread *thread,
+                 const struct history_message *message)
+{
+    const struct history_message *previous;
+
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    previous = thread->running;
+    thread->running = message;
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
+    return previous;
+}
+
 /* Runs a query and sends its reply to the event loop. A query that must wait
  * for more indexing goes to the back of the queue, so that other queries can
- * run in the meantime. */
+ * run in the meantime. If an abandoned query has subscribed, the subscription
+ * remains, and causes at most one unnecessary notification. */
 static void run_query(struct history_thread *thread,
                       struct history_message *message, int64_t now_ms)
 {
-    if (refuse_if_overdue(thread, message, now_ms)) {
-        return;
-    }
-    if (!history_answer_query(thread->history, &message->question,
-                              &message->bytes)) {
+    bool overdue = is_overdue(message, now_ms);
+    bool answered =
+        !overdue && history_answer_query(thread->history, &message->question,
+                                         &message->bytes);
+
+    if (exchange_running(thread, NULL) == NULL) {
+        message->type = MESSAGE_ABANDONED;
+        mailbox_put(&thread->replies, &message->link);
+    } else if (overdue) {
+        refuse_as_busy(thread, &message->question, message);
+    } else if (answered) {
+        mailbox_put(&thread->replies, &message->link);
+    } else {
         message->progress = history_last_progress(thread->history);
         mailbox_put(&thread->queries, &message->link);
         publish_status(thread);
         if (thread->status.state != HISTORY_ON) {
             (void)poll(NULL, 0, STORE_WAIT_MS);
         }
-        return;
     }
-    mailbox_put(&thread->replies, &message->link);
 }
 
 static void *history_thread_main(void *arg)
@@ -233,6 +255,9 @@ static void *history_thread_main(void *arg)
             message_destroy(message);
             continue;
         }
+        /* The query counts as running from here, because the steps before
+         * run_query() can also wait for the disk. */
+        (void)exchange_running(thread, message);
         now_ms = advance_history(thread);
         if (now_ms - notified_ms >= NOTIFY_INTERVAL_MS) {
             has_subscribers = history_notify_subscribers(
@@ -289,9 +314,10 @@ static void on_replies(evutil_socket_t fd, short what, void *arg)
                                       .frame = buf_bytes(&message->bytes)};
         bool is_page = message->type == MESSAGE_QUERY;
 
-        if (message->type != MESSAGE_MEMORY) {
+        if (is_page || message->type == MESSAGE_NOTIFY) {
             thread->input(thread->loop, &input);
-        } else if (!thread->charge(thread->loop, input.conn_id,
+        } else if (message->type == MESSAGE_MEMORY &&
+                   !thread->charge(thread->loop, input.conn_id,
                                    message->subscription_bytes)) {
             history_thread_unsubscribe(thread, input.conn_id);
         }
@@ -313,7 +339,31 @@ static void schedule_timeout_check(struct history_thread *thread)
     }
 }
 
-/* Fails the queued queries that have timed out. */
+/* Fails the running query if it has timed out. The history thread still uses
+ * the query's message, so the reply needs a new message, and the query counts
+ * in pending_bytes until it returns as MESSAGE_ABANDONED. */
+static void abandon_running_if_overdue(struct history_thread *thread,
+                                       int64_t now_ms)
+{
+    const struct history_message *running;
+
+    CHECK(pthread_mutex_lock(&thread->mutex) == 0);
+    running = thread->running;
+    if (running != NULL && is_overdue(running, now_ms) &&
+        now_ms - running->submitted_ms >= running->question.timeout_ms) {
+        struct history_message *reply = message_create(MESSAGE_QUERY);
+
+        reply->question.conn_id = running->question.conn_id;
+        history_reject_query(&running->question, ZK_HISTORY_BUSY,
+                             "the history is waiting for the disk or for a CPU",
+                             &reply->bytes);
+        mailbox_put(&thread->replies, &reply->link);
+        thread->running = NULL;
+    }
+    CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
+}
+
+/* Fails the queries that have timed out. */
 static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
 {
     struct history_thread *thread = arg;
@@ -323,9 +373,12 @@ static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
+    abandon_running_if_overdue(thread, now_ms);
     list_init(&waiting);
     while ((message = message_pop(&thread->queries)) != NULL) {
-        if (!refuse_if_overdue(thread, message, now_ms)) {
+        if (is_overdue(message, now_ms)) {
+            refuse_as_busy(thread, &message->question, message);
+        } else {
             list_push_back(&waiting, &message->link);
         }
     }

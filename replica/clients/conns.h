@@ -140,6 +140,7 @@ struct conn {
     struct replay *replay; /* The replay in progress (resume.h), or NULL. */
     struct conn_counts counts;
     int64_t touched_ms;
+    int64_t history_replied_ms; /* When a history query was last answered. */
     uint64_t output; /* Bytes sent since the last REPLICA_CLIENT_DRAINED. */
     size_t inbox_bytes, auth_bytes;
     /* The number of unanswered requests, which conns.outstanding includes. */

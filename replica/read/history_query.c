@@ -52,6 +52,22 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
     return FRAME_HANDLED;
 }
 
+/* Returns how long a query may run before the client risks giving up on the
+ * connection. A client that has been idle waits for only a sixth of its session
+ * timeout (client-lib/dial.c). A client that has just received a reply, as it
+ * has before a retry, can wait for a third. */
+static int32_t query_timeout_ms(const struct replica *r,
+                                const struct conn *conn)
+{
+    int32_t session_ms = conn->session == NULL
+                             ? conn->read_only_ms
+                             : session_timeout_ms(conn->session);
+
+    return r->now_ms - conn->history_replied_ms < session_ms / 8
+               ? session_ms / 4
+               : session_ms / 8;
+}
+
 enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
                                        const struct client_frame *frame)
 {
@@ -91,6 +107,7 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
      * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
     question.epochs = epoch_table_bytes(&r->epochs);
+    question.timeout_ms = query_timeout_ms(r, conn);
     copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
     *copy = history_client_query_copy(&question, r->out->bytes);
     effect_push(r, REPLICA_QUERY_HISTORY)->question = copy;
@@ -124,6 +141,7 @@ void history_query_complete(struct replica *r, struct conn *conn,
                                  .zxid = r->zxid_delivered};
 
     conn->history_in_flight = false;
+    conn->history_replied_ms = r->now_ms;
     conn_wake(r, conn);
     if (conn->redaction != NULL) {
         conn->redaction->reply = blob_copy(packet);

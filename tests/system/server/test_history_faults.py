@@ -77,6 +77,32 @@ def test_a_query_on_a_hung_disk_does_not_block_other_requests() -> None:
         assert server.stop() == 0
 
 
+def test_a_running_query_on_a_hung_disk_times_out() -> None:
+    """The client keeps its connection, and never receives the late result."""
+    with CorralServer(CONFIG) as server:
+        conn = zkwire.open_session(server.address, timeout=8000)
+        conn.must('create', path='/a', data=b'value')
+        assert values(conn, '/a') == [b'value']
+        live, = glob.glob(server.data_dir + '/log.1.*')
+        pipe = server.data_dir + '/history/' + os.path.basename(live)
+        os.mkfifo(pipe)
+        conn.send_request(101, 'history', path='/a', options=VALUES)
+        conn.send_request(102, 'getData', path='/a')
+        assert select.select([conn.sock], [], [], 8)[0], 'no reply in time'
+        reply = conn.read_reply()
+        assert (reply.xid, reply.body['outcome']) == (101, BUSY), reply
+        assert conn.read_reply().xid == 102
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        wait_for(lambda: ask(conn, question=LOG, path='/a')['outcome'] ==
+                 ANSWERED, 'the history to recover', 20)
+        # A late result would put the replies out of step with the requests.
+        assert conn.must('getData', path='/a').xid == conn.xid
+        assert values(conn, '/a') == [b'value']
+        os.close(writer)
+        assert server.stop() == 0
+
+
 def test_queries_with_random_fields_return_valid_replies() -> None:
     draw = random.Random(1)
     edges = [0, 1, 2, 3, -1, -2, -3, 2**31 - 1, -2**31]
