@@ -58,6 +58,19 @@ static inline void write_strings(struct jute_writer *writer,
     }
 }
 
+/* Reads an optional buffer at the end of a frame. An empty buffer is the last
+ * field, because a writer omits that buffer and could not encode another. */
+static inline struct slice read_trailer(struct jute_reader *reader)
+{
+    struct slice trailer =
+        reader->left.len > 0 ? jute_read_bytes(reader) : (struct slice){0};
+
+    if (trailer.len == 0) {
+        reader->left.len = 0;
+    }
+    return trailer;
+}
+
 /* Generate the size_<name>() functions. */
 #define RECORD(name)                                                 \
     static inline size_t size_##name(const struct zk_##name *record) \
@@ -103,9 +116,7 @@ static inline void write_strings(struct jute_writer *writer,
 #define LONG(name) record->name = jute_read_long(reader);
 #define ULONG(name) record->name = (uint64_t)jute_read_long(reader);
 #define BYTES(name) record->name = jute_read_bytes(reader);
-#define TRAILER(name) \
-    record->name =    \
-        reader->left.len > 0 ? jute_read_bytes(reader) : (struct slice){0};
+#define TRAILER(name) record->name = read_trailer(reader);
 #define NESTED(type, name) read_##type(reader, arena, &record->name);
 #define VECTOR(type, name) \
     record->name##_count = read_vector_##type(reader, arena, &record->name);
