@@ -596,11 +596,12 @@ def test_the_relay_drops_closed_connections_of_other_users() -> None:
 
 SIGNALLED = """
 import signal, sys
-signal.signal(signal.SIGUSR1, lambda *_: print('usr1', flush=True))
-signal.signal(signal.SIGTERM, lambda *_: sys.exit(5))
+wanted = {signal.SIGUSR1, signal.SIGTERM}
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
 print('ready', flush=True)
-while True:
-    signal.pause()
+while signal.sigwait(wanted) == signal.SIGUSR1:
+    print('usr1', flush=True)
+sys.exit(5)
 """
 
 

@@ -79,6 +79,7 @@ class Scene:
         done = subprocess.run(
             ['java', '-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8',
              '-cp', apache_server.class_path(),
+             '-Djava.net.preferIPv4Stack=true',  # localhost can also be ::1.
              '-Djava.security.krb5.conf=' + self.realm.conf,
              '-Dzookeeper.sasl.client.canonicalize.hostname=false',
              '-Djava.security.auth.login.config=' +
