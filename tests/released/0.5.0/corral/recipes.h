@@ -262,8 +262,8 @@ struct corral_queue; /* an opaque queue handle */
 /* Creates a queue handle without sending any request. The queue uses the layout
  * of kazoo's LockingQueue, with items under `path/entries` and the locks of
  * taken items under `path/taken`. Items with smaller priority numbers are
- * delivered first. Items with equal priority are delivered in FIFO order,
- * although concurrent takes can complete out of order. */
+ * delivered first. Items with equal priority are delivered in FIFO order.
+ * Concurrent takes can deviate slightly from both rules. */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
