@@ -107,7 +107,11 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
      * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
     question.epochs = epoch_table_bytes(&r->epochs);
-    question.timeout_ms = query_timeout_ms(r, conn);
+    /* A redaction ends with a search of the whole store. If that search could
+     * time out, every retry would repeat it and none would succeed. */
+    question.timeout_ms = request.history.question == ZK_HISTORY_FORGET
+                              ? INT32_MAX
+                              : query_timeout_ms(r, conn);
     copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
     *copy = history_client_query_copy(&question, r->out->bytes);
     effect_push(r, REPLICA_QUERY_HISTORY)->question = copy;

@@ -13,6 +13,7 @@ from typing import Any, Dict, List
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.fenced import SUPER, SUPER_CONFIG
 from harness.history_wire import (ANSWERED, BUSY, CHANGES, CHAPTERS, FORGET,
                                   LOG, NOW, STATE, VALUES, WATCH, WATCHING,
                                   Wire)
@@ -53,16 +54,22 @@ def test_a_query_survives_a_truncated_index_file() -> None:
         assert 'event=history_index_dropped' in server.log_text()
 
 
+def block_log_reads(server: CorralServer) -> str:
+    """Creates a pipe that the history mistakes for the active log segment, and
+    returns its path. Opening the pipe blocks until the pipe has a writer."""
+    live, = glob.glob(server.data_dir + '/log.1.*')
+    pipe = server.data_dir + '/history/' + os.path.basename(live)
+    os.mkfifo(pipe)
+    return pipe
+
+
 def test_a_query_on_a_hung_disk_does_not_block_other_requests() -> None:
-    """To open a pipe for reading waits for a writer."""
     with CorralServer(CONFIG) as server:
         first, second = zkwire.open_session(
             server.address), zkwire.open_session(server.address)
         first.must('create', path='/a', data=b'value')
         assert values(first, '/a') == [b'value']
-        live, = glob.glob(server.data_dir + '/log.1.*')
-        pipe = server.data_dir + '/history/' + os.path.basename(live)
-        os.mkfifo(pipe)
+        pipe = block_log_reads(server)
         for conn in first, second:
             conn.send_request(1, 'history', path='/a', options=VALUES)
         ready = select.select([first.sock, second.sock], [], [], 20)[0]
@@ -83,9 +90,7 @@ def test_a_running_query_on_a_hung_disk_times_out() -> None:
         conn = zkwire.open_session(server.address, timeout=8000)
         conn.must('create', path='/a', data=b'value')
         assert values(conn, '/a') == [b'value']
-        live, = glob.glob(server.data_dir + '/log.1.*')
-        pipe = server.data_dir + '/history/' + os.path.basename(live)
-        os.mkfifo(pipe)
+        pipe = block_log_reads(server)
         conn.send_request(101, 'history', path='/a', options=VALUES)
         conn.send_request(102, 'getData', path='/a')
         assert select.select([conn.sock], [], [], 8)[0], 'no reply in time'
@@ -99,6 +104,30 @@ def test_a_running_query_on_a_hung_disk_times_out() -> None:
         # A late result would put the replies out of step with the requests.
         assert conn.must('getData', path='/a').xid == conn.xid
         assert values(conn, '/a') == [b'value']
+        os.close(writer)
+        assert server.stop() == 0
+
+
+def test_a_slow_redaction_does_not_time_out() -> None:
+    with CorralServer(CONFIG + SUPER_CONFIG) as server:
+        conn = zkwire.open_session(server.address, SUPER, timeout=8000)
+        other = zkwire.open_session(server.address)
+        other.must('create', path='/a', data=b'secret')
+        assert values(other, '/a') == [b'secret']
+        pipe = block_log_reads(server)
+        conn.send_request(101, 'history', path='/a', question=FORGET, zxid=NOW)
+        wait_for(lambda: os.path.exists(
+            server.data_dir + '/history/forgotten'), 'the redaction to start')
+        # Together, these queries take longer than a running query may.
+        for _ in range(3):
+            assert other.must('history', path='/a').body['outcome'] == BUSY
+        assert not select.select([conn.sock], [], [], 0)[0]
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        # The reply is BUSY if further files remain to be searched.
+        assert conn.read_reply().xid == 101
+        assert ask(conn, path='/a', question=FORGET,
+                   zxid=NOW)['outcome'] == ANSWERED
         os.close(writer)
         assert server.stop() == 0
 
@@ -170,9 +199,7 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
         conn = zkwire.open_session(server.address)
         conn.must('create', path='/a', data=b'value')
         assert values(conn, '/a') == [b'value']
-        live, = glob.glob(server.data_dir + '/log.1.*')
-        pipe = server.data_dir + '/history/' + os.path.basename(live)
-        os.mkfifo(pipe)
+        pipe = block_log_reads(server)
         conn.send_request(1, 'history', path='/a', options=VALUES)
         before, most = server.rss_bytes(), 0
         query = zkwire.request(1, 'history', question=LOG, path='/a',
