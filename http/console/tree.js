@@ -45,15 +45,17 @@ class Item {
     }
 
     /**
-     * Appends a child, unless another request has already loaded that child.
-     * Returns the child's item in the tree.
+     * Inserts a child in sorted order, unless another request has already loaded
+     * that child. Returns the child's item in the tree.
      * @param {Item} child
      */
     add(child) {
         const known = this.children.find(({ path }) => path === child.path);
 
         if (known === undefined) {
-            this.children.push(child);
+            const next = this.children.findIndex(({ path }) => path > child.path);
+
+            this.children.splice(next < 0 ? this.children.length : next, 0, child);
         }
         return known ?? child;
     }

@@ -461,7 +461,7 @@ def test_a_link_to_a_distant_child_hides_no_other_children() -> None:
     page.find('.tree .selected', 'n309')
     page.driver.execute_script(
         'document.querySelector(".tree").scrollBy(0, 100)')
-    page.find('.tree .row', 'n300')
+    page.see(r'n299\s+n300', '.tree')
 
 
 def test_a_znode_that_is_created_before_its_watch_appears() -> None:
