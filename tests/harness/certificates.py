@@ -3,8 +3,9 @@
 import os
 import subprocess
 import tempfile
+import time
 from pathlib import Path
-from typing import Iterable, Iterator
+from typing import Iterable, Iterator, List
 
 from harness import named_tests
 
@@ -12,6 +13,20 @@ from harness import named_tests
 def openssl(*args: str) -> None:
     subprocess.run(['openssl', *args], check=True, timeout=60,
                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+
+
+def validity(days: int) -> List[str]:
+    """Returns the options of "openssl x509" for a certificate that expires in
+    this many days. Versions that have -not_after reject a negative -days."""
+    def date(offset: int) -> str:
+        return time.strftime('%Y%m%d%H%M%SZ',
+                             time.gmtime(time.time() + offset * 86400))
+
+    if days < 0 and b'-not_after' in subprocess.check_output(
+            ['openssl', 'x509', '-help'], stderr=subprocess.STDOUT,
+            timeout=60):
+        return ['-not_before', date(days - 1), '-not_after', date(days)]
+    return ['-days', str(days)]
 
 
 class Authority:
@@ -24,7 +39,8 @@ class Authority:
         self.key = self.path(name + '.key')
         openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt',
                 'ec_paramgen_curve:P-256', '-nodes', '-keyout', self.key,
-                '-out', self.file, '-subj', '/CN=' + name, '-days', '2')
+                '-out', self.file, '-subj', '/CN=' + name, '-days', '2',
+                '-addext', 'keyUsage=critical,keyCertSign,cRLSign')
 
     def path(self, name: str) -> str:
         return os.path.join(self.directory, name)
@@ -41,8 +57,7 @@ class Authority:
                 '-subj', subject or '/CN=' + name)
         Path(options).write_text('subjectAltName=%s\n' % san)
         openssl('x509', '-req', '-in', request, '-CA', self.file, '-CAkey',
-                self.key, '-days', str(days), '-extfile', options, '-out',
-                made)
+                self.key, *validity(days), '-extfile', options, '-out', made)
         both = self.path(name + '.pem')
         with open(both + '.new', 'w') as out:
             for part in (key, made):

@@ -9,7 +9,7 @@ import threading
 from typing import Any, Dict, List
 
 from harness import apache_server, named_tests
-from harness.certificates import Authority, openssl
+from harness.certificates import Authority, openssl, validity
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
@@ -146,7 +146,7 @@ def test_expired_quorum_certificates_degrade_the_status() -> None:
 
             expired = authority.path('expired.crt')
             openssl('x509', '-in', authority.file, '-signkey', authority.key,
-                    '-days', '-1', '-out', expired)
+                    *validity(-1), '-out', expired)
             os.replace(expired, authority.file)
             wait_for(lambda: exit_status(ensemble.leader()) == 1, 'status 1')
             text = degraded_report(ensemble.hosts)
