@@ -560,6 +560,31 @@ static void handle_connection_loss(struct corral *client)
     }
 }
 
+/* Saves the reason for the warning and for corral_reason(). An address that is
+ * down does not replace the error of a server that was reached in this round,
+ * because that error, such as a rejected certificate, tells the user more. */
+static void record_failed_attempt(struct corral *client, const char *reason)
+{
+    struct conn *conn = &client->conn;
+    struct search *search = &conn->search;
+
+    if (conn->phase != CONN_IDLE && conn->phase != CONN_DIALING) {
+        search->reached = true;
+    } else if (search->reached) {
+        return;
+    }
+    search->reason = reason;
+    client_set_failure(
+        client,
+        conn->phase == CONN_HANDSHAKE
+            ? "the server did not establish a session (it may have no quorum)"
+            : "cannot connect",
+        reason);
+    if (conn->phase == CONN_HANDSHAKE && reason != search->reason_text) {
+        search->refused = reason;
+    }
+}
+
 void conn_disconnect(struct corral *client, const char *reason)
 {
     struct conn *conn = &client->conn;
@@ -581,16 +606,7 @@ void conn_disconnect(struct corral *client, const char *reason)
     /* tools/corral/client.c parses this line to count the attempts. */
     client_log(client, CORRAL_LOG_INFO,
                "cannot establish a session with %s: %s", server, reason);
-    search->reason = reason;
-    client_set_failure(
-        client,
-        conn->phase == CONN_HANDSHAKE
-            ? "the server did not establish a session (it may have no quorum)"
-            : "cannot connect",
-        reason);
-    if (conn->phase == CONN_HANDSHAKE && reason != search->reason_text) {
-        search->refused = reason;
-    }
+    record_failed_attempt(client, reason);
     conn_close_socket(client);
     conn->phase = CONN_IDLE;
     search->idle_until_ms = 0;

@@ -240,6 +240,7 @@ static void establish_connection(struct corral *client)
     search->grace_rounds = 0;
     link->up_since_ms = link->heard_ms = link->sent_ms = now_ms;
     search->warned = NULL;
+    search->reached = false;
     search->succeeded = true;
     link->probe.at_ms = now_ms;
     conn->session.begun = true;

@@ -122,7 +122,8 @@ def test_zkcli_authenticates_with_a_certificate() -> None:
         'ssl.trustStore.location': shutil.copy(
             scene.authority.file, scene.authority.path('trust.pem'))}
     flags = ['-Xmx64m', '-XX:TieredStopAtLevel=1', '-cp',
-             apache_server.class_path()]
+             apache_server.class_path(),
+             '-Djava.net.preferIPv4Stack=true']  # localhost can also be ::1.
     flags += ['-Dzookeeper.%s=%s' % item for item in properties.items()]
     ran = capture(
         [path, '-server', 'localhost:%d' % scene.secure_port], merge=True,
@@ -411,6 +412,16 @@ def test_status_reports_which_side_has_an_expired_certificate() -> None:
         Path(scene.certificate).write_text(good)
     wait_for(lambda: 'certificate_ended\t0\n' in scene.server.word('hlth'),
              'the good certificate')
+
+
+def test_addresses_that_are_down_do_not_hide_a_tls_error() -> None:
+    """The client tries the addresses in random order."""
+    stranger = Authority(scene.directory, 'unrelated')
+    ports = [scene.secure_port] + [free_port() for _ in range(20)]
+    hosts = ','.join('127.0.0.1:%d' % port for port in ports)
+    error = capture([CORRAL, '-s', hosts, '--tls-ca', stranger.file, '-t',
+                     '3s', 'whoami'], status=7, timeout=DEADLINE_S).stderr
+    assert '(TLS: ' in error, error
 
 
 def test_mutual_tls_example_in_the_manual_works() -> None:
