@@ -124,7 +124,7 @@ static bool write_head(const char *dir, const struct chapter_head *head)
 {
     char path[STORE_PATH_SIZE];
     uint8_t bytes[HEAD_SIZE];
-    bool written;
+    ssize_t written;
     int fd;
 
     encode_head(head, bytes);
@@ -134,9 +134,16 @@ static bool write_head(const char *dir, const struct chapter_head *head)
         return false;
     }
     owner_inherit_from_parent(path);
-    errno = ENOSPC; /* A short write does not set errno. */
-    written = write(fd, bytes, sizeof(bytes)) == HEAD_SIZE;
-    return close(fd) == 0 && written;
+    written = write(fd, bytes, sizeof(bytes));
+    if (written != HEAD_SIZE) {
+        /* A short write does not set errno, and close() may change errno. */
+        int error = written < 0 ? errno : ENOSPC;
+
+        (void)close(fd);
+        errno = error;
+        return false;
+    }
+    return close(fd) == 0;
 }
 
 static bool make_dir(const char *path)

@@ -467,13 +467,14 @@ uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)
     DIR *dir = opendir(path);
 
     while ((name = file_next_dir_entry(&dir)) != NULL) {
+        int fd = dirfd(dir);
         struct stat st;
 
         if (prefix_skipped != NULL &&
             strncmp(name, prefix_skipped, strlen(prefix_skipped)) == 0) {
             continue;
         }
-        if (fstatat(dirfd(dir), name, &st, 0) == 0 && S_ISREG(st.st_mode)) {
+        if (fd >= 0 && fstatat(fd, name, &st, 0) == 0 && S_ISREG(st.st_mode)) {
             bytes += (uint64_t)st.st_size;
         }
     }

@@ -120,7 +120,8 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
     while (more && found.position.zxid > after) {
         struct node_ref ref = {chapter, found.position, found.path};
 
-        if (log->steps++ >= STEPS_MAX || query->err != 0 ||
+        log->steps++;
+        if (log->steps > STEPS_MAX || query->err != 0 ||
             (log->steps > 1 && query_exceeds_work_limit(query, 1))) {
             return false;
         }

@@ -326,10 +326,11 @@ static void delete_dynamic_files(const struct join_files *files)
     char *path =
         text_printf("%.*s.", (int)(name - files->config), files->config);
     DIR *dir = opendir(path);
+    int fd = dir != NULL ? dirfd(dir) : -1;
     struct stat began, status;
     const struct dirent *entry;
 
-    while (dir != NULL && stat(files->backup, &began) == 0 &&
+    while (fd >= 0 && stat(files->backup, &began) == 0 &&
            /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is not shared */
            (entry = readdir(dir)) != NULL) {
         const char *suffix = text_starts_with(entry->d_name, name)
@@ -338,9 +339,9 @@ static void delete_dynamic_files(const struct join_files *files)
 
         if ((strcmp(suffix, ".bak") == 0 ||
              text_starts_with(suffix, ".dynamic.")) &&
-            fstatat(dirfd(dir), entry->d_name, &status, 0) == 0 &&
+            fstatat(fd, entry->d_name, &status, 0) == 0 &&
             !is_older(&status, &began)) {
-            (void)unlinkat(dirfd(dir), entry->d_name, 0);
+            (void)unlinkat(fd, entry->d_name, 0);
         }
     }
     if (dir != NULL) {

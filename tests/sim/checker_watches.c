@@ -404,7 +404,7 @@ static enum zk_code change_watch(struct watches *watches,
         return ZK_NO_AUTH;
     }
     if (request->op == ZK_OP_ADD_WATCH) {
-        type += ZK_WATCHER_PERSISTENT - ZK_ADD_WATCH_PERSISTENT;
+        type += (int)ZK_WATCHER_PERSISTENT - (int)ZK_ADD_WATCH_PERSISTENT;
     }
     if (type < ZK_WATCHER_CHILDREN || type > ZK_WATCHER_PERSISTENT_RECURSIVE) {
         return ZK_MARSHALLING_ERROR;

@@ -12,7 +12,7 @@ import select
 import signal
 import subprocess
 from signal import SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1
-from typing import Sequence
+from typing import Dict, Sequence
 
 from harness import named_tests
 from harness.checks import equal, wait_for
@@ -26,7 +26,7 @@ COMMON_SIGNALS = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, signal.SIGUSR2,
 RARE_SIGNALS = [signal.SIGABRT, signal.SIGXCPU, signal.SIGXFSZ, signal.SIGIO,
                 signal.SIGVTALRM, signal.SIGPROF, signal.SIGPWR,
                 signal.SIGRTMIN, signal.SIGRTMIN + 16, signal.SIGRTMAX]
-KEYS = {SIGINT: '\x03', SIGQUIT: '\x1c'}
+KEYS: Dict[int, str] = {SIGINT: '\x03', SIGQUIT: '\x1c'}
 BOTH = (False, True)
 
 
@@ -56,7 +56,7 @@ def check_signal(case: Case, wrapper: str, number: int, source: str,
     elif number == SIGHUP:
         case.hang_up()
     else:
-        case.type(KEYS[signal.Signals(number)])
+        case.type(KEYS[number])
     worker.expect_signal(number)
     check_still_held(case, wrapper, worker)
     worker.tell('die %d' % number)

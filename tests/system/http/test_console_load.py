@@ -42,7 +42,7 @@ def test_non_administrators_see_only_aggregate_load() -> None:
         summary = page.find('.load .summary')
         expected = web('GET', '/v1/load').json['has_finding']
         return bool(
-            summary.get_attribute('class').endswith(
+            str(summary.get_attribute('class')).endswith(
                 'warn' if expected else 'good') and
             ('No unusual load detected' in page.text(summary)) != expected)
 

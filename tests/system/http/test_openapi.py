@@ -263,6 +263,7 @@ def test_the_schema_checker_rejects_invalid_values() -> None:
     schema = {'$ref': '#/components/schemas/Session'}
     valid: Any = {'session': 'token', 'id': '0x1', 'timeout': 1}
     equal(mismatch(schema, valid), None)
+    value: Any
     for value in ({}, [], {**valid, 'timeout': True}, {**valid, 'id': '1'},
                   {**valid, 'session': None}, {**valid, 'extra': 1}):
         assert mismatch(schema, value), value
