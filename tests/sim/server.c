@@ -98,7 +98,7 @@ void server_add_marks(const struct server *server, uint64_t *marks)
         for (int i = 0; i < RESEND_MARKS_COUNT; i++) {
             marks[ZAB_MARKS_COUNT + i] += server->replica->resend.marks[i];
         }
-        marks += ZAB_MARKS_COUNT + RESEND_MARKS_COUNT;
+        marks += (int)ZAB_MARKS_COUNT + (int)RESEND_MARKS_COUNT;
         for (int i = 0; i < RESUME_MARKS_COUNT; i++) {
             marks[i] += server->replica->resume.marks[i];
         }
