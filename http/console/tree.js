@@ -30,8 +30,8 @@ class Item {
         /** @type {Item[]} */
         this.children = [];
         this.left = 0; // The number of children that have not been loaded yet.
-        // The name at which the loaded pages end. The last item in "children"
-        // can be beyond this name if that child was fetched individually.
+        // The name at which the loaded pages end. Children that were fetched
+        // individually can be beyond this name.
         this.after = "";
         this.pzxid = NaN; // The znode's pzxid when the children were last reloaded.
         this.loading = false;
@@ -243,8 +243,8 @@ export class Tree {
             if (!item.open) {
                 await this.expand(item);
             } else if (this.find(wanted) === null) {
-                /* The child may be new. Reload the list instead of appending the
-                 * child, because the next reload would move its row out of view. */
+                /* The child may be new. Reload the list first, because a later
+                 * reload could move the child's row out of view. */
                 await this.refresh(item.path);
             }
             let child = item.children.find((one) => one.path === wanted);
