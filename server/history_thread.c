@@ -32,10 +32,10 @@ enum {
     FILES_OPEN_MS = 100,
     NOTIFY_INTERVAL_MS = 20,
     /* The timeout after which a queued query fails with ZK_HISTORY_BUSY,
-     * because a pending query blocks the later requests of its connection and
-     * the pings that follow them. A running query fails after its timeout_ms,
-     * but no earlier than a queued query. The event loop sends the error if the
-     * history thread is waiting for a disk or a CPU. */
+     * because a pending query blocks the later requests of its connection. A
+     * running query fails after its timeout_ms, but no earlier than a queued
+     * query. The event loop sends the error if the history thread is waiting
+     * for a disk or a CPU. */
     QUERY_TIMEOUT_MS = 700,
     TIMEOUT_CHECK_MS =
         250,           /* interval of the event loop's check for timeouts */

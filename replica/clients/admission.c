@@ -3,7 +3,7 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-/* The server keeps reading from a connection that is delayed by fair queuing
+/* The server keeps reading from a connection whose frames are throttled
  * until its inbox reaches this size, so that its pings are still answered. */
 #define INBOX_BYTES_MAX ((size_t)64 * 1024)
 

@@ -70,8 +70,8 @@ enum frame_outcome {
      * the inbox. */
     FRAME_DEFERRED,
     /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c), a drain
-     * (drain.h) or a recovery (lock_wait.c) has delayed the frame, so the
-     * server keeps reading from the connection. */
+     * (drain.h), a recovery (lock_wait.c) or a history query has delayed the
+     * frame, so the server keeps reading from the connection. */
     FRAME_THROTTLED
 };
 

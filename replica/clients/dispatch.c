@@ -99,7 +99,8 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED; /* Ignore frames that follow closeSession. */
     }
     if (conn->history_in_flight) {
-        return conn_wait(r, conn, WAIT_CONNECTION);
+        (void)conn_wait(r, conn, WAIT_CONNECTION);
+        return FRAME_THROTTLED; /* The client's pings must still be read. */
     }
     if (conn->guarded && !auth_check_frame(r, conn, frame, &taken)) {
         return taken;

@@ -53,7 +53,8 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
 }
 
 /* Returns how long a query may run before the client risks giving up on the
- * connection. A client that has been idle waits for only a sixth of its session
+ * connection, which can happen if pings wait as well, as they do once the inbox
+ * is full. A client that has been idle waits for only a sixth of its session
  * timeout (client-lib/dial.c). A client that has just received a reply, as it
  * has before a retry, can wait for a third. */
 static int32_t query_timeout_ms(const struct replica *r,
@@ -121,7 +122,8 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     }
     conn->redaction = MEM_NEW(struct conn_redaction);
     conn->redaction->now = r->zxid_delivered;
-    return conn_wait(r, conn, WAIT_CONNECTION);
+    (void)conn_wait(r, conn, WAIT_CONNECTION);
+    return FRAME_THROTTLED; /* The client's pings must still be read. */
 }
 
 /* Sends the reply to a query, or queues it until the connection has been sent

@@ -121,13 +121,34 @@ def test_a_slow_redaction_does_not_time_out() -> None:
         # Together, these queries take longer than a running query may.
         for _ in range(3):
             assert other.must('history', path='/a').body['outcome'] == BUSY
-        assert not select.select([conn.sock], [], [], 0)[0]
+        # A client whose pings are not answered would close the connection.
+        conn.send_request(-2, 'ping')
+        assert conn.read_reply().xid == -2
         writer = os.open(pipe, os.O_RDWR)
         os.unlink(pipe)
         # The reply is BUSY if further files remain to be searched.
         assert conn.read_reply().xid == 101
         assert ask(conn, path='/a', question=FORGET,
                    zxid=NOW)['outcome'] == ANSWERED
+        os.close(writer)
+        assert server.stop() == 0
+
+
+def test_a_request_that_waits_for_a_query_does_not_block_pings() -> None:
+    with CorralServer(CONFIG) as server:
+        conn = zkwire.open_session(server.address, timeout=40000)
+        conn.must('create', path='/a', data=b'value')
+        assert values(conn, '/a') == [b'value']
+        pipe = block_log_reads(server)
+        conn.send_request(101, 'history', path='/a', options=VALUES)
+        conn.send_request(102, 'getData', path='/a')
+        # The server may read the first ping together with the requests.
+        for _ in range(2):
+            conn.send_request(-2, 'ping')
+            assert conn.read_reply().xid == -2
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        assert [conn.read_reply().xid for _ in range(2)] == [101, 102]
         os.close(writer)
         assert server.stop() == 0
 
