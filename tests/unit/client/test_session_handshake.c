@@ -448,3 +448,17 @@ Test(client_handshake, warning_distinguishes_no_quorum_from_unreachable_servers)
     until_warned(&fake, "they may have no quorum or require TLS (");
     fake_finish(&fake);
 }
+
+Test(client_handshake, cancelled_attempt_does_not_hide_the_error_of_new_hosts)
+{
+    struct fake fake, absent;
+
+    fake_init(&fake);
+    fake_init(&absent);
+    fake_finish(&absent);
+    fake_open(&fake, (struct corral_options){0});
+    (void)fake_accept(&fake);
+    cr_assert_eq(corral_set_hosts(fake.client, absent.hosts), CORRAL_OK);
+    until_warned(&fake, "cannot reach any server (Connection refused)");
+    fake_finish(&fake);
+}
