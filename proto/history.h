@@ -19,6 +19,12 @@
 #define ZK_HISTORY_PROBE "corral:history"
 #define ZK_PROBE_LOCK_WAIT 1
 
+/* How long a server lets one redaction request run, and how long the tools
+ * repeat a request that fails with ZK_HISTORY_BUSY. The timeout is generous
+ * because a redaction ends with a search of the whole store, which every retry
+ * would start again. */
+#define ZK_REDACTION_TIMEOUT_MS (5 * 60 * 1000)
+
 /* The types of history queries. Each query has a path and a point in time,
  * which is a zxid, or a timestamp if ZK_HISTORY_BY_TIME is set. A zxid selects
  * the state after that transaction, and does not have to belong to an actual

@@ -3,6 +3,9 @@
 #include "client-lib/admin/redact.h"
 
 #include <corral/history.h>
+#include <stdio.h>
+
+#include "proto/history.h"
 
 /* Returns true if the live tree still has data at the path, or if the check
  * fails. For a non-recursive request, also limits options to older versions, so
@@ -35,7 +38,8 @@ static int redact_on_server(struct corral *client, const void *arg,
     const struct forget_request *request = arg;
     struct corral_history_options options = {
         .question = CORRAL_HISTORY_FORGET,
-        .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
+        .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0,
+        .wait_ms = ZK_REDACTION_TIMEOUT_MS};
     struct corral_page *page = NULL;
     /* Sync first, because a lagging server could otherwise write the secret
      * values to its history after the redaction has run. */
@@ -49,6 +53,10 @@ static int redact_on_server(struct corral *client, const void *arg,
     code = corral_history_wait(client, request->path, &options, &page);
     if (code == CORRAL_OK) {
         report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
+    } else if (code == CORRAL_OPERATION_TIMEOUT) {
+        (void)snprintf(report->why, sizeof(report->why),
+                       "the redaction timed out; check the server's disk and "
+                       "repeat the redaction");
     }
     corral_page_free(page);
     return code;

@@ -50,6 +50,19 @@ static int fetch_report_pages(struct corral *client, const void *arg,
     return code;
 }
 
+/* Fetches a report, and starts again if the items change between pages. */
+static int fetch_report(struct corral *client, const void *arg,
+                        struct report *report)
+{
+    int code = CORRAL_OPERATION_TIMEOUT;
+
+    for (int i = 0; i < TRIES && code == CORRAL_OPERATION_TIMEOUT; i++) {
+        buf_clear(&report->lines);
+        code = fetch_report_pages(client, arg, report);
+    }
+    return code;
+}
+
 /* Sets report->why to a message that explains the report's code. warning is the
  * last warning that the client logged. */
 static void set_failure_reason(struct report *report, const char *warning)
@@ -88,16 +101,13 @@ static void *fetch_server_report(void *arg)
     server_client_open(task->access, report->server, &opened);
     report->code = opened.code;
     if (opened.code == CORRAL_OK) {
-        int tries = 0;
-
         report->session = corral_session(opened.client).id;
-        do {
-            buf_clear(&report->lines);
-            report->code = task->ask(opened.client, task->arg, report);
-        } while (report->code == CORRAL_OPERATION_TIMEOUT && ++tries < TRIES);
+        report->code = task->ask(opened.client, task->arg, report);
     }
     server_client_close(&opened);
-    set_failure_reason(report, opened.why);
+    if (report->why[0] == '\0') {
+        set_failure_reason(report, opened.why);
+    }
     return NULL;
 }
 
@@ -150,9 +160,8 @@ int reports_collect(const struct server_access *access, enum zk_op op,
                     const char *query, struct reports *reports,
                     const char **why)
 {
-    return reports_collect_with_callback(access, fetch_report_pages,
-                                         &(struct report_query){op, query},
-                                         reports, why);
+    return reports_collect_with_callback(
+        access, fetch_report, &(struct report_query){op, query}, reports, why);
 }
 
 void reports_deinit(struct reports *reports)

@@ -34,7 +34,8 @@ struct reports {
 int reports_collect(const struct server_access *access, enum zk_op op,
                     const char *query, struct reports *reports,
                     const char **why);
-/* Requests a report from one server, and returns the report's code.
+/* Requests a report from one server, and returns the report's code. The
+ * function may explain an error in report->why.
  * reports_collect_with_callback() works like reports_collect(), but calls this
  * function on a separate thread for each server. */
 typedef int report_fn(struct corral *client, const void *arg,

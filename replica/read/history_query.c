@@ -52,9 +52,9 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
     return FRAME_HANDLED;
 }
 
-/* Returns how long a query may run before the client risks giving up on the
- * connection, which can happen if pings wait as well, as they do once the inbox
- * is full. A client that has been idle waits for only a sixth of its session
+/* Returns how long a query may run. Pings wait for the query if the inbox is
+ * full or the connection is read-only, and the client may then close the
+ * connection. A client that has been idle waits for only a sixth of its session
  * timeout (client-lib/dial.c). A client that has just received a reply, as it
  * has before a retry, can wait for a third. */
 static int32_t query_timeout_ms(const struct replica *r,
@@ -108,10 +108,8 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
      * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
     question.epochs = epoch_table_bytes(&r->epochs);
-    /* A redaction ends with a search of the whole store. If that search could
-     * time out, every retry would repeat it and none would succeed. */
     question.timeout_ms = request.history.question == ZK_HISTORY_FORGET
-                              ? INT32_MAX
+                              ? ZK_REDACTION_TIMEOUT_MS
                               : query_timeout_ms(r, conn);
     copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
     *copy = history_client_query_copy(&question, r->out->bytes);

@@ -78,6 +78,7 @@ NEED_LONG = {
     'client-cache_feed', 'http-console_pages', 'interop-fenced_systems',
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
     'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
+    'server-history_faults',
 }
 
 SMOKE = 'tests/system/server/test_smoke.py'

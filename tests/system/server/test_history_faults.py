@@ -17,6 +17,8 @@ from harness.fenced import SUPER, SUPER_CONFIG
 from harness.history_wire import (ANSWERED, BUSY, CHANGES, CHAPTERS, FORGET,
                                   LOG, NOW, STATE, VALUES, WATCH, WATCHING,
                                   Wire)
+from harness.processes import capture
+from harness.programs import CORRAL
 
 CONFIG = 'forceSync=no\nmaxClientCnxns=0\n'
 
@@ -118,6 +120,9 @@ def test_a_slow_redaction_does_not_time_out() -> None:
         conn.send_request(101, 'history', path='/a', question=FORGET, zxid=NOW)
         wait_for(lambda: os.path.exists(
             server.data_dir + '/history/forgotten'), 'the redaction to start')
+        # Other queries can still run between the steps of the redaction.
+        wait_for(lambda: other.must('history', path='/a').body['outcome'] ==
+                 BUSY, 'the redaction to block')
         # Together, these queries take longer than a running query may.
         for _ in range(3):
             assert other.must('history', path='/a').body['outcome'] == BUSY
@@ -130,6 +135,25 @@ def test_a_slow_redaction_does_not_time_out() -> None:
         assert conn.read_reply().xid == 101
         assert ask(conn, path='/a', question=FORGET,
                    zxid=NOW)['outcome'] == ANSWERED
+        os.close(writer)
+        assert server.stop() == 0
+
+
+def test_the_redaction_command_gives_up_on_a_hung_disk() -> None:
+    if not os.environ.get('LONG'):
+        raise named_tests.Skip('takes five minutes; set LONG=yes')
+    with CorralServer(CONFIG + SUPER_CONFIG) as server:
+        conn = zkwire.open_session(server.address)
+        conn.must('create', path='/a', data=b'secret')
+        assert values(conn, '/a') == [b'secret']
+        pipe = block_log_reads(server)
+        command = ['env', 'CORRAL_AUTH=digest:' + SUPER, CORRAL, '-s',
+                   '%s:%d' % server.address, 'log', '--redact', '-R', '/a']
+        error = capture(command, status=7, timeout=900).stderr
+        assert 'the redaction timed out' in error, error
+        writer = os.open(pipe, os.O_RDWR)
+        os.unlink(pipe)
+        assert ': redacted' in capture(command, status=0).stdout
         os.close(writer)
         assert server.stop() == 0
 
