@@ -205,19 +205,29 @@ static void account(const struct record *head)
 }
 
 /* Loads the journal of an earlier process that used this directory and exited
- * without a simulated power failure. */
+ * without a simulated power failure. Removes a partial record at the end, so
+ * that new records can follow. */
 static void read_journal(void)
 {
     struct record head;
-    off_t at = 0;
+    off_t at = 0, size = lseek(journal, 0, SEEK_END);
 
     while (syscall(SYS_pread64, journal, &head, sizeof(head), at) ==
            (long)sizeof(head)) {
+        off_t end = at + (off_t)(sizeof(head) + head.name_len + head.old_len);
+
         if (head.magic != MAGIC) {
+            errno = EBADMSG;
             fatal("journal");
         }
+        if (end > size) {
+            break;
+        }
         account(&head);
-        at += (off_t)(sizeof(head) + head.name_len + head.old_len);
+        at = end;
+    }
+    if (at < size && syscall(SYS_ftruncate, journal, at) != 0) {
+        fatal("journal truncate");
     }
 }
 
@@ -284,8 +294,8 @@ static void cut_if_due(void)
     }
 }
 
-/* Appends a record with a single write, so that the journal contains either the
- * whole record or none of it. */
+/* Appends a record. SIGKILL can interrupt the write at a page boundary, so
+ * readers must allow for a partial record at the end of the journal. */
 static void put(const struct record *head, const char *name, const void *old)
 {
     struct iovec parts[3] = {
