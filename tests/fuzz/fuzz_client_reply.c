@@ -18,6 +18,23 @@ static const enum zk_op ops[] = {
 #define CHOICE_HANDSHAKE 0xff
 #define CHOICE_EVENT 0xfe
 
+/* Returns the most bytes by which encoding can lengthen a decoded reply. Keeper
+ * omits the four-byte body of a failed read in a multiRead. */
+static size_t growth_max(const struct client_reply *reply)
+{
+    size_t bytes = 0;
+
+    if (reply->op != ZK_OP_MULTI_READ || reply->code != ZK_OK) {
+        return 0;
+    }
+    for (size_t i = 0; i < reply->multi.count; i++) {
+        const struct client_reply *part = &reply->multi.parts[i];
+
+        bytes += part->code != ZK_OK && part->op != ZK_OP_ERROR ? 4 : 0;
+    }
+    return bytes;
+}
+
 static void check_reply(struct slice frame, enum zk_op op)
 {
     struct arena *arena = arena_create(4096);
@@ -28,8 +45,9 @@ static void check_reply(struct slice frame, enum zk_op op)
     if (client_reply_decode(frame, op, arena, &reply) == 0) {
         size = client_reply_size(&reply);
         /* The error result of a rejected multi is optional when reading. */
-        CHECK(op == ZK_OP_MULTI && reply.code != ZK_OK ? size == 42
-                                                       : size <= frame.len + 4);
+        CHECK(op == ZK_OP_MULTI && reply.code != ZK_OK
+                  ? size == 42
+                  : size <= frame.len + 4 + growth_max(&reply));
         /* Allocate the exact size, so that the sanitizer detects overruns. */
         written = arena_alloc(arena, size, 1);
         client_reply_write(&reply, written);

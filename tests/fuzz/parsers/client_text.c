@@ -129,11 +129,16 @@ static void run_cursor(char *text)
     } else if (feed_is_cursor(text)) {
         struct corral_history_options query;
         struct feed *feed;
+        size_t tags;
 
         CHECK(feed_parse_start(text, NOW_MS, &start) == NULL);
         feed = feed_create("/", &start);
         CHECK(strcmp(feed_next_query(feed, &query), "/") == 0);
-        CHECK(strlen(query.cluster) + 4 >= strcspn(text, "-"));
+        tags = strcspn(text, "-") - strlen(query.cluster);
+        /* Only a 32-digit cluster ID can be followed by the epoch's tag. */
+        CHECK(tags == 0 || tags == 4 ||
+              (strlen(query.cluster) == 32 &&
+               (tags == 16 || tags == 20 || tags == 24)));
         CHECK(strncmp(text, query.cluster, strlen(query.cluster)) == 0);
         feed_destroy(feed);
     }
@@ -144,7 +149,9 @@ static void run_cursor(char *text)
 const struct fuzz_target fuzz_cursor = {
     .run_text = run_cursor,
     .texts = FUZZ_TEXTS("0000000100000002.00ff.2f61", "0123456789abcdef",
-                        "0123456789abcdef00aa-0000000100000002")};
+                        "0123456789abcdef00aa-0000000100000002",
+                        ("0123456789abcdef0123456789abcdef"
+                         "fedcba987654321000bb00aa-0000000100000002"))};
 
 /* ---- The guard's session file must survive a round trip. */
 
