@@ -187,6 +187,9 @@ struct peer_msg {
             /* The voters that the sender can reach or that hold its commits, or
              * 0. The bits have the same meaning as in ends_wait. */
             uint64_t witnesses;
+            /* True if the sender is a leader that applies an unlimited restart
+             * wait to every voter. */
+            bool enforces_wait;
             /* The health of the sender's disk. Releases up to 0.4.0 do not
              * report their health, and so never set has_health. */
             bool has_health, disk_slow, disk_low;

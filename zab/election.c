@@ -630,6 +630,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .no_log = msg->vote.no_log,
                                    .members = msg->vote.members,
                                    .restarted = msg->vote.restarted,
+                                   .enforces_wait = msg->vote.enforces_wait,
                                    .ends_wait = msg->vote.ends_wait,
                                    .witnesses = msg->vote.witnesses};
     /* Treat a vote for an unknown server or an observer as a vote for nobody
@@ -683,6 +684,7 @@ static bool votes_equal(const struct zab_vote *a, const struct zab_vote *b)
            a->zxid == b->zxid && a->round == b->round && a->state == b->state &&
            a->recovering == b->recovering && a->no_log == b->no_log &&
            a->members == b->members && a->restarted == b->restarted &&
+           a->enforces_wait == b->enforces_wait &&
            a->ends_wait == b->ends_wait && a->witnesses == b->witnesses;
 }
 
@@ -718,6 +720,7 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.members = now.members;
     msg->vote.data = now.members == 0 ? 0 : zab->peers[zab->self].data;
     msg->vote.restarted = now.restarted;
+    msg->vote.enforces_wait = now.enforces_wait;
     msg->vote.ends_wait = now.ends_wait;
     msg->vote.witnesses = now.witnesses;
     msg->vote.has_health = health->known;

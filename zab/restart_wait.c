@@ -148,6 +148,18 @@ static bool depends_on(const struct zab *zab, uint64_t restarted,
             list_depends_on(&zab->quorum.old, restarted, absent));
 }
 
+/* Returns true if a voter can be a quorum of the list alone, by its weight or
+ * with a quorum oracle. */
+static bool allows_quorum_of_one(const struct quorum_votes *list)
+{
+    for (uint64_t left = list->voters; left != 0; left &= left - 1) {
+        if (is_quorum_of(list, left & -left)) {
+            return true;
+        }
+    }
+    return __builtin_popcountll(list->voters) == 2;
+}
+
 /* ---- Evidence that a voter has missed nothing */
 
 /* Returns the time in ticks, including the ticks that this process missed. */
@@ -335,6 +347,10 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
         return;
     }
     vote->restarted = zab->restart.restarted;
+    vote->enforces_wait =
+        zab->config.ticks_restart_wait == ZAB_WAIT_UNLIMITED &&
+        zab_is_leader(zab) && !allows_quorum_of_one(&zab->quorum.now) &&
+        !allows_quorum_of_one(&zab->quorum.old);
     /* Name no witnesses after losing the leader or the quorum, so that a peer
      * cannot mistake a closed link for the exit of this process. */
     if (!vote->restarted && zab->peers[zab->self].voter &&
@@ -493,6 +509,15 @@ bool restart_wait_delays_discovery(struct zab *zab, uint64_t promises)
 
 bool restart_wait_delays_join(struct zab *zab, uint64_t leader)
 {
+    const struct zab_peer *peer = &zab->peers[zab_member_index(zab, leader)];
+
+    /* Leave the wait to a leader with another membership record, because our
+     * record may list voters that never connect to that leader. */
+    if (peer->known && peer->vote.enforces_wait &&
+        peer->vote.members != members_record_zxid(zab)) {
+        zab->restart.absent = 0;
+        return false;
+    }
     /* Check only this server, because each follower applies the rule. */
     return must_wait(zab, supporters_of(zab, leader), zab_bit(zab->self));
 }

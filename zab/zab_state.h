@@ -76,7 +76,7 @@ struct zab_vote {
     bool recovering, no_log;
     zxid_t members; /* The zxid of the sender's last membership record. */
     /* The fields of the restart wait, as described in proto/peer.h. */
-    bool restarted;
+    bool restarted, enforces_wait;
     uint64_t ends_wait, witnesses;
 };
 

@@ -142,6 +142,7 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
         msg.vote.disk_low = false;
         msg.vote.sync_ms = 0;
         msg.vote.restarted = false;
+        msg.vote.enforces_wait = false;
         msg.vote.ends_wait = 0;
         msg.vote.witnesses = 0;
     }

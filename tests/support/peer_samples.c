@@ -61,7 +61,7 @@ static const struct sample samples[] = {
              .epoch = MAX32,
              .zxid = MAX64,
              .vote = {MAX64, MAX64, PEER_ESTABLISHED, true, true, MAX64, MAX64,
-                      true, true, MAX64, true, true, true, MAX32}}},
+                      true, true, MAX64, true, true, true, true, MAX32}}},
     {.msg = {.type = PEER_FOLLOWER_INFO}},
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
@@ -236,6 +236,7 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.members == b->vote.members &&
                    a->vote.data == b->vote.data &&
                    a->vote.restarted == b->vote.restarted &&
+                   a->vote.enforces_wait == b->vote.enforces_wait &&
                    a->vote.ends_wait == b->vote.ends_wait &&
                    a->vote.witnesses == b->vote.witnesses &&
                    a->vote.has_health == b->vote.has_health &&

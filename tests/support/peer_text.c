@@ -45,6 +45,7 @@ static void put_vote(struct line *line, const struct peer_msg *msg)
                 msg->vote.recovering ? " recovering" : "",
                 msg->vote.no_log ? " no-log" : "");
     line_printf(line, "%s", msg->vote.restarted ? " restarted" : "");
+    line_printf(line, "%s", msg->vote.enforces_wait ? " enforces-wait" : "");
     if (msg->vote.ends_wait != 0) {
         line_printf(line, " ends-wait=%" PRIx64, msg->vote.ends_wait);
     }

@@ -291,6 +291,80 @@ Test(zab_election_members,
     }
 }
 
+/* Returns true if this server follows server 1 while server 2 is absent. */
+static bool follows_without_server_2(enum peer_state state, zxid_t record,
+                                     bool enforces_wait)
+{
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .epoch = 3,
+                           .vote = {.candidate = 1,
+                                    .round = 1,
+                                    .state = PEER_LOOKING,
+                                    .members = record,
+                                    .data = 1}};
+    const struct zab_input input = {
+        .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg};
+
+    begin(true, true);
+    link_to(1, true);
+    step(&input);
+    msg.vote.state = state;
+    msg.vote.enforces_wait = enforces_wait;
+    step(&input);
+    zab_destroy(zab);
+    return vote.vote.state == PEER_FOLLOWING;
+}
+
+/* Server 2 may not be a member according to the leader's record. */
+Test(zab_election_members, a_leader_with_another_record_takes_over_the_wait)
+{
+    const enum peer_state states[] = {PEER_LEADING, PEER_ESTABLISHED};
+
+    restart_wait = ZAB_WAIT_UNLIMITED;
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert(follows_without_server_2(states[i], zxid_make(3, 2), true));
+        cr_assert(follows_without_server_2(states[i], zxid_make(2, 7), true));
+        cr_assert_not(
+            follows_without_server_2(states[i], zxid_make(2, 8), true));
+        cr_assert_not(
+            follows_without_server_2(states[i], zxid_make(3, 2), false));
+    }
+}
+
+/* Elects this server, and returns the flag enforces_wait of its VOTE. */
+static bool enforces_wait_as_leader(const struct members *members)
+{
+    begin_with(members, true);
+    link_to(1, true);
+    link_to(2, true);
+    cr_assert_not(vote.vote.enforces_wait);
+    says(1, SELF, 1, 1);
+    says(2, SELF, 1, 2);
+    cr_assert_eq(vote.vote.state, PEER_LEADING);
+    zab_destroy(zab);
+    return vote.vote.enforces_wait;
+}
+
+Test(zab_election_members, only_an_unlimited_wait_for_every_voter_is_announced)
+{
+    struct member all[] = {{.id = 1, .weight = 1, .data = 1},
+                           {.id = 2, .weight = 1, .data = 2},
+                           {.id = SELF, .weight = 1, .data = SELF}};
+    struct members members = {.now = {all, 3}};
+
+    restart_wait = 100;
+    cr_assert_not(enforces_wait_as_leader(&members));
+    restart_wait = ZAB_WAIT_UNLIMITED;
+    cr_assert(enforces_wait_as_leader(&members));
+    members.old = (struct member_list){all + 1, 2};
+    cr_assert_not(enforces_wait_as_leader(&members));
+    members.old = (struct member_list){0};
+    all[0].weight = 3;
+    cr_assert_not(enforces_wait_as_leader(&members));
+    all[0].weight = 0;
+    cr_assert_not(enforces_wait_as_leader(&members));
+}
+
 /* Servers 1 and 2 do not wait, as in release 0.4.0. If they took turns at being
  * elected with our vote, one of them would always be absent. */
 Test(zab_election_members,
