@@ -272,9 +272,10 @@ static void adjust_steps_for_children(struct plan_row *row)
 {
     struct corral_step *step = &row->steps[0];
     struct plan_row *parent = row->parent;
+    bool deletes = plan_row_has_action(row, CORRAL_STEP_DELETE);
 
-    if (plan_row_has_action(row, CORRAL_STEP_DELETE) &&
-        step->now->stat.children_count != row->children_deleted) {
+    CHECK(!deletes || step->now != NULL);
+    if (deletes && step->now->stat.children_count != row->children_deleted) {
         step->action = CORRAL_STEP_STAYS;
         step->why = CORRAL_WHY_CHILDREN;
     } else if (plan_row_has_action(row, CORRAL_STEP_CREATE) &&

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/array_size.h"
+#include "base/check.h"
 #include "base/slice.h"
 
 enum {
@@ -140,6 +141,7 @@ const char *lock_queue_first(const char *const *names, size_t count)
         }
     }
     for (size_t i = 0; first != NULL && i < count; i++) {
+        CHECK(names[i] != NULL);
         if (lock_queue_is_pair(first, names[i])) {
             return names[i];
         }

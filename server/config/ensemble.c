@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
@@ -102,6 +103,7 @@ static void count_overridden_voter(struct config *config,
     struct server_line line = {0};
     uint64_t number;
 
+    CHECK(entry->value != NULL);
     if (!entry->overridden && strncmp(entry->key, "server.", 7) == 0 &&
         parse_uint(slice_from_text(entry->key + 7), 10, INT64_MAX, &number) &&
         server_line_parse(slice_from_text(entry->value), &line) == NULL &&

@@ -99,7 +99,8 @@ static int open_listed_socket(const struct socket_list *list, size_t index,
 
     if (index < list->system_count &&
         stat(OPERATOR_SOCKET_SYSTEM_DIR, &dir) != 0) {
-        return -errno;
+        err = -errno;
+        return err != 0 ? err : -EIO;
     }
     err = operator_link_init(link, list->paths[index], timeout_ms);
     if (err == 0 && link->server_uid != dir.st_uid) {
