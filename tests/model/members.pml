@@ -13,6 +13,7 @@
  *                 this ID too, the last machine is its replacement.
  * FIRST, SECOND   The lists that the first and the second change request, or 0
  *                 to try every list.
+ * MIN_VOTERS      The size of the shortest list to try.
  * RECORDED        1 if the initial log has a record with the voters' data IDs.
  * BARE_RECORD     1 if the initial log has a record without data IDs.
  * DATA_IDS        1 if changes record the data IDs of learners.
@@ -200,12 +201,13 @@ inline load_lists(m, e)
 
 #define MAY_FOLLOW(m, l) (machine[m].accepted <= machine[l].accepted)
 #define UNTRUSTED(l) (ABSENT(DISKS_IF(MAY_FOLLOW, l)) | BIT(restarted))
-/* JoinWaits: restart_wait_delays_join() uses the lists of machine m, and
- * sync_needs_ping_round() uses those of leader l. */
+/* JoinWaits: restart_wait_on_late_learner() and sync_needs_ping_round() on
+ * leader l. Machine m's own check, restart_wait_delays_join(), is omitted
+ * because the flag enforces_wait can disable that check. */
 #define JOIN_WAITS(m, l) \
     (RULE(JoinWaits) && IS_RESTARTED(m) && \
      (!IS_VOTER(m, l) || \
-      WAITS(entry[machine[m].last].old_list, NEW_LIST(m, machine[m].last), \
+      WAITS(entry[machine[l].record].old_list, NEW_LIST(l, machine[l].record), \
             DISKS_IF(MAY_FOLLOW, l))) && \
      (IS_MAJORITY(entry[machine[l].record].old_list, UNTRUSTED(l)) || \
       IS_MAJORITY(NEW_LIST(l, machine[l].record), UNTRUSTED(l))))
@@ -843,7 +845,7 @@ end:
         :: target == 0 ->
             do
             :: target < ALL_IDS -> target++
-            :: target > 0 -> break
+            :: id_count[DISKS_OF(target)] >= MIN_VOTERS -> break
             od
         :: else
         fi;

@@ -22,6 +22,7 @@ class Configuration:
     replaces: str = ''
     first: str = '034'
     second: str = '234'
+    min_voters: int = 1
     recorded: bool = False
     bare_record: bool = False
     data_ids: bool = False
@@ -79,6 +80,12 @@ OLD_COPY = Configuration(machines=3, join_list='012', changes=0, writes=1,
 OLD_COPY_OF_FIVE = Configuration(founders='01234', changes=0, writes=1,
                                  wipes=0, reverts=True)
 OLD_COPY_WITH_CHANGE = Configuration(changes=1, wipes=0, reverts=True)
+OLD_COPY_WITH_EVERY_LIST = Configuration(
+    machines=3, join_list='012', first='', second='', min_voters=2,
+    recorded=True, interrupts=True, wipes=0, reverts=True)
+OLD_COPY_WITH_NEW_VOTER = Configuration(
+    machines=4, join_list='23', first='013', second='', min_voters=3,
+    recorded=True, wipes=0, reverts=True)
 
 CHANGES_COMMIT = ['all_changes_commit', 'next_leader_completes_change',
                   'joined_server_leads', 'stored_change_is_withdrawn']
@@ -118,6 +125,10 @@ SEARCHES: List[Search] = [
     Search('old-copy-of-five', OLD_COPY_OF_FIVE, REVERTED),
     Search('old-copy-with-change', OLD_COPY_WITH_CHANGE,
            REVERTED + ['all_changes_commit']),
+    Search('old-copy-with-every-list', OLD_COPY_WITH_EVERY_LIST,
+           REVERTED + ['all_changes_commit']),
+    Search('old-copy-with-new-voter', OLD_COPY_WITH_NEW_VOTER,
+           REVERTED + ['all_changes_commit']),
 
     removal('OwnLog', BASIC),
     removal('JointQuorum', BASIC),
@@ -139,10 +150,13 @@ SEARCHES: List[Search] = [
     removal('JoinWaits', OLD_COPY),
     removal('Witnesses', OLD_COPY),
 
-    # This search breaks an assumption that the README states.
+    # These searches break an assumption that the README states.
     Search('single-founder-emptied',
            dataclasses.replace(SINGLE_FOUNDER, epochs=1, wipes=1),
            violation=SECOND_ENSEMBLE),
+    Search('old-copy-of-single-voter',
+           dataclasses.replace(OLD_COPY_WITH_EVERY_LIST, min_voters=1),
+           violation=LOST_TRANSACTION),
 ]
 
 # The searches of a run without arguments.
