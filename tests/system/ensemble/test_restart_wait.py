@@ -7,7 +7,7 @@ import signal
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import Ensemble, Growing, Member
 from harness.processes import capture
 from harness.programs import CORRAL
 
@@ -23,21 +23,51 @@ def status(member: Member) -> str:
     return ' '.join(output.split())
 
 
+def copy_disk(member: Member) -> None:
+    """Stops the server, copies its data directory and starts it again."""
+    member.stop()
+    shutil.copytree(member.data_dir, member.data_dir + '.copy')
+    member.start().wait_serving()
+
+
+def revert_disk(member: Member) -> None:
+    """Restores the copy that copy_disk() made. The server must be stopped."""
+    shutil.rmtree(member.data_dir)
+    os.rename(member.data_dir + '.copy', member.data_dir)
+
+
+def revert_after_removing_server_3(ensemble: Growing) -> None:
+    """Replaces server 3 with server 4, or only removes it if there is no
+    server 4. Then restarts the voters, with server 2's disk reverted to the
+    time before the change. Server 3 stays off."""
+    one, two, three, *added = ensemble.servers
+    for member in ensemble.servers:
+        member.start()
+    one.wait_serving()
+    one.corral('server', 'add', *map(ensemble.line, (one, two, three)))
+    copy_disk(two)
+    for member in added:
+        one.corral('server', 'add', ensemble.line(member))
+    one.corral('server', 'remove', '3')
+    one.corral('create', '/a', 'acknowledged')
+    for member in ensemble.servers:
+        member.kill()
+    revert_disk(two)
+    for member in one, two, *added:
+        member.start()
+
+
 def test_a_voter_with_a_reverted_disk_waits_for_the_voter_with_newer_data(
 ) -> None:
     with Ensemble(config=UNLIMITED).running() as ensemble:
         intact, reverted, lagging = ensemble.servers
-        copy = reverted.data_dir + '.copy'
-        reverted.stop()
-        shutil.copytree(reverted.data_dir, copy)
-        reverted.start().wait_serving()
+        copy_disk(reverted)
         ensemble.wait_serving()
         lagging.stop()
         intact.corral('create', '/a', 'acknowledged')
         intact.kill()
         reverted.kill()
-        shutil.rmtree(reverted.data_dir)
-        os.rename(copy, reverted.data_dir)
+        revert_disk(reverted)
         reverted.start()
         lagging.start()
         reason = '(restartWaitMs); time left: unlimited; absent voters: 1'
@@ -48,6 +78,26 @@ def test_a_voter_with_a_reverted_disk_waits_for_the_voter_with_newer_data(
         intact.start()
         ensemble.wait_serving()
         equal(lagging.corral('get', '/a').strip(), 'acknowledged')
+
+
+def test_a_reverted_voter_does_not_wait_for_a_replaced_voter() -> None:
+    with Growing(servers=4, config=UNLIMITED) as ensemble:
+        revert_after_removing_server_3(ensemble)
+        reverted = ensemble.servers[1]
+        reverted.wait_serving()
+        equal(reverted.corral('get', '/a').strip(), 'acknowledged')
+
+
+def test_one_of_two_voters_rejoins_with_a_limited_wait() -> None:
+    """Follows the advice in docs/known-issues.md."""
+    with Growing(servers=3, config=UNLIMITED) as ensemble:
+        revert_after_removing_server_3(ensemble)
+        reverted = ensemble.servers[1]
+        reverted.wait_log('time left: unlimited; absent voters: 3')
+        reverted.stop()
+        reverted.config += 'restartWaitMs=1000\n'
+        reverted.start().wait_serving()
+        equal(reverted.corral('get', '/a').strip(), 'acknowledged')
 
 
 def test_the_wait_for_absent_voters_expires_after_init_limit() -> None:
