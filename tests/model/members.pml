@@ -443,7 +443,7 @@ inline try_to_establish(l)
 #define MAY_CONNECT(m, l) \
     (ID(m) != ID(l) && machine[l].phase >= SYNC && \
      machine[m].accepted <= machine[l].accepted && \
-     (machine[l].phase == LEADING || IS_VOTER(m, l)) && !JOIN_WAITS(m, l))
+     (machine[l].phase == LEADING || IS_VOTER(m, l)))
 
 /* BlankWaits: sync_needs_ping_round() and may_send_new_leader(). */
 #define MUST_WAIT(m, l) \
@@ -458,7 +458,7 @@ inline try_to_establish(l)
 /* A machine that never had data may have connected at any earlier time, so the
  * model assumes that its round is complete. */
 #define IS_CONFIRMED(m, l) \
-    (MAY_CONNECT(m, l) && !FOLLOWS(m, l) && \
+    (MAY_CONNECT(m, l) && !FOLLOWS(m, l) && !JOIN_WAITS(m, l) && \
      (!MUST_WAIT(m, l) || \
       (machine[l].phase == LEADING && (m != emptied || ROUND_IS_COMPLETE(l)))))
 

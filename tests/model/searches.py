@@ -85,7 +85,7 @@ OLD_COPY_WITH_EVERY_LIST = Configuration(
     recorded=True, interrupts=True, wipes=0, reverts=True)
 OLD_COPY_WITH_NEW_VOTER = Configuration(
     machines=4, join_list='23', first='013', second='', min_voters=3,
-    recorded=True, wipes=0, reverts=True)
+    recorded=True, interrupts=True, wipes=0, reverts=True)
 
 CHANGES_COMMIT = ['all_changes_commit', 'next_leader_completes_change',
                   'joined_server_leads', 'stored_change_is_withdrawn']
