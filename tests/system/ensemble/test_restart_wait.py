@@ -93,7 +93,8 @@ def test_one_of_two_voters_rejoins_with_a_limited_wait() -> None:
     with Growing(servers=3, config=UNLIMITED) as ensemble:
         revert_after_removing_server_3(ensemble)
         reverted = ensemble.servers[1]
-        reverted.wait_log('time left: unlimited; absent voters: 3')
+        reason = 'time left: unlimited; absent voters: 3'
+        wait_for(lambda: reason in status(reverted), reason, 60)
         reverted.stop()
         reverted.config += 'restartWaitMs=1000\n'
         reverted.start().wait_serving()
