@@ -18,6 +18,7 @@ typedef void task_step(struct task *task, const struct client_reply *reply);
 struct readiness {
     unsigned leader; /* a machine, or 0 if there is no leader */
     uint32_t epoch;
+    zxid_t applied;            /* the last zxid that the leader has applied */
     uint64_t synchronizations; /* the number that the leader has started */
     uint64_t members;          /* one bit for each server number */
 };

@@ -74,6 +74,7 @@ static struct readiness find_readiness(struct sim *sim)
         return ready;
     }
     ready.epoch = zab_epoch(zab);
+    ready.applied = replica_applied_zxid(leader->replica);
     ready.synchronizations = zab_counts(zab)->diffs + zab_counts(zab)->truncs +
                              zab_counts(zab)->snaps;
     ready.members = UINT64_C(1) << leader->number;
@@ -307,7 +308,11 @@ static bool rejection_is_valid(const struct task *task,
     }
     switch (reply->code) {
         case ZK_RECONFIG_IN_PROGRESS:
-            return members_are_joint(base) || record > task->sent_at;
+            /* A leader rejects a leadership transfer until it has also applied
+             * the FINAL record. */
+            return members_are_joint(base) || record > task->sent_at ||
+                   (spec->form == FORM_LEAD && task->readiness.leader != 0 &&
+                    record > task->readiness.applied);
         case ZK_BAD_VERSION:
             return spec->version != -1 && version == -1;
         case ZK_RECONFIG_DISABLED:
