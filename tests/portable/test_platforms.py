@@ -96,6 +96,8 @@ def test_all_sources_compile_and_the_lock_example_runs_with_musl() -> None:
                                             recursive=True)
                  if not file.startswith('tests/')]
         assert 'server/main.c' in files
+        # This file adapts glibc, and is used only in the static programs.
+        files.remove('scripts/release/static/libc.c')
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(functools.partial(compile_with_musl, build), files))
 
