@@ -573,7 +573,9 @@ enum corral_members_action {
 /* Like corral_reconfig(), and with the same result, but supports more actions.
  * Requires a Corral server and superuser credentials. `servers` is a
  * comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
- * server IDs otherwise. ADD can also update the line of an existing server. */
+ * server IDs otherwise. ADD can also update the line of an existing server.
+ * Until the previous membership change has completed, every action fails with
+ * CORRAL_RECONFIG_IN_PROGRESS, and the caller can retry it. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
