@@ -10,6 +10,8 @@
 #define MULTI_HEADER_SIZE 9
 #define EVENT_SIZE 12 /* the size of a watch event, excluding its path */
 #define MULTI_FIRST_CAPACITY 8
+/* The shortest operation in a multi is a read of an empty path. */
+#define MULTI_OP_SIZE_MIN (MULTI_HEADER_SIZE + LENGTH_SIZE + 1)
 /* The number of operations from which the length of a multi is estimated. */
 #define MULTI_SAMPLE_COUNT 1024
 
@@ -190,23 +192,37 @@ static void write_multi_terminator(struct jute_writer *writer)
     write_multi_header(writer, &(struct zk_multi_header){-1, true, -1});
 }
 
-/* Returns an array that contains the items and has space for at least one more.
- * A multi does not announce its number of operations, so the array doubles as
- * they are read. The abandoned arrays together are smaller than the final
- * array, and are freed with the arena. If `expected` is larger than the doubled
- * capacity, the array grows to that number of items at once. */
-static void *grow_arena_array(struct arena *arena, void *items, size_t count,
-                              size_t expected, size_t *capacity,
-                              size_t item_size)
+/* Returns the next capacity of a full array. A multi does not announce its
+ * number of operations, so the array doubles as they are read. */
+static size_t doubled_capacity(size_t count)
 {
-    void *more;
+    return count == 0 ? MULTI_FIRST_CAPACITY : count * 2;
+}
 
-    if (count < *capacity) {
-        return items;
+/* Like doubled_capacity(), for the operations of a request whose body has
+ * `size` bytes, of which `left` follow the header of the next operation.
+ * Doubling alone needs up to four times the memory, so the capacity follows an
+ * estimate for a long multi, and never exceeds what the body can fill. */
+static size_t request_capacity(size_t count, size_t size, size_t left)
+{
+    size_t capacity = doubled_capacity(count);
+
+    if (count == MULTI_SAMPLE_COUNT) {
+        size_t expected = size / ((size - left) / count);
+
+        expected = min_size(expected + expected / 8, ZK_MULTI_WRITE_PARTS_MAX);
+        capacity = max_size(capacity, expected);
     }
-    *capacity =
-        count == 0 ? MULTI_FIRST_CAPACITY : max_size(count * 2, expected);
-    more = arena_alloc(arena, *capacity * item_size, 16);
+    return min_size(capacity, count + 1 + left / MULTI_OP_SIZE_MIN);
+}
+
+/* Returns a copy of the items in an array of the given capacity. The old array
+ * is freed with the arena. */
+static void *grow_arena_array(struct arena *arena, void *items, size_t count,
+                              size_t capacity, size_t item_size)
+{
+    void *more = arena_alloc(arena, capacity * item_size, 16);
+
     if (count > 0) {
         memcpy(more, items, count * item_size);
     }
@@ -253,7 +269,7 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
                                 struct client_request *multi)
 {
     struct client_request *ops = NULL, *op;
-    size_t count = 0, capacity = 0, expected = 0, size = reader->left.len;
+    size_t count = 0, capacity = 0, size = reader->left.len;
     struct zk_multi_header header;
 
     while (read_next_multi_header(reader, &header)) {
@@ -269,15 +285,10 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
             reader->err = ERR_TOO_BIG;
             break;
         }
-        if (count == MULTI_SAMPLE_COUNT) {
-            /* Estimate the total with a margin, because doubling alone needs up
-             * to four times the memory. */
-            expected = size / ((size - reader->left.len) / count);
-            expected =
-                min_size(expected + expected / 8, ZK_MULTI_WRITE_PARTS_MAX);
+        if (count == capacity) {
+            capacity = request_capacity(count, size, reader->left.len);
+            ops = grow_arena_array(arena, ops, count, capacity, sizeof(*ops));
         }
-        ops = grow_arena_array(arena, ops, count, expected, &capacity,
-                               sizeof(*ops));
         op = &ops[count++];
         read_request(reader, arena, multi->xid, type, op);
         /* ZooKeeper converts these flags to a CreateMode while decoding, so
@@ -431,8 +442,11 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
             jute_reader_fail(reader);
             break;
         }
-        parts =
-            grow_arena_array(arena, parts, count, 0, &capacity, sizeof(*parts));
+        if (count == capacity) {
+            capacity = doubled_capacity(count);
+            parts =
+                grow_arena_array(arena, parts, count, capacity, sizeof(*parts));
+        }
         part = &parts[count++];
         part->xid = multi->xid;
         part->zxid = multi->zxid;

@@ -322,6 +322,24 @@ Test(proto_client_malformed, a_multi_of_any_length_uses_linear_memory)
     cr_assert_lt(arena_used(arena), 4 * count * sizeof(request));
 }
 
+/* The worst case is the shortest operation, just after the array has grown. */
+Test(proto_client_malformed, a_multi_uses_at_most_32_times_its_size_in_memory)
+{
+    struct client_request request;
+
+    for (size_t full = 8; full < ZK_MULTI_READ_PARTS_MAX; full *= 2) {
+        size_t before;
+
+        put_ops("0000000400000016", "0000000400ffffffff0000000000", full + 1);
+        before = arena_used(arena);
+        cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request),
+                     0);
+        cr_assert_eq(request.multi.count, full + 1);
+        cr_assert_leq(arena_used(arena) - before, 32 * out.len,
+                      "%zu operations", full + 1);
+    }
+}
+
 Test(proto_client_malformed, the_operations_of_a_multi_read_are_limited)
 {
     struct client_request request;
