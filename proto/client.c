@@ -201,8 +201,9 @@ static size_t doubled_capacity(size_t count)
 
 /* Like doubled_capacity(), for the operations of a request whose body has
  * `size` bytes, of which `left` follow the header of the next operation.
- * Doubling alone needs up to four times the memory, so the capacity follows an
- * estimate for a long multi, and never exceeds what the body can fill. */
+ * Doubling alone needs up to four times the memory that the operations occupy.
+ * The capacity therefore follows an estimate for a long multi, and never
+ * exceeds what the body can fill. */
 static size_t request_capacity(size_t count, size_t size, size_t left)
 {
     size_t capacity = doubled_capacity(count);

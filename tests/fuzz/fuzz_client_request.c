@@ -6,7 +6,7 @@
 #include "tests/support/client_samples.h"
 
 /* Limits the memory used to decode a frame. The shortest operation in a multi
- * has 14 bytes, and the array of operations doubles as it grows. */
+ * has 14 bytes, and the arrays have at most three slots for each operation. */
 #define ARENA_PER_BYTE_MAX 32
 #define ARENA_MAX 4096
 

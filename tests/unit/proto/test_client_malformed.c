@@ -322,7 +322,8 @@ Test(proto_client_malformed, a_multi_of_any_length_uses_linear_memory)
     cr_assert_lt(arena_used(arena), 4 * count * sizeof(request));
 }
 
-/* The worst case is the shortest operation, just after the array has grown. */
+/* The worst case is a multi of the shortest operations that just exceeds a
+ * power of two. */
 Test(proto_client_malformed, a_multi_uses_at_most_32_times_its_size_in_memory)
 {
     struct client_request request;
