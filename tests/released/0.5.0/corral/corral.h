@@ -574,8 +574,8 @@ enum corral_members_action {
  * Requires a Corral server and superuser credentials. `servers` is a
  * comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
  * server IDs otherwise. ADD can also update the line of an existing server.
- * Until the previous membership change has completed, every action fails with
- * CORRAL_RECONFIG_IN_PROGRESS, and the caller can retry it. */
+ * Retry after CORRAL_RECONFIG_IN_PROGRESS, which LEAD can also return just
+ * after a successful change. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
