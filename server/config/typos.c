@@ -199,6 +199,20 @@ static const char *find_guessed_key(const char *name)
     return NULL;
 }
 
+/* Returns true if name differs from the known key by at most `edits` edits. */
+static bool is_similar(const char *name, const char *known, size_t edits)
+{
+    size_t name_len = strlen(name), known_len = strlen(known);
+
+    if (edits > 0 && known_len < FUZZY_KEY_LEN_MIN) {
+        return false;
+    }
+    /* Compare the lengths first, because computing the distance is expensive
+     * and an edit changes the length by at most one. */
+    return name_len <= known_len + edits && known_len <= name_len + edits &&
+           edit_distance(name, known, true) <= edits;
+}
+
 /* Returns the only key that differs from name by at most `edits` edits,
  * ignoring case and separators. Returns NULL if no key or several keys do. */
 static const char *find_similar_key(const char *name, size_t edits)
@@ -211,8 +225,7 @@ static const char *find_similar_key(const char *name, size_t edits)
         char known[EDIT_DISTANCE_LEN_MAX];
 
         if (!strip_separators(keys[i].name, known) ||
-            (edits > 0 && strlen(known) < FUZZY_KEY_LEN_MIN) ||
-            edit_distance(name, known, true) > edits) {
+            !is_similar(name, known, edits)) {
             continue;
         }
         if (found != NULL) {
