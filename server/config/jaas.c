@@ -17,11 +17,6 @@ enum token {
     TOKEN_ERROR,
 };
 
-struct jaas_section {
-    struct map_link link;
-    char *name;
-};
-
 struct jaas_parser {
     struct jaas *jaas;
     struct map sections; /* the sections seen so far, by name */
@@ -303,8 +298,7 @@ static bool parse_module(struct jaas_parser *reader, const char *section)
     jaas->modules = mem_grow(jaas->modules, &jaas->capacity, jaas->count + 1,
                              sizeof(*jaas->modules));
     module = &jaas->modules[jaas->count++];
-    *module = (struct jaas_module){.section = mem_copy_text(section),
-                                   .line = reader->line};
+    *module = (struct jaas_module){.section = section, .line = reader->line};
     module->class = expect_text(reader, "missing } at the end of the section");
     if (module->class == NULL || !parse_control_flag(reader)) {
         return false;
@@ -320,8 +314,8 @@ static bool parse_module(struct jaas_parser *reader, const char *section)
 
 static bool parse_section(struct jaas_parser *reader)
 {
+    struct jaas *jaas = reader->jaas;
     char *name = expect_text(reader, "expected a section name");
-    struct jaas_section *section;
     bool ok;
 
     if (name == NULL) {
@@ -331,9 +325,12 @@ static bool parse_section(struct jaas_parser *reader)
         mem_free(name);
         return set_syntax_error(reader, "duplicate section name");
     }
-    section = MEM_NEW(struct jaas_section);
-    section->name = name;
-    map_add_bytes(&reader->sections, &section->link, slice_from_text(name));
+    jaas->sections =
+        mem_grow(jaas->sections, &jaas->sections_capacity,
+                 jaas->sections_count + 1, sizeof(*jaas->sections));
+    jaas->sections[jaas->sections_count++] = name;
+    map_add_bytes(&reader->sections, MEM_NEW(struct map_link),
+                  slice_from_text(name));
     ok = expect_punctuation(reader, '{', "expected { after the section name");
     while (ok && !is_punctuation(reader, '}')) {
         ok = parse_module(reader, name);
@@ -346,17 +343,15 @@ static bool parse_section(struct jaas_parser *reader)
                               "expected ; after the } that closes the section");
 }
 
-static void free_sections(struct jaas_parser *reader)
+static void free_section_map(struct jaas_parser *reader)
 {
     struct map_link *link = map_first(&reader->sections);
 
     while (link != NULL) {
-        struct jaas_section *section =
-            MAP_ENTRY(link, struct jaas_section, link);
+        struct map_link *next = map_next(&reader->sections, link);
 
-        link = map_next(&reader->sections, link);
-        mem_free(section->name);
-        mem_free(section);
+        mem_free(link);
+        link = next;
     }
     map_deinit(&reader->sections);
 }
@@ -371,7 +366,7 @@ int jaas_parse(struct slice text, struct jaas *jaas)
     while (reader.token != TOKEN_END && reader.token != TOKEN_ERROR) {
         (void)parse_section(&reader);
     }
-    free_sections(&reader);
+    free_section_map(&reader);
     buf_deinit(&reader.text);
     return jaas->error == NULL ? 0 : ERR_INVALID;
 }
@@ -386,9 +381,12 @@ void jaas_deinit(struct jaas *jaas)
             mem_free(module->options[k].value);
         }
         mem_free(module->options);
-        mem_free(module->section);
         mem_free(module->class);
     }
     mem_free(jaas->modules);
+    for (size_t i = 0; i < jaas->sections_count; i++) {
+        mem_free(jaas->sections[i]);
+    }
+    mem_free(jaas->sections);
     *jaas = (struct jaas){0};
 }

@@ -17,8 +17,8 @@ struct jaas_option {
 };
 
 struct jaas_module {
-    char *section;
-    char *class; /* the login module's Java class name */
+    const char *section; /* one of jaas->sections */
+    char *class;         /* the login module's Java class name */
     size_t line;
     struct jaas_option *options;
     size_t options_count, options_capacity;
@@ -28,6 +28,9 @@ struct jaas {
     /* the modules of all sections, in file order */
     struct jaas_module *modules;
     size_t count, capacity;
+    /* the names of all sections, in file order */
+    char **sections;
+    size_t sections_count, sections_capacity;
     /* The location and description of a syntax error. The description never
      * quotes the file, which may contain secrets. */
     size_t error_line;

@@ -50,6 +50,20 @@ Test(server_jaas, jaas_file_is_parsed_as_in_java)
            "7 u=\xc3\xa9\n");
 }
 
+/* A copy for each module would need memory quadratic in the file's size. */
+Test(server_jaas, modules_share_the_name_of_their_section)
+{
+    struct slice text =
+        slice_from_text("S { M1 optional; M2 optional; }; Empty { };");
+    struct jaas jaas;
+
+    cr_assert_eq(jaas_parse(text, &jaas), 0);
+    cr_assert_eq(jaas.count, 2);
+    cr_expect_str_eq(jaas.modules[0].section, "S");
+    cr_expect_eq(jaas.modules[0].section, jaas.modules[1].section);
+    jaas_deinit(&jaas);
+}
+
 /* Error messages never quote the file, because the text could be a password. */
 Test(server_jaas, syntax_error_is_reported_with_its_line_and_cause)
 {
