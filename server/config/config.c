@@ -233,6 +233,7 @@ static void parser_deinit(struct config_parser *parser)
     }
     mem_free(parser->entries);
     buf_deinit(&parser->ignored);
+    buf_deinit(&parser->votes);
 }
 
 bool config_entries_add(struct config_parser *parser, struct slice bytes)
@@ -428,6 +429,9 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
         }
     }
     parser->name = name;
+    if (parser->votes.len > 0) {
+        config->votes = text_copy(buf_bytes(&parser->votes));
+    }
     config_collect_shared(parser);
     override_data_dir(parser);
     check_dependent_keys(parser);

@@ -107,6 +107,7 @@ struct config_parser {
     struct config_entry *entries;
     size_t entries_count, entries_capacity;
     struct buf ignored; /* comma-separated list of ignored keys */
+    struct buf votes;   /* the group.N and weight.N lines */
     /* where each of config->servers was defined */
     struct config_location servers[CONFIG_SERVERS_MAX];
     /* the data directory from the command line, or NULL */
@@ -199,7 +200,7 @@ void config_value_print(const struct config *config,
  * is not one. */
 bool config_parse_int(const char *text, int64_t *value);
 
-/* Adds a group.N or weight.N entry to config->votes. */
+/* Adds a group.N or weight.N entry to parser->votes. */
 void config_add_votes_entry(struct config_parser *parser,
                             const struct config_entry *entry);
 /* Adds a server.N entry to config->servers. */

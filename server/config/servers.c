@@ -162,12 +162,7 @@ void config_add_server(struct config_parser *parser,
 void config_add_votes_entry(struct config_parser *parser,
                             const struct config_entry *entry)
 {
-    struct config *config = parser->config;
-    char *before = config->votes;
-
-    config->votes = text_printf("%s%s=%s\n", before != NULL ? before : "",
-                                entry->key, entry->value);
-    mem_free(before);
+    buf_printf(&parser->votes, "%s=%s\n", entry->key, entry->value);
 }
 
 void config_add_migration_source(struct config_parser *parser,
