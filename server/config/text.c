@@ -285,7 +285,8 @@ void config_text_split(struct config_parser *parser, struct slice text)
     struct logical_line logical = {{0}, 0};
 
     while (read_logical_line(&reader, &logical)) {
-        if (parser->entries_count == CONFIG_ENTRIES_MAX) {
+        /* Count rejected lines too, to limit the number of error messages. */
+        if (parser->entries_count + parser->errors >= CONFIG_ENTRIES_MAX) {
             config_error(parser, logical.line,
                          "too many settings (the maximum is %d)",
                          CONFIG_ENTRIES_MAX);

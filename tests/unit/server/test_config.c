@@ -559,6 +559,25 @@ Test(server_config, printed_settings_read_back_the_same)
     config_deinit(&again);
 }
 
+Test(server_config, malformed_lines_count_toward_the_limit_on_settings)
+{
+    struct config config = {0};
+    struct buf text = {0}, said = {0};
+
+    for (int i = 0; i < 5000; i++) {
+        buf_append_text(&text, "=\n");
+    }
+    cr_expect_eq(config_parse(&config, "z", (const char *)text.data, text.len,
+                              config_rig_collect, &said),
+                 ERR_INVALID);
+    cr_expect_not_null(strstr(buf_text(&said), "E z:4096: missing key"));
+    cr_expect_not_null(strstr(buf_text(&said), "E z:4097: too many settings"));
+    cr_expect_null(strstr(buf_text(&said), "z:4098:"));
+    buf_deinit(&text);
+    buf_deinit(&said);
+    config_deinit(&config);
+}
+
 Test(server_config, oversized_files_keys_and_values_are_rejected)
 {
     struct config config = {0};
