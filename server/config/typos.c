@@ -199,7 +199,8 @@ static const char *find_guessed_key(const char *name)
     return NULL;
 }
 
-/* Returns true if name differs from the known key by at most `edits` edits. */
+/* Returns true if name differs from the known key by at most `edits` edits.
+ * A short key matches only if no edits are allowed. */
 static bool is_similar(const char *name, const char *known, size_t edits)
 {
     size_t name_len = strlen(name), known_len = strlen(known);
