@@ -489,6 +489,10 @@ static void apply_client_address(struct config_parser *parser,
     bool named = line->client_host != NULL &&
                  !config_is_wildcard_address(line->client_host);
 
+    if (named && !config_is_address_or_name(line->client_host)) {
+        report_server_line(parser, (size_t)(line - config->servers),
+                           "the client address is not a valid IP address");
+    }
     if (config->client_port_given && config->client_port != line->client_port &&
         !members_are_committed(config)) {
         config_error(

@@ -18,8 +18,7 @@ const struct server_line *config_server_find(const struct config *config,
     return NULL;
 }
 
-/* Returns false if text looks like an IP address but is not a valid one. */
-static bool is_valid_address_or_name(const char *text)
+bool config_is_address_or_name(const char *text)
 {
     struct in6_addr six;
     struct in_addr four;
@@ -50,7 +49,7 @@ char *config_parse_host(const char *text)
         return NULL;
     }
     copy = text_copy(host);
-    if (!is_valid_address_or_name(copy)) {
+    if (!config_is_address_or_name(copy)) {
         mem_free(copy);
         return NULL;
     }
