@@ -1,5 +1,4 @@
-/* Corral's C client library. It works with both Corral and Apache ZooKeeper
- * servers.
+/* This C client library works with Corral and Apache ZooKeeper servers.
  *
  * Each client represents one session. Asynchronous functions return immediately
  * and deliver their result to a callback. Each also has a blocking form, whose
@@ -570,10 +569,11 @@ enum corral_members_action {
     CORRAL_MEMBERS_REPLACE, /* give existing server IDs to new machines */
 };
 
-/* Like corral_reconfig(), but needs a Corral server, and an administrator or
- * write permission on /zookeeper/config. `servers` is a comma-separated list of
- * zoo.cfg server lines for ADD (which can also update a server) and REPLACE,
- * and of server IDs otherwise. Retry after CORRAL_RECONFIG_IN_PROGRESS. */
+/* Like corral_reconfig(), but needs a Corral server. The client must be an
+ * administrator or, without skipACL, have write access to /zookeeper/config.
+ * `servers` is a comma-separated list of zoo.cfg server lines for ADD (which
+ * can also update a server) and REPLACE, and of server IDs otherwise. Retry any
+ * action after CORRAL_RECONFIG_IN_PROGRESS. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
