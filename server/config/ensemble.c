@@ -491,7 +491,8 @@ static void apply_client_address(struct config_parser *parser,
 
     if (named && !config_is_address_or_name(line->client_host)) {
         report_server_line(parser, (size_t)(line - config->servers),
-                           "the client address is not a valid IP address");
+                           "invalid client address: expected a host name or a "
+                           "valid IP address");
     }
     if (config->client_port_given && config->client_port != line->client_port &&
         !members_are_committed(config)) {

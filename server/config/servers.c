@@ -29,8 +29,10 @@ bool config_is_address_or_name(const char *text)
         memcpy(address, text, len < sizeof(address) ? len : 0);
         return inet_pton(AF_INET6, address, &six) == 1;
     }
-    /* Accept short forms such as 127.1 and 0, as the C library and Java do. */
-    return strspn(text, "0123456789.") != strlen(text) ||
+    /* Accept short forms such as 127.1, as the C library and Java do. Digits
+     * alone can be a name, such as the default host name of a container. */
+    return strchr(text, '.') == NULL ||
+           strspn(text, "0123456789.") != strlen(text) ||
            inet_aton(text, &four) != 0;
 }
 

@@ -471,8 +471,8 @@ Test(server_config, one_server_line_is_a_standalone_server)
 
 Test(server_config, malformed_ip_address_for_own_client_port_is_rejected)
 {
-    const char *error =
-        "E z:2: server.1: the client address is not a valid IP address\n";
+    const char *error = "E z:2: server.1: invalid client address: expected a "
+                        "host name or a valid IP address\n";
 
     config_rig_expect("dataDir=/d\nserver.1=h:1:2;1.:3\n", error);
     config_rig_expect("dataDir=/d\nserver.1=h:1:2;10.0.0.256:3\n", error);
@@ -480,6 +480,7 @@ Test(server_config, malformed_ip_address_for_own_client_port_is_rejected)
     config_rig_expect("dataDir=/d\nserver.1=h:1:2;127.1:3\n", "");
     config_rig_expect("dataDir=/d\nserver.1=h:1:2;[fe80::1%lo]:3\n", "");
     config_rig_expect("dataDir=/d\nserver.1=h:1:2;1.example.:3\n", "");
+    config_rig_expect("dataDir=/d\nserver.1=h:1:2;123456789012:3\n", "");
 }
 
 #define SERVER_FORM \
