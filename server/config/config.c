@@ -92,6 +92,9 @@ static void set_derived_defaults(struct config *config)
     }
     if (config->output_max == 0) {
         config->output_max = OUTPUT_SPARE + config->reply_size_max;
+        if (config->output_max < config->output_mark) {
+            config->output_max = config->output_mark;
+        }
     }
     if (config->log_dir == NULL && config->data_dir != NULL) {
         config->log_dir = mem_copy_text(config->data_dir);
@@ -655,7 +658,9 @@ void config_print(const struct config *config, struct buf *out)
         config_server_print(config_server_in_print_order(config, i), "", out);
         buf_append_text(out, "\n");
     }
-    if (config->votes != NULL && config->dynamic_file == NULL) {
+    /* A standalone server neither validates nor uses groups and weights. */
+    if (config->ensemble && config->votes != NULL &&
+        config->dynamic_file == NULL) {
         buf_append_text(out, config->votes);
     }
 }

@@ -573,6 +573,27 @@ Test(server_config, printed_settings_read_back_the_same)
     config_deinit(&again);
 }
 
+Test(server_config, printed_settings_are_a_valid_configuration)
+{
+    static const char *const texts[] = {
+        BASE "outputMark=64M\n",
+        BASE "group.1=\\\\u\n",
+        BASE "weight.1=1\\nskipACL=yes\n",
+        "dataDir=/d\nserver.1=h:1:2;123456789012:3\n",
+    };
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct config config = {0};
+        struct buf printed = {0};
+
+        config_rig_accept(&config, texts[i]);
+        config_print(&config, &printed);
+        config_rig_expect(buf_text(&printed), "");
+        buf_deinit(&printed);
+        config_deinit(&config);
+    }
+}
+
 Test(server_config, malformed_lines_count_toward_the_limit_on_settings)
 {
     struct config config = {0};
