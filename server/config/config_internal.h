@@ -179,6 +179,9 @@ void config_path_check(struct config_parser *parser, const char *key,
                        const char *path);
 /* Applies the defaults that tlsDir implies to the keys that are not set. */
 void config_tls_dir_apply(struct config_parser *parser);
+/* Returns true if tlsDir gives the key a default that an empty value
+ * disables. */
+bool config_tls_dir_has_default(const struct config *config, const char *key);
 void config_tls_dir_deinit(struct config *config);
 /* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then
  * loads the files that they name, if TLS is enabled. own is this server's

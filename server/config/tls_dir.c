@@ -72,13 +72,25 @@ static void warn_about_overrides(struct config_parser *parser)
             "including client certificates");
 }
 
+bool config_tls_dir_has_default(const struct config *config, const char *key)
+{
+    if (!config->client_tls.trusts_dir) {
+        return false;
+    }
+    if (strcmp(key, "ssl.quorum.crlFile") == 0) {
+        return config->peer_tls.trusts_dir &&
+               config->client_tls.revoked_file != NULL;
+    }
+    return strcmp(key, "administrators") == 0;
+}
+
 /* Makes CN=admin the administrator, unless another CA could issue that name. */
 static void set_default_administrator(struct config_parser *parser)
 {
     if (is_set(parser, "administrators")) {
         return;
     }
-    if (parser->config->client_tls.trusts_dir) {
+    if (config_tls_dir_has_default(parser->config, "administrators")) {
         parser->config->administrators = mem_copy_text(ADMINISTRATOR);
     } else {
         config_warning(parser, config_key_line_number(parser, "tlsDir"),
@@ -116,8 +128,7 @@ void config_tls_dir_apply(struct config_parser *parser)
     set_default_stores(parser, &config->peer_tls);
     config->peers_use_tls |= !is_set(parser, "sslQuorum");
     /* A certificate that is revoked for clients is also revoked for peers. */
-    if (config->client_tls.trusts_dir && config->peer_tls.trusts_dir &&
-        config->client_tls.revoked_file != NULL &&
+    if (config_tls_dir_has_default(config, "ssl.quorum.crlFile") &&
         !is_set(parser, "ssl.quorum.crlFile")) {
         config->peer_tls.revoked_file =
             mem_copy_text(config->client_tls.revoked_file);

@@ -510,7 +510,9 @@ void config_value_print(const struct config *config,
         case CONFIG_DIGEST:
         case CONFIG_IDS:
             memcpy(&text, field_ptr, sizeof(text));
-            if (text == NULL) {
+            if (text == NULL && config_tls_dir_has_default(config, key->name)) {
+                buf_printf(out, "%s=\n", key->name);
+            } else if (text == NULL) {
                 buf_printf(out, "# %s is not set\n", key->name);
             } else if (key->secret) {
                 buf_printf(out, "# %s is set\n", key->name);

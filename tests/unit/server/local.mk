@@ -53,6 +53,7 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/test_config.c \
 	tests/unit/server/test_config_ensemble.c \
 	tests/unit/server/test_config_existing.c \
+	tests/unit/server/test_config_print.c \
 	tests/unit/server/test_config_sharing.c \
 	tests/unit/server/test_config_typos.c \
 	tests/unit/server/test_config_tls.c \

@@ -548,52 +548,6 @@ Test(server_config, secrets_are_never_shown)
     config_deinit(&config);
 }
 
-/* The output of --check-config is an equivalent zoo.cfg. */
-Test(server_config, printed_settings_read_back_the_same)
-{
-    struct config config = {0}, again = {0};
-    struct buf first = {0}, second = {0};
-
-    config_rig_accept(&config, BASE "tickTime=200\npreAllocSize=128\n"
-                                    "clientPortAddress=::1\nlogLevel=warn\n"
-                                    "dataLogDir=./a\\\\b c\n"
-                                    "4lw.commands.whitelist=*\ndiskReserve=1M\n"
-                                    "server.3=h:1:2\n");
-    config_print(&config, &first);
-    cr_assert_eq(config_parse(&again, "z", (const char *)first.data, first.len,
-                              config_rig_collect, &second),
-                 0);
-    cr_expect_eq(second.len, 0);
-    cr_expect_eq(again.tick_ms, 200);
-    config_print(&again, &second);
-    cr_expect(slice_equal(buf_bytes(&first), buf_bytes(&second)));
-    buf_deinit(&first);
-    buf_deinit(&second);
-    config_deinit(&config);
-    config_deinit(&again);
-}
-
-Test(server_config, printed_settings_are_a_valid_configuration)
-{
-    static const char *const texts[] = {
-        BASE "outputMark=64M\n",
-        BASE "group.1=\\\\u\n",
-        BASE "weight.1=1\\nskipACL=yes\n",
-        "dataDir=/d\nserver.1=h:1:2;123456789012:3\n",
-    };
-
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct config config = {0};
-        struct buf printed = {0};
-
-        config_rig_accept(&config, texts[i]);
-        config_print(&config, &printed);
-        config_rig_expect(buf_text(&printed), "");
-        buf_deinit(&printed);
-        config_deinit(&config);
-    }
-}
-
 Test(server_config, malformed_lines_count_toward_the_limit_on_settings)
 {
     struct config config = {0};
