@@ -91,10 +91,11 @@ static void set_derived_defaults(struct config *config)
         }
     }
     if (config->output_max == 0) {
-        config->output_max = OUTPUT_SPARE + config->reply_size_max;
-        if (config->output_max < config->output_mark) {
-            config->output_max = config->output_mark;
-        }
+        /* Leave space for the reply that crosses outputMark. */
+        config->output_max =
+            config->reply_size_max + (config->output_mark > OUTPUT_SPARE
+                                          ? config->output_mark
+                                          : OUTPUT_SPARE);
     }
     if (config->log_dir == NULL && config->data_dir != NULL) {
         config->log_dir = mem_copy_text(config->data_dir);

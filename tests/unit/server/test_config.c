@@ -548,6 +548,15 @@ Test(server_config, secrets_are_never_shown)
     config_deinit(&config);
 }
 
+Test(server_config, default_output_limit_allows_a_reply_above_the_mark)
+{
+    struct config config = {0};
+
+    config_rig_accept(&config, BASE "outputMark=64M\n");
+    cr_expect_eq(config.output_max, config.output_mark + config.reply_size_max);
+    config_deinit(&config);
+}
+
 Test(server_config, malformed_lines_count_toward_the_limit_on_settings)
 {
     struct config config = {0};
