@@ -283,10 +283,11 @@ void config_text_split(struct config_parser *parser, struct slice text)
 {
     struct properties_reader reader = {.rest = text};
     struct logical_line logical = {{0}, 0};
+    size_t count = parser->entries_count;
 
     while (read_logical_line(&reader, &logical)) {
         /* Count rejected lines too, to limit the number of error messages. */
-        if (parser->entries_count + parser->errors >= CONFIG_ENTRIES_MAX) {
+        if (count++ >= CONFIG_ENTRIES_MAX) {
             config_error(parser, logical.line,
                          "too many settings (the maximum is %d)",
                          CONFIG_ENTRIES_MAX);

@@ -576,6 +576,19 @@ Test(server_config, malformed_lines_count_toward_the_limit_on_settings)
     config_deinit(&config);
 }
 
+Test(server_config, earlier_errors_do_not_count_toward_the_limit_on_settings)
+{
+    struct buf said = {0};
+    struct config_parser parser = {.name = "z",
+                                   .report = config_rig_collect,
+                                   .arg = &said,
+                                   .errors = CONFIG_ENTRIES_MAX};
+
+    config_text_split(&parser, slice_from_text("=\n"));
+    cr_expect_str_eq(buf_text(&said), "E z:1: missing key before the value\n");
+    buf_deinit(&said);
+}
+
 Test(server_config, oversized_files_keys_and_values_are_rejected)
 {
     struct config config = {0};
