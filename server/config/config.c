@@ -662,7 +662,7 @@ void config_print(const struct config *config, struct buf *out)
     /* A standalone server neither validates nor uses groups and weights. */
     if (config->ensemble && config->votes != NULL &&
         config->dynamic_file == NULL) {
-        buf_append_text(out, config->votes);
+        config_text_escape(slice_from_text(config->votes), out);
     }
 }
 

@@ -236,6 +236,8 @@ void config_server_print(const struct server_line *line, const char *any,
 
 /* Appends a KEY=TEXT line, escaped as in a Java properties file. */
 void config_text_print(const char *key, struct slice text, struct buf *out);
+/* Appends text with each backslash doubled. */
+void config_text_escape(struct slice text, struct buf *out);
 /* Returns true if id has the form USER:<base64 of SHA-1>. */
 bool config_is_digest_id(struct slice id);
 /* Parses the list of administrators and replaces *lines with it. Returns false

@@ -5,9 +5,12 @@
 #include "config_rig.h"
 
 #define BASE CONFIG_BASE
+#define ENSEMBLE                      \
+    BASE "initLimit=1\nsyncLimit=1\n" \
+         "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
 
 /* Parses the printed settings of `text` into `again`, and checks that they are
- * valid and print identically. The caller must free `again`. */
+ * valid and print identically. The caller must call config_deinit(again). */
 static void round_trip(const char *text, struct config *again)
 {
     struct config config = {0};
@@ -44,6 +47,10 @@ Test(server_config_print, printed_settings_are_a_valid_configuration)
         BASE "group.1=\\\\u\n",
         BASE "weight.1=1\\nskipACL=yes\n",
         "dataDir=/d\nserver.1=h:1:2;123456789012:3\n",
+        ENSEMBLE "group.1=1:2,group.2=3\n",
+        ENSEMBLE "group.1=1:2\\ngroup.2=3\\nversion=1\n",
+        ENSEMBLE "group.1=1:\\r2:3\n",
+        ENSEMBLE "group.1=1:2:3,#\\\\u\n",
     };
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
