@@ -143,6 +143,7 @@ void config_deinit(struct config *config)
     server_lines_free(config->sources, config->sources_count);
     server_line_deinit(&config->own);
     mem_free(config->votes);
+    mem_free(config->votes_escaped);
     mem_free(config->file);
     mem_free(config->ignored);
     mem_free(config->shared_settings);
@@ -238,6 +239,7 @@ static void parser_deinit(struct config_parser *parser)
     mem_free(parser->entries);
     buf_deinit(&parser->ignored);
     buf_deinit(&parser->votes);
+    buf_deinit(&parser->votes_escaped);
 }
 
 bool config_entries_add(struct config_parser *parser, struct slice bytes)
@@ -435,6 +437,7 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
     parser->name = name;
     if (parser->votes.len > 0) {
         config->votes = text_copy(buf_bytes(&parser->votes));
+        config->votes_escaped = text_copy(buf_bytes(&parser->votes_escaped));
     }
     config_collect_shared(parser);
     override_data_dir(parser);
@@ -662,7 +665,7 @@ void config_print(const struct config *config, struct buf *out)
     /* A standalone server neither validates nor uses groups and weights. */
     if (config->ensemble && config->votes != NULL &&
         config->dynamic_file == NULL) {
-        config_text_escape(slice_from_text(config->votes), out);
+        buf_append_text(out, config->votes_escaped);
     }
 }
 

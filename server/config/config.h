@@ -77,6 +77,8 @@ struct config {
      * change may remove this server. */
     struct server_line own;
     char *votes; /* the group.N and weight.N lines, or NULL */
+    /* the same lines with the escape sequences of zoo.cfg */
+    char *votes_escaped;
     /* The ZooKeeper servers listed by migrateFrom, sorted by id. Corral's
      * servers follow them until the takeover. */
     struct server_line *sources;

@@ -108,6 +108,8 @@ struct config_parser {
     size_t entries_count, entries_capacity;
     struct buf ignored; /* comma-separated list of ignored keys */
     struct buf votes;   /* the group.N and weight.N lines */
+    /* the same lines with the escape sequences of zoo.cfg */
+    struct buf votes_escaped;
     /* where each of config->servers was defined */
     struct config_location servers[CONFIG_SERVERS_MAX];
     /* the data directory from the command line, or NULL */
@@ -236,8 +238,6 @@ void config_server_print(const struct server_line *line, const char *any,
 
 /* Appends a KEY=TEXT line, escaped as in a Java properties file. */
 void config_text_print(const char *key, struct slice text, struct buf *out);
-/* Appends text with each backslash doubled. */
-void config_text_escape(struct slice text, struct buf *out);
 /* Returns true if id has the form USER:<base64 of SHA-1>. */
 bool config_is_digest_id(struct slice id);
 /* Parses the list of administrators and replaces *lines with it. Returns false

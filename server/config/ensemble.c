@@ -414,9 +414,11 @@ void config_members_set(struct config *config, struct server_line *lines,
     }
     server_lines_free(config->servers, config->servers_count);
     mem_free(config->votes);
+    mem_free(config->votes_escaped);
     /* Discard the group.N and weight.N lines, because the membership record now
      * contains them. */
     config->votes = NULL;
+    config->votes_escaped = NULL;
     config->servers = lines;
     config->servers_count = count;
     config->members_zxid = zxid;

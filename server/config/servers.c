@@ -163,15 +163,9 @@ void config_add_server(struct config_parser *parser,
 void config_add_votes_entry(struct config_parser *parser,
                             const struct config_entry *entry)
 {
-    buf_printf(&parser->votes, "%s=", entry->key);
-    /* Keep the entry on one line. In a member list, a line feed is equivalent
-     * to a comma, and a carriage return to a space. */
-    for (const char *c = entry->value; *c != '\0'; c++) {
-        const char *stored = *c == '\n' ? "," : *c == '\r' ? " " : c;
-
-        buf_append(&parser->votes, slice_make(stored, 1));
-    }
-    buf_append_text(&parser->votes, "\n");
+    buf_printf(&parser->votes, "%s=%s\n", entry->key, entry->value);
+    config_text_print(entry->key, slice_from_text(entry->value),
+                      &parser->votes_escaped);
 }
 
 void config_add_migration_source(struct config_parser *parser,

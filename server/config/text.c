@@ -314,17 +314,23 @@ struct config_entry config_text_first_entry(struct slice text)
     return entry;
 }
 
-void config_text_escape(struct slice text, struct buf *out)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        buf_append_text(out, text.ptr[i] == '\\' ? "\\" : "");
-        buf_append(out, slice_make(text.ptr + i, 1));
-    }
-}
-
 void config_text_print(const char *key, struct slice text, struct buf *out)
 {
     buf_printf(out, "%s=", key);
-    config_text_escape(text, out);
+    for (size_t i = 0; i < text.len; i++) {
+        switch (text.ptr[i]) {
+            case '\\':
+                buf_append_text(out, "\\\\");
+                break;
+            case '\n':
+                buf_append_text(out, "\\n");
+                break;
+            case '\r':
+                buf_append_text(out, "\\r");
+                break;
+            default:
+                buf_append(out, slice_make(text.ptr + i, 1));
+        }
+    }
     buf_append_text(out, "\n");
 }

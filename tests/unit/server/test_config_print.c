@@ -61,6 +61,16 @@ Test(server_config_print, printed_settings_are_a_valid_configuration)
     }
 }
 
+/* Servers of different releases compare the published text byte by byte. */
+Test(server_config_print, escaping_does_not_change_the_published_groups)
+{
+    struct config again = {0};
+
+    round_trip(ENSEMBLE "group.1=1:\\r2\\ngroup.2=3\n", &again);
+    cr_expect_str_eq(again.votes, "group.1=1:\r2\ngroup.2=3\n");
+    config_deinit(&again);
+}
+
 Test(server_config_print, disabled_defaults_of_tls_dir_stay_disabled)
 {
     struct config again = {0};
