@@ -370,6 +370,10 @@ static void check_groups_and_weights(struct config_parser *parser)
     wrong = wrong == NULL && !votes
                 ? "at least one voter must have a weight greater than 0"
                 : wrong;
+    if (wrong == NULL && list.count != config->servers_count) {
+        wrong = "a value contains a server.N setting; put that setting on its "
+                "own line";
+    }
     if (wrong != NULL) {
         config_error(parser, 0, "group.N, weight.N: %s", wrong);
     }

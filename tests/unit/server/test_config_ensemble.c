@@ -168,6 +168,9 @@ Test(server_config_ensemble, invalid_ensemble_settings_are_rejected)
         {PAIR "group.1=1:2\nweight.2=3", TWO},
         {PAIR "weight.3=2\ngroup.1=1:2",
          TWO "E z: group.N, weight.N: a weight is set for an unknown server\n"},
+        {PAIR "group.1=1:2,server.3=c:1:2:observer",
+         TWO "E z: group.N, weight.N: a value contains a server.N setting; put "
+             "that setting on its own line\n"},
         {PAIR "group.1=1",
          TWO "E z: group.N, weight.N: every server must belong to a group\n"},
     };
