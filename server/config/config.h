@@ -76,7 +76,9 @@ struct config {
     /* A copy of this server's line, saved at each membership change because the
      * change may remove this server. */
     struct server_line own;
-    char *votes; /* the group.N and weight.N lines, or NULL */
+    /* The group.N and weight.N lines, or NULL. They are published in
+     * /zookeeper/config, so every release must store the same text. */
+    char *votes;
     /* the same lines with the escape sequences of zoo.cfg */
     char *votes_escaped;
     /* The ZooKeeper servers listed by migrateFrom, sorted by id. Corral's

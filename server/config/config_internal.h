@@ -205,7 +205,7 @@ void config_value_print(const struct config *config,
  * is not one. */
 bool config_parse_int(const char *text, int64_t *value);
 
-/* Adds a group.N or weight.N entry to parser->votes. */
+/* Adds a group.N or weight.N entry to parser->votes and votes_escaped. */
 void config_add_votes_entry(struct config_parser *parser,
                             const struct config_entry *entry);
 /* Adds a server.N entry to config->servers. */
