@@ -110,6 +110,24 @@ bool address_host_is_local(const char *host)
                : is_localhost(host);
 }
 
+bool address_host_is_well_formed(const char *host)
+{
+    struct in6_addr six;
+    struct in_addr four;
+    char address[INET6_ADDRSTRLEN] = "";
+    size_t len = strcspn(host, "%");
+
+    if (strchr(host, ':') != NULL) {
+        memcpy(address, host, len < sizeof(address) ? len : 0);
+        return inet_pton(AF_INET6, address, &six) == 1;
+    }
+    /* Accept short forms such as 127.1, as the C library and Java do. Digits
+     * alone can be a name, such as the default host name of a container. */
+    return strchr(host, '.') == NULL ||
+           strspn(host, "0123456789.") != strlen(host) ||
+           inet_aton(host, &four) != 0;
+}
+
 struct slice address_format(const struct address_prefix *address,
                             char text[ADDRESS_TEXT_MAX])
 {

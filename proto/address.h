@@ -36,6 +36,9 @@ bool address_is_local(const uint8_t bytes[16]);
  * loopback or wildcard address. Names are not resolved, so only "localhost" and
  * its subdomains count as local. */
 bool address_host_is_local(const char *host);
+/* Returns false if host has a colon, or consists of digits and at least one
+ * dot, but is not a valid IP address. */
+bool address_host_is_well_formed(const char *host);
 /* Formats an address in canonical form, without a prefix length. IPv4 addresses
  * use dotted-decimal notation. The result points into text. */
 struct slice address_format(const struct address_prefix *address,

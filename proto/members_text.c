@@ -341,6 +341,37 @@ const struct member *members_find_unreachable(const struct member_list *list)
     return others ? hidden : NULL;
 }
 
+static bool has_client_host(const struct member *member, const char *host)
+{
+    struct server_line line = {0};
+    bool same = member != NULL &&
+                server_line_parse(member->address, &line) == NULL &&
+                line.client_host != NULL && strcmp(line.client_host, host) == 0;
+
+    server_line_deinit(&line);
+    return same;
+}
+
+const struct member *members_find_malformed(const struct member_list *now,
+                                            const struct member_list *next)
+{
+    for (size_t i = 0; i < next->count; i++) {
+        const struct member *member = &next->items[i];
+        struct server_line line = {0};
+        bool malformed =
+            server_line_parse(member->address, &line) == NULL &&
+            line.client_host != NULL &&
+            !address_host_is_well_formed(line.client_host) &&
+            !has_client_host(members_find(now, member->id), line.client_host);
+
+        server_line_deinit(&line);
+        if (malformed) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 /* Returns the server at the given index in display order. Server 0 has the
  * highest internal ID but is listed first. */
 static const struct member *

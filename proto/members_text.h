@@ -45,6 +45,11 @@ void members_text_print(const struct member_list *list, zxid_t version,
  * other servers have remote addresses, and which they therefore cannot reach.
  * Returns NULL if there is no such server. */
 const struct member *members_find_unreachable(const struct member_list *list);
+/* Returns the first server in next whose client host is a malformed IP address,
+ * or NULL. A host that the server already has in now is ignored, because older
+ * releases accepted such hosts and they must not block other changes. */
+const struct member *members_find_malformed(const struct member_list *now,
+                                            const struct member_list *next);
 /* Returns true if any server belongs to a voting group, in which case votes are
  * weighted. */
 bool members_have_groups(const struct member_list *list);

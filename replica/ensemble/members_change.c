@@ -44,19 +44,25 @@ static uint64_t parse_server_id(struct slice text)
                : 0;
 }
 
-/* Returns true, and logs a warning, if a member's address is valid only on its
- * own machine, so that other servers could not reach it. */
-static bool has_unreachable_address(struct replica *r,
-                                    const struct member_list *next)
+/* Returns true, and logs a warning, if other servers could not reach a member's
+ * address, or if the member could not listen on its client address. */
+static bool has_unusable_address(struct replica *r,
+                                 const struct members *change)
 {
-    const struct member *member = members_find_unreachable(next);
+    const struct member *member = members_find_unreachable(&change->now);
+    const char *problem = "is valid only on its own machine; use an address "
+                          "that the other servers can reach";
 
+    if (member == NULL) {
+        member = members_find_malformed(&change->old, &change->now);
+        problem = "contains an invalid client host; use a host name or a "
+                  "valid IP address";
+    }
     if (member != NULL) {
         replica_log(r, REPLICA_WARN, "members_refused",
-                    "reason=\"the address of server %" PRIu64
-                    " is valid only on its own machine; use an address that "
-                    "the other servers can reach\" line=%.*s",
-                    server_number(member->id), (int)member->address.len,
+                    "reason=\"the address of server %" PRIu64 " %s\" line=%.*s",
+                    server_number(member->id), problem,
+                    (int)member->address.len,
                     (const char *)member->address.ptr);
     }
     return member != NULL;
@@ -253,7 +259,7 @@ void members_handle_reconfig(struct replica *r, const struct origin *origin,
          members_count(&change) > MEMBERS_RECORD_MAX)) {
         code = ZK_BAD_ARGUMENTS;
     }
-    if (code == ZK_OK && has_unreachable_address(r, &next)) {
+    if (code == ZK_OK && has_unusable_address(r, &change)) {
         code = ZK_BAD_ARGUMENTS;
     }
     if (code == ZK_OK && !zab_can_commit_with(r->zab, &next)) {
@@ -496,7 +502,7 @@ validate_members_request(struct replica *r, const struct origin *origin,
         return ZK_NEW_CONFIG_NO_QUORUM;
     }
     if (count_voters(next) == 0 || members_count(change) > MEMBERS_RECORD_MAX ||
-        !all_have_addresses(next) || has_unreachable_address(r, next) ||
+        !all_have_addresses(next) || has_unusable_address(r, change) ||
         !all_voters_have_group(next)) {
         return ZK_BAD_ARGUMENTS;
     }

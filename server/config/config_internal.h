@@ -218,9 +218,6 @@ void config_server_check_tls_address(struct config_parser *parser,
 /* Adds a migrateFrom.server.N entry to config->sources. */
 void config_add_migration_source(struct config_parser *parser,
                                  const struct config_entry *entry);
-/* Returns false if text has a colon, or consists of digits and at least one
- * dot, but is not a valid IP address. */
-bool config_is_address_or_name(const char *text);
 /* Parses text as a host name or IP address and returns a copy without brackets,
  * or NULL if it is invalid. The caller must free the result. */
 char *config_parse_host(const char *text);

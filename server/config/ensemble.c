@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "proto/address.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
@@ -495,7 +496,7 @@ static void apply_client_address(struct config_parser *parser,
     bool named = line->client_host != NULL &&
                  !config_is_wildcard_address(line->client_host);
 
-    if (named && !config_is_address_or_name(line->client_host)) {
+    if (named && !address_host_is_well_formed(line->client_host)) {
         report_server_line(parser, (size_t)(line - config->servers),
                            "invalid client address: expected a host name or a "
                            "valid IP address");

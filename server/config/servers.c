@@ -1,9 +1,9 @@
 /* Parses individual server.N and migrateFrom.server.N lines. */
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <strings.h>
 
 #include "base/mem.h"
+#include "proto/address.h"
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
@@ -16,24 +16,6 @@ const struct server_line *config_server_find(const struct config *config,
         }
     }
     return NULL;
-}
-
-bool config_is_address_or_name(const char *text)
-{
-    struct in6_addr six;
-    struct in_addr four;
-    char address[INET6_ADDRSTRLEN] = "";
-    size_t len = strcspn(text, "%");
-
-    if (strchr(text, ':') != NULL) {
-        memcpy(address, text, len < sizeof(address) ? len : 0);
-        return inet_pton(AF_INET6, address, &six) == 1;
-    }
-    /* Accept short forms such as 127.1, as the C library and Java do. Digits
-     * alone can be a name, such as the default host name of a container. */
-    return strchr(text, '.') == NULL ||
-           strspn(text, "0123456789.") != strlen(text) ||
-           inet_aton(text, &four) != 0;
 }
 
 char *config_parse_host(const char *text)
@@ -51,7 +33,7 @@ char *config_parse_host(const char *text)
         return NULL;
     }
     copy = text_copy(host);
-    if (!config_is_address_or_name(copy)) {
+    if (!address_host_is_well_formed(copy)) {
         mem_free(copy);
         return NULL;
     }

@@ -253,6 +253,36 @@ def test_reconfig_is_compatible_with_zookeeper() -> None:
             zk.close()
 
 
+def test_a_malformed_client_address_is_rejected() -> None:
+    """The server could not listen on such an address at its next start."""
+    with Ensemble(servers=3, config='reconfigEnabled=true\n'
+                  'DigestAuthenticationProvider.superDigest=%s\n' %
+                  hashed(SUPER)).running() as e:
+        def corral(*words: str) -> subprocess.CompletedProcess[str]:
+            return capture([CORRAL, '-s', e.hosts, '--auth',
+                            'digest:super:test', *words])
+
+        def line(member: Member, client_host: str) -> str:
+            return 'server.%d=127.0.0.1:%d:%d;%s:%d' % (
+                member.id, member.quorum_port, member.election_port,
+                client_host, member.port)
+
+        one, *others = e.servers
+        equal(corral('upgrade', 'finish').returncode, 0)
+        wrong = line(one, '127.0.0.256')
+        whole = ','.join([wrong] + [line(m, '127.0.0.1') for m in others])
+        for words in (('reconfig', '--add', wrong),
+                      ('reconfig', '--members', whole),
+                      ('server', 'add', wrong), ('server', 'replace', wrong)):
+            done = corral(*words)
+            assert done.returncode != 0, done
+            assert 'malformed IP address' in done.stderr, done
+        one.stop()
+        one.start().wait_serving()
+        done = corral('server', 'add', line(one, '127.0.0.1'))
+        assert done.returncode == 0, done
+
+
 def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:
     return capture([CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
                     'member'] + list(words))

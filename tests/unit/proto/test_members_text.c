@@ -182,3 +182,32 @@ Test(proto_members_text,
                      cases[i].text);
     }
 }
+
+Test(proto_members_text, only_a_new_malformed_client_host_is_reported)
+{
+    static const struct {
+        const char *next;
+        uint64_t malformed; /* ID of the reported server, or 0 */
+    } cases[] = {
+        {"server.1=a:1:2;10.0.0.256:3", 1},
+        {"server.1=a:1:2,server.3=c:1:2;[1::2::3]:3", 3},
+        {"server.1=a:1:2,server.2=b:1:2;10.0.0.257:3", 2},
+        {"server.1=a:1:2,server.2=b:1:2:observer;10.0.0.256:3", 0},
+        {"server.1=a:1:2;3,server.2=b:1:2;10.0.0.255:3", 0},
+        {"server.1=a:1:2;a:3,server.2=b:1:2;[fe80::1%eth0]:3", 0},
+    };
+    struct member_list now, next;
+
+    cr_assert_null(members_text_parse(
+        SLICE_LITERAL("server.1=a:1:2,server.2=b:1:2;10.0.0.256:3"), arena,
+        &now));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct member *member;
+
+        cr_assert_null(
+            members_text_parse(slice_from_text(cases[i].next), arena, &next));
+        member = members_find_malformed(&now, &next);
+        cr_expect_eq(member == NULL ? 0 : member->id, cases[i].malformed, "%s",
+                     cases[i].next);
+    }
+}

@@ -160,6 +160,7 @@ static int report_change_error(const struct membership_change *change,
                     ? "%s: the standalone server does not know its own "
                       "address; include it in the command as 1=HOST:2888:3888"
                     : "%s: the servers rejected the change. Possible causes: "
+                      "a client address is a malformed IP address, "
                       "no voter would remain, the ensemble would exceed 62 "
                       "servers, a voter would belong to no group, or a server "
                       "has an address that other machines cannot use, such as "

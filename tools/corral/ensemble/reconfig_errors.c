@@ -123,6 +123,7 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
     if (why->len == 0 && code == CORRAL_BAD_ARGUMENTS) {
         buf_printf(why,
                    "the servers rejected the new membership. Possible causes: "
+                   "a client address is a malformed IP address, "
                    "two servers have the same address, fewer than two voters "
                    "remain while standaloneEnabled is true, the old and new "
                    "lists together exceed %d servers, or the ensemble uses "
