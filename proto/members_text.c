@@ -341,31 +341,42 @@ const struct member *members_find_unreachable(const struct member_list *list)
     return others ? hidden : NULL;
 }
 
-static bool has_client_host(const struct member *member, const char *host)
+const char *members_check_client_host(const struct member *member)
 {
     struct server_line line = {0};
-    bool same = member != NULL &&
-                server_line_parse(member->address, &line) == NULL &&
-                line.client_host != NULL && strcmp(line.client_host, host) == 0;
+    bool malformed = server_line_parse(member->address, &line) == NULL &&
+                     line.client_host != NULL &&
+                     !address_host_is_well_formed(line.client_host);
 
     server_line_deinit(&line);
+    return malformed ? "invalid client address: expected a host name or a "
+                       "valid IP address"
+                     : NULL;
+}
+
+static bool have_same_client_host(const struct member *a,
+                                  const struct member *b)
+{
+    struct server_line first = {0}, second = {0};
+    bool same = server_line_parse(a->address, &first) == NULL &&
+                server_line_parse(b->address, &second) == NULL &&
+                first.client_host != NULL && second.client_host != NULL &&
+                strcmp(first.client_host, second.client_host) == 0;
+
+    server_line_deinit(&first);
+    server_line_deinit(&second);
     return same;
 }
 
-const struct member *members_find_malformed(const struct member_list *now,
-                                            const struct member_list *next)
+const struct member *members_find_malformed(const struct member_list *list,
+                                            const struct member_list *exempt)
 {
-    for (size_t i = 0; i < next->count; i++) {
-        const struct member *member = &next->items[i];
-        struct server_line line = {0};
-        bool malformed =
-            server_line_parse(member->address, &line) == NULL &&
-            line.client_host != NULL &&
-            !address_host_is_well_formed(line.client_host) &&
-            !has_client_host(members_find(now, member->id), line.client_host);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member *member = &list->items[i];
+        const struct member *known = members_find(exempt, member->id);
 
-        server_line_deinit(&line);
-        if (malformed) {
+        if (members_check_client_host(member) != NULL &&
+            (known == NULL || !have_same_client_host(member, known))) {
             return member;
         }
     }

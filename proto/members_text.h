@@ -45,11 +45,14 @@ void members_text_print(const struct member_list *list, zxid_t version,
  * other servers have remote addresses, and which they therefore cannot reach.
  * Returns NULL if there is no such server. */
 const struct member *members_find_unreachable(const struct member_list *list);
-/* Returns the first server in next whose client host is a malformed IP address,
- * or NULL. A host that the server already has in now is ignored, because older
- * releases accepted such hosts and they must not block other changes. */
-const struct member *members_find_malformed(const struct member_list *now,
-                                            const struct member_list *next);
+/* Returns a static error message if the server's client host is a malformed IP
+ * address, and NULL otherwise. The parsers accept such a host, because older
+ * releases could commit it. */
+const char *members_check_client_host(const struct member *member);
+/* Returns the first server in the list that fails members_check_client_host(),
+ * or NULL. Skips a server that has the same client host in the exempt list. */
+const struct member *members_find_malformed(const struct member_list *list,
+                                            const struct member_list *exempt);
 /* Returns true if any server belongs to a voting group, in which case votes are
  * weighted. */
 bool members_have_groups(const struct member_list *list);

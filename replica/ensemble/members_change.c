@@ -45,7 +45,7 @@ static uint64_t parse_server_id(struct slice text)
 }
 
 /* Returns true, and logs a warning, if other servers could not reach a member's
- * address, or if the member could not listen on its client address. */
+ * address, or if the change introduces a malformed client address. */
 static bool has_unusable_address(struct replica *r,
                                  const struct members *change)
 {
@@ -54,7 +54,13 @@ static bool has_unusable_address(struct replica *r,
                           "that the other servers can reach";
 
     if (member == NULL) {
-        member = members_find_malformed(&change->old, &change->now);
+        /* A committed address must not block other changes. Before the first
+         * change, the old addresses come from this server's zoo.cfg. */
+        struct member_list committed = r->members.record.payload != NULL
+                                           ? change->old
+                                           : (struct member_list){0};
+
+        member = members_find_malformed(&change->now, &committed);
         problem = "contains an invalid client host; use a host name or a "
                   "valid IP address";
     }

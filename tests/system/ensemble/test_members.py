@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 import unittest
+from pathlib import Path
 from typing import List, Optional
 from unittest import mock
 
@@ -267,20 +268,35 @@ def test_a_malformed_client_address_is_rejected() -> None:
                 member.id, member.quorum_port, member.election_port,
                 client_host, member.port)
 
-        one, *others = e.servers
-        equal(corral('upgrade', 'finish').returncode, 0)
-        wrong = line(one, '127.0.0.256')
-        whole = ','.join([wrong] + [line(m, '127.0.0.1') for m in others])
-        for words in (('reconfig', '--add', wrong),
-                      ('reconfig', '--members', whole),
-                      ('server', 'add', wrong), ('server', 'replace', wrong)):
+        def expect_error(message: str, *words: str) -> None:
             done = corral(*words)
-            assert done.returncode != 0, done
-            assert 'malformed IP address' in done.stderr, done
-        one.stop()
-        one.start().wait_serving()
+            assert done.returncode != 0 and message in done.stderr, done
+
+        def restart_with_own_files(member: Member) -> None:
+            member.stop()
+            with mock.patch.object(member, 'write_files'):
+                member.start().wait_serving()
+
+        one, two, three = e.servers
+        wrong = line(one, '[::1::1]')
+        # The first change would commit the lines of the leader's zoo.cfg.
+        config = Path(two.config_path)
+        config.write_text(re.sub(r'server\.1=.*', wrong, config.read_text()))
+        restart_with_own_files(two)
+        e.wait_serving()
+        equal(corral('leader', 'move', '2').returncode, 0)
+        expect_error("leader's zoo.cfg", 'upgrade', 'finish')
+        two.wait_log('server 1 contains an invalid client host')
         done = corral('server', 'add', line(one, '127.0.0.1'))
         assert done.returncode == 0, done
+
+        whole = ','.join([wrong] + [line(m, '0.0.0.0') for m in (two, three)])
+        for words in (('reconfig', '--add', wrong),
+                      ('reconfig', '--members', whole),
+                      ('server', 'add', wrong),
+                      ('server', 'replace', wrong[len('server.'):])):
+            expect_error('invalid client address', *words)
+        restart_with_own_files(one)
 
 
 def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:

@@ -206,7 +206,7 @@ Test(proto_members_text, only_a_new_malformed_client_host_is_reported)
 
         cr_assert_null(
             members_text_parse(slice_from_text(cases[i].next), arena, &next));
-        member = members_find_malformed(&now, &next);
+        member = members_find_malformed(&next, &now);
         cr_expect_eq(member == NULL ? 0 : member->id, cases[i].malformed, "%s",
                      cases[i].next);
     }

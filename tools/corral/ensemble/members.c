@@ -160,7 +160,7 @@ static int report_change_error(const struct membership_change *change,
                     ? "%s: the standalone server does not know its own "
                       "address; include it in the command as 1=HOST:2888:3888"
                     : "%s: the servers rejected the change. Possible causes: "
-                      "a client address is a malformed IP address, "
+                      "the leader's zoo.cfg has a malformed client address, "
                       "no voter would remain, the ensemble would exceed 62 "
                       "servers, a voter would belong to no group, or a server "
                       "has an address that other machines cannot use, such as "
@@ -374,6 +374,9 @@ static int parse_member(const struct membership_change *change,
     const char *wrong =
         members_text_parse_server(slice_from_text(word), change->arena, member);
 
+    if (wrong == NULL) {
+        wrong = members_check_client_host(member);
+    }
     return wrong == NULL
                ? CLI_OK
                : cli_error(change->cli, CLI_USAGE,

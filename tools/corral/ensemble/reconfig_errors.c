@@ -44,6 +44,9 @@ static void explain_invalid_servers(const char *servers, bool joins,
         if (part.len > 0 &&
             (joins || slice_starts_with(part, SLICE_LITERAL("server.")))) {
             wrong = members_text_parse_server(part, arena, &member);
+            if (wrong == NULL) {
+                wrong = members_check_client_host(&member);
+            }
             if (wrong == NULL && joins &&
                 memchr(part.ptr, ';', part.len) == NULL) {
                 wrong = "missing client port (append ;2181, for example)";
@@ -123,7 +126,7 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
     if (why->len == 0 && code == CORRAL_BAD_ARGUMENTS) {
         buf_printf(why,
                    "the servers rejected the new membership. Possible causes: "
-                   "a client address is a malformed IP address, "
+                   "the leader's zoo.cfg has a malformed client address, "
                    "two servers have the same address, fewer than two voters "
                    "remain while standaloneEnabled is true, the old and new "
                    "lists together exceed %d servers, or the ensemble uses "
