@@ -164,7 +164,9 @@ static int report_change_error(const struct membership_change *change,
                       "no voter would remain, the ensemble would exceed 62 "
                       "servers, a voter would belong to no group, or a server "
                       "has an address that other machines cannot use, such as "
-                      "0.0.0.0 (specify a new address for that server as well)",
+                      "0.0.0.0 (specify a new address for that server as "
+                      "well). "
+                      "The leader logs a rejected address as members_refused",
                 change->what);
         default:
             return cli_fail(change->cli, code, change->what, NULL);
