@@ -195,8 +195,9 @@ def test_rejected_certificate_is_logged_once_with_the_reason() -> None:
         for reason, certificate in cases.items():
             before = len(refused_lines())
             try:
+                # Do not write to this connection. Python 3.13.5 reports a
+                # failed write again when it reads from another TLS socket.
                 with TlsClient(certificate) as client:
-                    client.send(zkwire.frame(b''))
                     assert client.at_end()
             except (ssl.SSLError, ConnectionError):
                 pass
