@@ -348,10 +348,15 @@ def running_build() -> Iterator[Build]:
 
 
 def read(source: str, *patterns: str) -> str:
+    """Concatenates the matching files of the product. Never enters a build
+    directory, which can contain a root file system with cyclic links."""
+    tops = [name for name in os.listdir(source)
+            if not name.startswith(('.', 'tests', 'build'))]
     text = ''
     for pattern in patterns:
-        for path in glob.glob(os.path.join(source, pattern), recursive=True):
-            if not re.match('tests|build', os.path.relpath(path, source)):
+        for top in tops if pattern.startswith('**') else ['']:
+            for path in glob.glob(os.path.join(source, top, pattern),
+                                  recursive=True):
                 text += Path(path).read_text()
     return text
 

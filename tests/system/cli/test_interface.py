@@ -4,6 +4,8 @@ allowed. The names are in tests/released/VERSION/interface.txt."""
 
 import collections
 import glob
+import tempfile
+from pathlib import Path
 from typing import Dict, Set
 
 from harness import SOURCE
@@ -44,6 +46,17 @@ def test_public_names_of_all_releases_still_exist() -> None:
             wrong += ['the check cannot tell that there is no %s %s'
                       % (kind, name) for name in NEVER_EXISTED[kind] & found]
     assert not wrong, '\n' + '\n'.join(wrong)
+
+
+def test_source_search_does_not_enter_build_directories() -> None:
+    """A search that follows both cyclic links does not finish."""
+    with tempfile.TemporaryDirectory() as source:
+        for name in 'server', 'build-tests':
+            Path(source, name).mkdir()
+            Path(source, name, 'main.c').write_text(name)
+        for name in 'a', 'b':
+            Path(source, 'build-tests', name).symlink_to('.')
+        assert interface.read(source, '**/*.c') == 'server'
 
 
 if __name__ == '__main__':
