@@ -41,14 +41,19 @@ def first(mapping: Dict[str, Any]) -> Any:
     return next(iter(mapping.values()))
 
 
-def product_table(samples: Samples, *names: str) -> str:
-    """Returns a table with a row for each workload and product."""
+def product_table(samples: Samples, *names: str,
+                  with_maximum: str = '') -> str:
+    """Returns a table with a row for each workload and product. The column
+    named by with_maximum also shows the highest value of any round."""
+    def cell(runs: Runs, name: str) -> str:
+        if name == with_maximum:
+            return median_and_maximum(runs, name)
+        return number(round(median(runs, name), 0 if 'bytes' in name else 3))
+
     rows = [['Workload', 'Server', *(HEADINGS[name] for name in names)]]
     for title, results in samples.items():
         for product, runs in results.items():
-            rows.append([title, product, *(
-                number(round(median(runs, name), 0 if 'bytes' in name else 3))
-                for name in names)])
+            rows.append([title, product, *(cell(runs, n) for n in names)])
             title = ''
     return page.table(rows)
 
@@ -111,8 +116,10 @@ def render_throughput(samples: Samples, charts: Charts) -> str:
 
 
 def render_latency(samples: Samples, charts: Charts) -> str:
-    parts = [product_table(samples, 'p50_us', 'p99_us', 'cpu_us',
-                           'disk_bytes'), rounds_note(samples)]
+    # The median alone would hide a stall that occurs in only one round.
+    parts = [product_table(samples, 'p50_us', 'p99_us', 'cpu_us', 'disk_bytes',
+                           with_maximum='p99_us'),
+             rounds_note(samples) + ' The maximum is in parentheses.']
     for rate, title in zip(measurements.LATENCY_RATES, samples):
         for product, runs in samples[title].items():
             if (completed := median(runs, 'per_second')) < 0.9 * rate:
