@@ -76,12 +76,12 @@ def jit_notes(samples: Samples) -> List[str]:
         % ', '.join(cold))] if cold else []
 
 
-def median_ms(runs: Runs, name: str) -> str:
+def rounded_median(runs: Runs, name: str) -> str:
     return number(round(median(runs, name)))
 
 
 def median_and_maximum(runs: Runs, name: str) -> str:
-    return '%s (%s)' % (median_ms(runs, name),
+    return '%s (%s)' % (rounded_median(runs, name),
                         number(round(max(run[name] for run in runs))))
 
 
@@ -119,7 +119,7 @@ def render_latency(samples: Samples, charts: Charts) -> str:
     # The median alone would hide a stall that occurs in only one round.
     parts = [product_table(samples, 'p50_us', 'p99_us', 'cpu_us', 'disk_bytes',
                            with_maximum='p99_us'),
-             rounds_note(samples) + ' The maximum is in parentheses.']
+             rounds_note(samples) + ' The worst round is in parentheses.']
     for rate, title in zip(measurements.LATENCY_RATES, samples):
         for product, runs in samples[title].items():
             if (completed := median(runs, 'per_second')) < 0.9 * rate:
@@ -182,7 +182,7 @@ def headline(results: Dict[str, Samples], versions: Dict[str, str]) -> str:
 
     def pause(label: str, fault: str, name: str) -> List[str]:
         return by_client(label, results['failover'][fault],
-                         lambda runs: median_ms(runs, name))
+                         lambda runs: rounded_median(runs, name))
 
     def by_server(label: str, section: str, name: str) -> List[str]:
         return [label, *(number(median(first(results[section])[product], name))
