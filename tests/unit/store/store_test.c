@@ -338,20 +338,26 @@ void file_flip(struct bench *bench, const char *name, uint64_t offset)
     (void)close(fd);
 }
 
-void file_zero(struct bench *bench, const char *name, uint64_t from,
+bool file_zero(struct bench *bench, const char *name, uint64_t from,
                uint64_t to)
 {
     char path[1024];
     uint8_t *zeros = MEM_ARRAY(uint8_t, to - from + 1);
+    uint8_t *old = MEM_ARRAY(uint8_t, to - from + 1);
+    bool changed;
     int fd;
 
     path_of(bench, name, path);
     fd = open(path, O_RDWR);
     cr_assert_geq(fd, 0);
+    changed = pread(fd, old, to - from, (off_t)from) != (ssize_t)(to - from) ||
+              memcmp(old, zeros, to - from) != 0;
     cr_assert_eq(pwrite(fd, zeros, to - from, (off_t)from),
                  (ssize_t)(to - from));
     (void)close(fd);
+    mem_free(old);
     mem_free(zeros);
+    return changed;
 }
 
 bool find_file(struct bench *bench, const char *sub, const char *prefix,

@@ -75,7 +75,8 @@ unsigned read_checkpoint(struct bench *bench, uint64_t reader,
  * directory. */
 uint64_t file_length(struct bench *bench, const char *name);
 void file_flip(struct bench *bench, const char *name, uint64_t offset);
-void file_zero(struct bench *bench, const char *name, uint64_t from,
+/* Returns true if the file has changed. */
+bool file_zero(struct bench *bench, const char *name, uint64_t from,
                uint64_t to);
 bool has_file(struct bench *bench, const char *name);
 /* Finds the alphabetically last file in `sub` with this prefix and suffix, and

@@ -86,7 +86,11 @@ Test(store_corruption, last_batch_with_a_missing_start_is_discarded)
     bench_save(&bench);
     for (uint64_t at = batch_at[2] + 1; at < batch_at[3]; at += test_step()) {
         bench_restore(&bench);
-        file_zero(&bench, SEGMENT, batch_at[2], at);
+        if (!file_zero(&bench, SEGMENT, batch_at[2], at)) {
+            /* The batch is intact, because its salted CRC began with zeros. */
+            cr_assert_leq(at - batch_at[2], sizeof(uint32_t));
+            continue;
+        }
         bench_open(&bench);
         cr_assert_eq(store_durable_state(bench.store)->zxid_last, E1 + 10);
         put_range(&bench, E1 + 11, E1 + 12);
