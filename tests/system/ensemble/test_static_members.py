@@ -142,8 +142,10 @@ def test_voters_can_be_changed_by_a_rolling_restart() -> None:
         five.start()
         e.edit(one, large)
         equal(e.voter_count(), 3)
-        status = one.corral('status', status=1)
-        assert 'voters are 1, 2, 3' in status, status
+        # The status shows a missing election link first, until it is restored.
+        wait_for(
+            lambda: 'voters are 1, 2, 3' in one.corral('status', status=1),
+            'the warning about zoo.cfg')
         for member in two, three:
             e.edit(member, large)
         wait_for(lambda: e.voter_count() == 5, 'five voters')
