@@ -36,11 +36,12 @@ def in_both_modes(test: Callable[[Address, KazooClient, str, bool], None]
     return on_each(run)
 
 
-def wait_until_watching(a: Agent, path: str) -> None:
-    """Returns once the agent's earlier barrier wait has read its znode. Each
-    of these calls takes as many round trips as that wait."""
-    for _ in range(3):
-        a.ok('barrier', path + '-absent', 0)
+def wait_until_watching(a: Agent, zk: KazooClient, path: str) -> None:
+    """Returns once the agent's earlier barrier wait has read its znode, which
+    must have no other watch."""
+    wait_for(lambda: path in zk.command(b'wchp').split(), 'the watch')
+    # Replies arrive in order, so this call returns after that read.
+    a.ok('barrier', path + '-absent', 0)
 
 
 @on_each
@@ -81,12 +82,12 @@ def test_barrier_wait_survives_a_connection_loss(
 
 @on_each
 def test_waiter_passes_if_barrier_is_recreated(
-        address: Address, zk: KazooClient, path: str) -> None:
-    zk.create(path)
+        address: Address, zk: KazooClient, prefix: str) -> None:
     with proxied(address) as (a, proxy):
         for disconnect in False, True:
+            path = zk.create(prefix, sequence=True)
             waiting = a.start('barrier', path, -1)
-            wait_until_watching(a, path)
+            wait_until_watching(a, zk, path)
             if disconnect:
                 proxy.refuse()
             transaction = zk.transaction()
@@ -106,7 +107,7 @@ def test_waiter_passes_the_barrier_if_it_sees_only_the_recreation(
     zk.create(path)
     with agent(address) as a:
         waiting = a.start('barrier', path, -1)
-        wait_until_watching(a, path)
+        wait_until_watching(a, zk, path)
         zk.set_acls(path, [make_acl('world', 'anyone', admin=True)])
         zk.delete(path)
         a.ok('barrier', path, 0)
@@ -443,7 +444,8 @@ def test_a_resent_cleanup_does_not_delete_the_znodes_of_the_next_round(
         b.ok('enter', db, -1)
         second_round = children(zk, path)
         proxy.allow()
-        wait_until_watching(a, path)
+        for _ in range(3):  # These round trips let the cleanup finish.
+            a.ok('barrier', path + '-absent', 0)
         equal(children(zk, path), second_round)
         check(entering.pending(), 'the rounds overlap')
         b.ok('leave', db, -1)
