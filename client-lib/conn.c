@@ -39,7 +39,7 @@
 /* The limit while the servers could discard what the client has missed. */
 #define URGENT_PAUSE_DOUBLINGS 3
 #define CLOSE_MS 1000
-/* The part of that time that identifying the server may use. */
+/* Limits the wait for the server's identity to a fraction of CLOSE_MS. */
 #define CLOSE_DELAY_DIVISOR 4
 
 void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
@@ -436,7 +436,7 @@ void conn_close_socket(struct corral *client)
     resume_on_close(&client->conn, clock_boot_ms());
     outbox_rewind(&client->conn.outbox);
     if (client->conn.phase == CONN_HANDSHAKE) {
-        /* A late handshake would take the session from the next connection. */
+        /* A late handshake would detach the session from a newer connection. */
         socket_discard_unsent_on_close(link->stream.fd);
     }
     stream_close(&link->stream);

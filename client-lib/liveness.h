@@ -39,16 +39,17 @@ static inline int64_t liveness_lost_ms(int64_t alive_ms, int timeout_ms)
     return alive_ms + (int64_t)timeout_ms * 2 / 3;
 }
 
-/* Returns how long one step of the search for a server may take if the search
- * must succeed within left_ms. The step leaves half of that time, or a sixth of
- * the timeout if that is less, for other servers. However, it always gets two
- * round trips. round_trip_ms is 0 if that time is unknown. */
+/* Returns the time limit for a connection step if the client must find a server
+ * within left_ms. Reserves half of left_ms, up to a sixth of the timeout, for
+ * other servers, but always allows two round trips. round_trip_ms is 0 if the
+ * round-trip time is unknown. */
 int64_t liveness_step_limit_ms(int64_t left_ms, int timeout_ms,
                                uint32_t round_trip_ms);
 
-/* Returns true if a quorum could exist although `failed` of the addresses have
- * failed and the next server is silent too. Otherwise, it is better to wait for
- * that server. One or two addresses may be load balancers for many servers. */
+/* Returns true if a quorum could exist even if the next server is silent, given
+ * the number of addresses that have already failed. Otherwise, the caller
+ * should wait for that server. One or two addresses may be load balancers for
+ * many servers. */
 static inline bool liveness_can_skip_server(size_t addresses, size_t failed)
 {
     return addresses <= 2 || failed < addresses / 2;

@@ -285,8 +285,9 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
     return count;
 }
 
-/* Returns true if zoo.cfg lists only this server, which has needed other voters
- * ever since its start. Other differences from a dynamic record are normal. */
+/* Returns true if zoo.cfg lists only this server, but the server has been
+ * waiting for other voters since startup. Other differences between zoo.cfg and
+ * a dynamic record are normal. */
 static bool waits_although_configured_alone(const struct replica *replica)
 {
     struct inspect_server server;

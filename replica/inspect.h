@@ -183,8 +183,8 @@ struct zab_voter_status inspect_voter_status(const struct replica *replica);
 void inspect_format_servers(const struct replica *replica, uint64_t members,
                             struct buf *out);
 
-/* Decodes the last membership record of the log into the arena, and returns its
- * zxid. Returns 0 and empty lists if there is no record. */
+/* Decodes the last membership record of the log into the arena, and returns the
+ * record's zxid. Returns 0 and empty lists if there is no record. */
 zxid_t inspect_members_record(const struct replica *replica,
                               struct arena *arena, struct members *record);
 
@@ -212,7 +212,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
                        struct inspect_member items[INSPECT_MEMBERS_MAX]);
 /* If zoo.cfg lists other voters than the last membership record, appends the
  * numbers of the recorded voters to out. A dynamic record is reported only
- * while a server whose zoo.cfg lists no other voter waits for a quorum. */
+ * if this server is the only voter in zoo.cfg and is waiting for a quorum. */
 void inspect_differing_voters(const struct replica *replica, struct buf *out);
 /* Gets the zxid of the last completed membership change and the current
  * contents of /zookeeper/config. Returns false if there has been no change or

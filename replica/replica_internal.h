@@ -170,7 +170,8 @@ struct replica {
     /* The path of a container that the leader must retain before it accepts
      * another request (znode/prep_retain.c), or empty. */
     struct buf container_to_retain;
-    /* The length of the prefix of that path to retain next, or 0. */
+    /* If a prefix of that path must be retained next, the length of the prefix.
+     * Otherwise 0. */
     size_t container_prefix_len;
     struct counts counts;
     struct activity *activity;

@@ -267,8 +267,9 @@ void members_refresh(struct server_members *members, struct event_base *base,
     }
 }
 
-/* Returns true if the last record that the replica has applied belongs to this
- * location. The log may already contain later records. */
+/* Returns true if the last record that the replica has applied contains
+ * addresses that this server may use. The log may already contain later
+ * records. */
 static bool applied_record_is_trusted(const struct server_members *members)
 {
     struct arena *arena = arena_create(4096);
@@ -278,7 +279,7 @@ static bool applied_record_is_trusted(const struct server_members *members)
     const struct member *own =
         members_find(&record.now, members->config->my_id);
     struct slice text;
-    /* Keep the configured address until a command has supplied another one. */
+    /* Keep the configured address until a command supplies a new address. */
     bool unknown =
         own != NULL &&
         slice_starts_with(own->address,

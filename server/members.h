@@ -30,7 +30,7 @@ bool members_include_peers(const struct replica *replica);
  * NULL, as during a migration from ZooKeeper. */
 void members_refresh(struct server_members *members, struct event_base *base,
                      struct loop *loop, struct net_peer **peers);
-/* Writes the membership that members_refresh() has applied to the files.
+/* Updates the files with the membership that members_refresh() has applied.
  * caught_up is true if the server has just synchronized with a leader. */
 void members_save(struct server_members *members, bool caught_up);
 

@@ -182,8 +182,8 @@ static void run_write_job(const struct members_write_job *job)
     } else if (write_members_to_data_dir(job) == 0) {
         log_text(&line, "instead", job->kept_file);
     }
-    /* Do this last, because it would also vouch for a members file from before
-     * a move. */
+    /* Record the addresses last. Otherwise, a members file from before a move
+     * could be accepted as current. */
     relocation_remember(job->data_dir, job->own.id, buf_bytes(&job->configured),
                         buf_bytes(&job->members));
     log_end(&line);

@@ -1,4 +1,4 @@
-/* Tracks which membership records belong to this server's location. */
+/* Tracks which membership records contain addresses that are safe to use. */
 #include "server/members_trust.h"
 
 #include <inttypes.h>
@@ -52,8 +52,8 @@ static void log_relocation(const struct config *config,
     buf_deinit(&reason);
 }
 
-/* Remembers the configuration, which may have been edited or may predate the
- * file of known addresses. */
+/* Adds the configured addresses to the file of known addresses, because zoo.cfg
+ * may have been edited or may predate that file. */
 static void remember_addresses(const struct config *config,
                                const struct members *record, zxid_t zxid)
 {
@@ -120,8 +120,8 @@ void members_trust_deinit(struct members_trust *trust)
     server_line_deinit(&trust->former);
 }
 
-/* Returns true if a peer has announced the address that the record has for that
- * peer. A peer with relocated data announces its configured address instead. */
+/* Returns true if any peer's announced address matches the record. A peer with
+ * relocated data announces its configured address instead. */
 static bool peer_confirms_record(const struct members *record,
                                  const struct net_peer *peers)
 {
@@ -174,7 +174,7 @@ bool members_trust_update(struct members_trust *trust,
     bool trusted = zxid == 0 || zxid >= trust->from_zxid ||
                    record_belongs_here(trust, &record, config, peers, arena);
 
-    /* A server that has caught up receives no further records from the past. */
+    /* A server that has caught up receives no more outdated records. */
     inspect_server(replica, &server);
     if (server.serving && !server.read_only) {
         trust->is_new = false;

@@ -1,6 +1,7 @@
-/* Decides whether a running server may use the addresses in its last membership
- * record. The log of a copied ensemble contains records with the addresses of
- * the original, and a server that catches up passes through those records. */
+/* Decides whether a running server may use the addresses in the last membership
+ * record. The log of a copied ensemble contains records with the original
+ * ensemble's addresses, and a server replays those records while catching
+ * up. */
 #ifndef CORRAL_SERVER_MEMBERS_TRUST_H
 #define CORRAL_SERVER_MEMBERS_TRUST_H
 
@@ -12,8 +13,8 @@ struct net_peer;
 struct replica;
 
 struct members_trust {
-    /* The records from this zxid on belong to this location. UINT64_MAX if no
-     * such record is known. */
+    /* The addresses in records at or after this zxid may be used. The value is
+     * UINT64_MAX if no such record is known. */
     zxid_t from_zxid;
     /* True if the server started without data and has not served yet. */
     bool is_new;

@@ -220,9 +220,9 @@ static char *format_own_address(const struct config *config,
                              host, port->number);
 }
 
-/* Lists the bound addresses. A wildcard port is also listed under the server's
- * own host, which may be a translated address that no interface has. The caller
- * must free the result. */
+/* Lists the bound addresses. A port on a wildcard address is also listed with
+ * this server's host, which may be a NAT address that no local interface has.
+ * The caller must free the result. */
 static struct buf list_listeners(const struct operator_socket *operator_socket)
 {
     const struct client_port ports[] = {operator_socket->plain,

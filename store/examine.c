@@ -321,7 +321,7 @@ static int report_stale_checkpoint(struct store *store, zxid_t known)
                                       what);
 }
 
-/* Returns true if dataDir is consistent in itself, but was copied earlier than
+/* Returns true if dataDir is internally consistent but was copied earlier than
  * the log, and either the checkpoint or the log contains a whole tree. */
 static bool data_dir_is_older_than_log(const struct store *store)
 {

@@ -378,7 +378,7 @@ static void fill_durable_state(struct store *store)
     if (!empty) {
         store->durable.zxid_first = log->first;
     }
-    /* State files that are older than the log lack its last epoch. */
+    /* State files that are older than the log lack the latest epoch. */
     if (store->log_outdated && store->state.epoch_current != 0 &&
         store->state.epoch_accepted < zxid_epoch(log->last)) {
         store->durable.epoch_accepted = zxid_epoch(log->last);

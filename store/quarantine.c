@@ -311,9 +311,9 @@ static bool load_quarantined_state(const struct store *store, uint64_t number,
     return state_load(&fs, state, &found) == 0;
 }
 
-/* Returns the N of the newest directory damaged.N that is not the remainder of
- * an interrupted quarantine or resynchronization, and reads its state. Returns
- * 0 if there is no such directory. */
+/* Returns the N of the newest directory damaged.N that was not left by an
+ * interrupted quarantine or resynchronization, and reads that directory's state
+ * files. Returns 0 if there is no such directory. */
 static uint64_t find_last_complete_data(const struct store *store,
                                         struct state *state)
 {
@@ -335,9 +335,9 @@ static uint64_t find_last_complete_data(const struct store *store,
     return last;
 }
 
-/* Deletes all quarantine directories but `needed` and the newest
- * QUARANTINE_DIRS_MAX. Errors are ignored, because they only waste disk space.
- */
+/* Deletes all quarantine directories except number `needed` and the newest
+ * QUARANTINE_DIRS_MAX. Errors are ignored, because leftover directories only
+ * waste disk space. */
 static void remove_old_quarantine_dirs(const char *dir, uint64_t newest,
                                        uint64_t needed)
 {
@@ -438,8 +438,8 @@ int store_find_quarantined(struct store *store, char *data_dir, char *log_dir)
     bool has_log = false;
     int err = 0;
 
-    /* Reject the data of another disk or ensemble, and the data of an earlier
-     * quarantine, after which the server had resynchronized. */
+    /* Reject data from another disk or ensemble, and data that was quarantined
+     * before the last completed resynchronization. */
     if (number == 0 || (live->flags & STATE_RECOVERING) == 0 ||
         (state.data_id != 0 && state.data_id != live->data_id) ||
         memcmp(state.cluster_id, live->cluster_id, sizeof(state.cluster_id)) !=
@@ -459,7 +459,7 @@ int store_find_quarantined(struct store *store, char *data_dir, char *log_dir)
             err = move_out_of_quarantine(store, n, data_dir, log_dir);
         }
     }
-    /* The log is still in place if its volume was absent at the quarantine. */
+    /* The quarantine did not move the log if the log volume was not mounted. */
     if (err == 0 && store->dirs_count == 2 && store->log.count == 0 &&
         find_quarantined_data(store->fs.log_dir, DAMAGED, number, &has_log) &&
         !has_log) {
@@ -500,7 +500,7 @@ int store_begin_restore(struct store *store)
         return store_fs_report_error(fs, fs->data_dir,
                                      "cannot read the quarantined state files");
     }
-    /* Keep the promises that the server has made since the quarantine. */
+    /* Preserve any epoch that the server has accepted since the quarantine. */
     state.epoch_accepted = store->state.epoch_accepted;
     state.sequence = store->state.sequence;
     state.data_id = store->state.data_id;

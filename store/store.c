@@ -148,9 +148,8 @@ static int record_log_not_empty(struct store *store)
     return state_write(&store->fs, &store->state);
 }
 
-/* Opens an outdated log, and empties it if it does not connect to the
- * checkpoint. The caller must write the state files, which makes the log valid.
- */
+/* Opens an outdated log, and empties it if a gap separates it from the
+ * checkpoint. The caller must write the state files to make the log valid. */
 static int open_outdated_log(struct store *store)
 {
     zxid_t marker = store->checkpoint.marker.zxid;

@@ -62,14 +62,15 @@ int store_open(const struct store_options *options, struct store **store,
  * files, and unlocks the directories. Accepts NULL. */
 void store_close(struct store *store);
 
-/* Opens, read-only, the data that a recovering store had before its quarantine.
- * Returns ERR_NOT_FOUND if there is no such data, and otherwise behaves like
+/* Opens the quarantined data of a recovering store in read-only mode. Returns
+ * ERR_NOT_FOUND if there is no such data, and otherwise behaves like
  * store_open(). The caller must close *copy before `store`. */
 int store_open_quarantined(struct store *store, struct store **copy,
                            char *error, size_t error_size);
-/* Replaces the store's incomplete data with that copy, which must have been
- * closed. The log is then outdated (see store_log_is_outdated()). After an
- * error, store_failure() returns the reason. */
+/* Replaces the store's incomplete data with the quarantined data. The caller
+ * must first close the copy from store_open_quarantined(). The log is then
+ * outdated (see store_log_is_outdated()). After an error, store_failure()
+ * returns the reason. */
 int store_restore_quarantined(struct store *store);
 
 /* Moves all data of a stopped server into a new subdirectory named
@@ -101,7 +102,7 @@ bool store_owns_directory(const char *dir);
 /* Returns the persistent state that was found when the store was opened. The
  * result is valid until the store is closed. */
 const struct durable_state *store_durable_state(const struct store *store);
-/* Returns true if the store was opened although its log does not match its
+/* Returns true if the store was opened although the log does not match the
  * other files. The first operation must then be STORE_EPOCHS, which makes the
  * files consistent. Until then, a normal start still reports corruption. */
 bool store_log_is_outdated(const struct store *store);

@@ -72,13 +72,14 @@ int store_open_checkpoint(struct store *store);
  * state and keeps the accepted epoch. The log and the checkpoint must be
  * closed, and the directories must be locked. Returns 0 or ERR_IO. */
 int store_quarantine(struct store *store);
-/* Finds the data that a recovering store had before its quarantine, collects
- * the files in one directory damaged.N per volume, and writes the paths to
- * data_dir and log_dir. Returns 0, ERR_NOT_FOUND or ERR_IO. */
+/* Finds the quarantined data of a recovering store, collects the files in one
+ * directory damaged.N per volume, and writes the paths to data_dir and log_dir.
+ * Returns 0, ERR_NOT_FOUND or ERR_IO. */
 int store_find_quarantined(struct store *store, char *data_dir, char *log_dir);
-/* Replaces the closed log and checkpoint with that data. The quarantine flag
- * stays set until store_finish_restore() writes the state files, so a start
- * after a crash quarantines the data again. Both return 0 or ERR_IO. */
+/* Replaces the closed log and checkpoint with the quarantined data. The
+ * quarantine flag stays set until store_finish_restore() writes the state
+ * files, so a start after a crash quarantines the data again. Both return 0 or
+ * ERR_IO. */
 int store_begin_restore(struct store *store);
 int store_finish_restore(struct store *store);
 /* Creates `kept`, a subdirectory of dir, and moves the log and checkpoint files

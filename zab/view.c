@@ -168,7 +168,7 @@ static uint64_t dataless_voters_blocking_quorum(const struct zab *zab)
                     voters_with_property(zab, HAS_DATA) != 0;
 
     /* The configuration may list only some voters, so the loss of this server's
-     * data alone proves nothing. */
+     * data alone does not prove that a quorum has lost data. */
     if (!votes && zab->config.members_of_record &&
         !(zab->data_lost && lost != 0)) {
         return 0;

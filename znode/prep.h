@@ -155,8 +155,8 @@ void prep_move_session(struct prep *prep, struct prep_context *context,
 enum zk_code prep_delete_container(struct prep *prep,
                                    struct prep_context *context,
                                    struct slice path, struct txn *txn);
-/* Returns true if a request, which has been prepared as txn, shows that the
- * container *path must no longer be deleted. *path points into txn. If
+/* Returns true if the request requires the container *path to be exempt from
+ * deletion. txn is the prepared request, and *path points into txn. If
  * *prefix_len is not 0, that prefix of *path names a second such container. */
 bool prep_needs_container(struct prep *prep, const struct prep_context *context,
                           const struct client_request *request,

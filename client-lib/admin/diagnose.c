@@ -78,8 +78,8 @@ static int64_t compute_lag(uint64_t zxid, uint64_t leader)
                                                 : leader & UINT32_MAX);
 }
 
-/* Returns true if the server lacks a quorum of the stored voters, while its
- * zoo.cfg lists other voters. */
+/* Returns true if the server lacks a quorum of the stored voters and zoo.cfg
+ * lists different voters. */
 static bool waits_with_ignored_edit(const struct server_state *state)
 {
     return state->wait_code == WAIT_CODE_NO_QUORUM &&

@@ -97,7 +97,7 @@ static bool wildcard_includes(const char *host,
            is_local_address(address);
 }
 
-/* Returns true if name leads to the client port own. */
+/* Returns true if connecting to `name` reaches the client port `own`. */
 static bool leads_to_port(const struct host_name *name,
                           const struct host_name *own)
 {
@@ -126,8 +126,8 @@ static bool leads_to_port(const struct host_name *name,
     return found;
 }
 
-/* Returns true if a connection string includes one of the client ports in the
- * connection string ports, which may be NULL. */
+/* Returns true if `servers` includes any client port in `ports`. Both are
+ * connection strings, and `ports` may be NULL. */
 static bool lists_port(const char *servers, const char *ports)
 {
     struct hosts *listed, *own;

@@ -46,10 +46,10 @@
  * within a second. The exception is corral_children_data_wait(), which waits up
  * to the session timeout for a connection, like the requests in corral.h.
  *
- * A call that fails because the state is already LOST takes at least 100 ms,
- * even if wait_ms is shorter. You can therefore repeat the call at once, from a
- * loop or from its callback. There is no pause when you release a lock, finish
- * or return an item, or when an asynchronous function returns an error.
+ * A call that fails because the state is already LOST pauses for 100 ms or
+ * more, even if wait_ms is shorter. You can therefore retry immediately, from a
+ * loop or a callback. There is no pause when you release a lock, finish or
+ * return an item, or when an asynchronous function returns an error.
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -68,8 +68,8 @@
  * does, the recipe also creates the chroot, as a persistent znode.
  *
  * The path of a lock is also a container. Corral servers keep the path once
- * kazoo has used the lock, because kazoo does not re-create a deleted path. To
- * keep a path on any server, or to store data in it, create it yourself. */
+ * kazoo has used the lock, because kazoo does not re-create a deleted path.
+ * Create the path yourself if it must always persist or if it stores data. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 

@@ -29,9 +29,10 @@
  * that a libcorral successor needs to watch only the main znode.
  *
  * A contender loses the lock when either znode is deleted, so libcorral does
- * not wait for a companion. To distinguish a companion from the only znode of
- * another library, its ID starts with LOCK_PAIR_ID_PREFIX. Release 0.5.0 sets
- * only the "f", so its companions must still be waited for.
+ * not wait for a companion. A companion's ID starts with LOCK_PAIR_ID_PREFIX,
+ * which distinguishes it from another library's contender. IDs from release
+ * 0.5.0 have only the prefix "f", so libcorral must still wait for those
+ * companions.
  *
  * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
  * counter, which stops at 2147483647. Every later znode gets that number, or a
@@ -69,7 +70,7 @@ bool lock_queue_is_before(int64_t a, int64_t b);
 /* Returns true if the two names are the znodes of one contender. */
 bool lock_queue_is_pair(const char *companion, const char *main_name);
 
-/* Returns true if name is certainly a companion, and therefore no contender. */
+/* Returns true if name is certainly a companion rather than a contender. */
 bool lock_queue_is_companion(const char *name);
 
 /* Returns the name that the other znode of a pair would have, or NULL if name

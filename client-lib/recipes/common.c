@@ -267,8 +267,8 @@ void recipe_unlock(struct recipe *recipe)
 }
 
 /* Runs the queued calls in order, without holding the mutex during each call.
- * Stops after `last`, unless it is NULL, so that the calls that callbacks queue
- * cannot keep the client's thread from its event loop. */
+ * If `last` is not NULL, stops after that call, so that callbacks cannot starve
+ * the client's event loop by queuing more calls. */
 static void run_queued_calls(struct recipe *recipe,
                              const struct queued_call *last)
 {

@@ -96,7 +96,8 @@ bool recipe_session_is_lost(const struct corral *client);
 
 /* Returns the timeout to enforce for a non-negative wait_ms. A single attempt
  * (wait_ms 0) is limited to the session timeout, because no server may be
- * reachable. The result allows for RECIPE_LOST_PAUSE_MS. */
+ * reachable. While the session is presumed lost, a positive wait_ms is raised
+ * to at least RECIPE_LOST_PAUSE_MS. */
 int recipe_timeout_ms(const struct corral *client, int wait_ms);
 
 /* The common header of all recipes, which must be the first member of each
@@ -175,8 +176,8 @@ void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg),
 /* Like recipe_post_call(), for a call that the application may repeat during an
  * outage. If the session is presumed lost, fn runs after RECIPE_LOST_PAUSE_MS,
  * or as soon as a later call is due. Returns OK, or CLOSING if a callback makes
- * the call while the recipe is being destroyed. The caller must then free arg.
- */
+ * the call while the recipe is being destroyed. After CLOSING, the caller must
+ * free arg. */
 int recipe_post_paced_call(struct recipe *recipe, void (*fn)(void *arg),
                            void *arg);
 

@@ -525,8 +525,9 @@ static void on_reply(void *arg, const struct corral_result *result)
     } else if ((node->state == NODE_PARENTS && code == CORRAL_OK) ||
                (node->state == NODE_CREATING && !node->remove_requested &&
                 code == CORRAL_QUOTA_EXCEEDED && omit_optional_data(node))) {
-        /* Use a new parent even if the removal has been requested, because the
-         * servers may keep a container that has never had a child. */
+        /* After creating the parent, create the child even if removal has been
+         * requested, because the servers may keep a container that has never
+         * had a child. */
         enter_state(node, NODE_CREATING);
     } else if (node->state == NODE_SYNCING && code == CORRAL_OK) {
         enter_state(node, NODE_SEARCHING);

@@ -14,11 +14,11 @@
  * the outcome is unknown, and the call fails with CONNECTION_LOSS.
  *
  * A counter may use the path of a lock. If the path is a container, the
- * marker's name makes Corral servers keep it (znode/prep_retain.c). If
- * libcorral 0.5.0 has created the path, such a client can delete and re-create
- * it, so the version could match by chance. Before the first write, the counter
- * therefore creates and deletes a child, after which 0.5.0 never deletes the
- * path. */
+ * marker's name makes Corral servers keep the path (znode/prep_retain.c). If
+ * libcorral 0.5.0 created the path, a 0.5.0 client can delete and re-create it,
+ * so the version could match by chance. Before the first write, the counter
+ * therefore creates and deletes a child, which prevents 0.5.0 clients from
+ * deleting the path. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

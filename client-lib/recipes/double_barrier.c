@@ -316,7 +316,8 @@ static enum barrier_step step_after_read(struct corral_double_barrier *barrier,
                         : recipe_copy_bytes(result->data, result->data_len);
     barrier->len = result->data_len;
     barrier->version = result->stat->version;
-    /* A `ready` that has outlived its members would be the only child. */
+    /* If all members of the round were gone, `ready` would be the only
+     * child. */
     if (barrier->at_least && result->stat->children_count > 1) {
         return STEP_JOIN;
     }

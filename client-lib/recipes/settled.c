@@ -77,7 +77,7 @@ static void start_timer(struct settled_waiter *waiter, int64_t due_ms,
                        due_ms);
 }
 
-/* Lets the wait fail because of the LOST state or the timeout from now on. */
+/* Makes the wait fail once the state is LOST or the timeout expires. */
 static void enable_failure(void *arg)
 {
     struct settled_waiter *waiter = arg;

@@ -143,7 +143,7 @@ function reportFailure(error, trial) {
 
 /**
  * Returns true if the user can see that a subtree ACL is enforced at a path.
- * Unlike the list of subtree ACLs, this check requires no superuser.
+ * Any user can make this check, but only the superuser can list subtree ACLs.
  * @param {string} path
  */
 async function hasFence(path) {

@@ -66,7 +66,8 @@ static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
 /* Appends a frame to the connection's inbox. Also stops reading from the
  * connection, unless the inbox is still small and either the frames are only
  * throttled or the handshake is waiting. The server must notice if the client
- * abandons a handshake, which could otherwise take the session back later. */
+ * abandons a handshake, which could otherwise detach the session from a newer
+ * connection. */
 static void defer_frame(struct replica *r, struct conn *conn,
                         const struct client_frame *frame,
                         enum frame_outcome why)

@@ -118,8 +118,9 @@ struct replica_members {
     struct store_members record, static_record;
     /* members_hash_voters() of the static record and of zoo.cfg. */
     uint64_t static_voters, configured_voters;
-    /* The zxid of the last record that relocated data had at startup, until a
-     * later record contains the configured addresses. Otherwise 0. */
+    /* If the data is relocated, the zxid of the last record at startup. The
+     * value is 0 otherwise, or once a later record contains the configured
+     * addresses. */
     zxid_t relocated_zxid;
     /* True if the last record is a JOINT record, which means that a membership
      * change is in progress. */
@@ -314,8 +315,8 @@ void root_acl_continue(struct replica *r);
  * Called at the start of a leadership, once proposals are possible. */
 void members_publish_config(struct replica *r);
 /* Fills *list with the current members. Unless a dynamic record exists, the
- * addresses and the observers come from zoo.cfg, as the addresses of a
- * relocated ensemble always do. The list is allocated in r->arena, as in the
+ * addresses and the observers come from zoo.cfg. A relocated ensemble always
+ * uses the addresses in zoo.cfg. The list is allocated in r->arena, as in the
  * next two functions. */
 void members_get_current(struct replica *r, struct member_list *list);
 /* Fills *list with the members of the last applied record and returns true, if
@@ -457,7 +458,8 @@ void containers_deinit(struct replica *r);
  * delete. Call this when leadership ends. */
 void containers_clear_candidates(struct replica *r);
 void containers_tick(struct replica *r);
-/* Proposes retaining r->container_to_retain, if it is set and zab has room. */
+/* Proposes the transaction that exempts r->container_to_retain from deletion,
+ * if that path is set and zab can accept a proposal. */
 void containers_retain(struct replica *r);
 void long_lists_init(struct replica *r);
 void long_lists_tick(struct replica *r);

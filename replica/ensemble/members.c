@@ -47,8 +47,8 @@ static bool config_matches_record(const struct replica *r)
     return !r->config.zab.joins && !members_differ_from_config(r);
 }
 
-/* Replaces a wildcard in this server's recorded address, which corrald
- * --new-ensemble copies from zoo.cfg, once the real host is known. */
+/* Replaces a wildcard in this server's recorded address once the real host is
+ * known. corrald --new-ensemble can copy such a wildcard from zoo.cfg. */
 static void replace_own_wildcard(struct replica *r, struct member_list *list)
 {
     const struct member *stored = members_find(list, r->self_id), *own = NULL;

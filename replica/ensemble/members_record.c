@@ -46,7 +46,7 @@ static void remember_voters(struct replica *r, const struct member_list *list)
     }
 }
 
-/* Ends a relocation once a new record contains a configured address. */
+/* Completes a relocation once a new record contains a configured address. */
 static void update_relocation(struct replica *r, zxid_t zxid,
                               const struct member_list *recorded)
 {

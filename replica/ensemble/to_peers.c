@@ -50,7 +50,7 @@ static uint8_t own_peer_version(const struct replica *r)
 }
 
 /* Returns the lowest version that any member has used on its last link to this
- * server. The server's own limit applies even if it has no links. */
+ * server. The local version limit applies even if there are no links. */
 static uint8_t oldest_peer_version(const struct replica *r)
 {
     uint8_t oldest = own_peer_version(r);

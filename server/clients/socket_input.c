@@ -234,8 +234,8 @@ static size_t measure_complete_frames(struct client_socket *sock,
 }
 
 /* Returns true if bytes starts with a request to resume a session, and the
- * client has stopped waiting for the reply. Executing the request would take
- * the session from the connection that the client has opened since. */
+ * client has stopped waiting for the reply. Executing the request would detach
+ * the session from the client's newer connection. */
 static bool is_abandoned_handshake(const struct client_socket *sock,
                                    struct slice bytes)
 {

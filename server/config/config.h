@@ -73,8 +73,8 @@ struct config {
      * Unlike `servers`, they are never replaced by the stored membership. */
     struct server_line *configured;
     size_t configured_count;
-    /* CONFIG_MEMBERS_FILE has supplied `servers`, or has been ignored by
-     * config_read_without_members_file(). */
+    /* Whether CONFIG_MEMBERS_FILE supplied `servers`, and whether the file was
+     * ignored by config_read_without_members_file(). */
     bool members_file_used, members_file_ignored;
     /* The number of voters in the lines of zoo.cfg that the saved membership
      * overrides, and the N of the last such server.N line. */
@@ -202,8 +202,8 @@ int32_t config_peer_wait_ms(const struct config *config);
  * writable. It contains "version=ZXID" and the members, and takes precedence if
  * the members in zoo.cfg are older. */
 #define CONFIG_MEMBERS_FILE "members"
-/* The file in the data directory that lists the addresses to which the data
- * belongs (see server/relocation.h). */
+/* The file in the data directory that lists known addresses, which are used to
+ * detect relocated data (see server/relocation.h). */
 #define CONFIG_ADDRESSES_FILE "known-addresses"
 /* Returns true if this server is an observer that connects to an observer
  * master instead of the leader. */

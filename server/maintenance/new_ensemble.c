@@ -33,7 +33,8 @@ struct recovery_run {
     const struct config *config;
     const struct new_ensemble_options *options;
     struct store *store;
-    /* The server's incomplete data, while `store` is its quarantined data. */
+    /* Holds the incomplete data while `store` refers to the quarantined
+     * data. */
     struct store *incomplete;
     struct new_ensemble_plan plan;
     struct new_ensemble_result result;

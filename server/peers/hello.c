@@ -138,8 +138,8 @@ static void save_operator_digest(struct peer_conn *conn,
 }
 
 /* Returns true if the certificate matches the member's host. Until this server
- * has the current membership, a member with data may announce another host, as
- * a non-member always may. */
+ * has the current membership, the certificate of a member with data may match
+ * the announced host instead. Non-members may always announce any host. */
 static bool certificate_matches_member(const struct peer_conn *conn,
                                        const struct peer_member *member,
                                        const struct hello *hello)

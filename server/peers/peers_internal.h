@@ -216,8 +216,9 @@ struct peer_member {
      * non-member. */
     bool named;
     bool provisional; /* see struct net_peer_member */
-    /* The address in the server's last handshake, and the line that this
-     * address has replaced after a failed connection. A host can be NULL. */
+    /* `announced` is the address in the server's last handshake. If it is tried
+     * after a failed connection, `replaced` holds the previous address. Either
+     * host can be NULL. */
     struct server_line announced, replaced;
     bool foreign; /* the server's data belongs to a different ensemble */
     /* start of the current period without an election link */

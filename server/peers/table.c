@@ -313,8 +313,9 @@ struct slice net_peer_called_host(const struct net_peer *net)
     return net != NULL ? buf_bytes(&net->called) : SLICE_LITERAL("");
 }
 
-/* A server with data needs its configuration to confirm an announced address,
- * because a copy of a member announces a different address too. */
+/* Returns true if the member's announced address may be used. A server with
+ * data accepts only a configured address, because the announcement could come
+ * from a copy of the member. */
 static bool may_use_announced(const struct net_peer *net,
                               const struct peer_member *member)
 {
@@ -326,7 +327,7 @@ static bool may_use_announced(const struct net_peer *net,
     return member->provisional && member->announced.host != NULL;
 }
 
-/* The addresses alternate, because behind NAT only the listed one works. */
+/* Alternates the addresses, because only the listed address works with NAT. */
 void peer_table_try_other_address(struct net_peer *net, size_t entry)
 {
     struct peer_member *member = &net->members[entry];

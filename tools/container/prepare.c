@@ -196,7 +196,7 @@ static int write_config(const struct settings *settings, const char *dir)
     if (err == 0) {
         buf_append_text(&text, mark);
         /* The previous file may have been copied with the data volume, and must
-         * not hide the new addresses from the server. */
+         * not override the new addresses. */
         if (!settings_print_members_mark(settings, buf_bytes(&before), &text)) {
             buf_wipe(&before);
         }

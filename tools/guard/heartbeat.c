@@ -65,7 +65,7 @@ void heartbeat_on_packet(struct heartbeat *heartbeat, int64_t now_ms)
 void heartbeat_update_waiting(struct heartbeat *heartbeat, bool is_negotiating,
                               int64_t now_ms)
 {
-    /* The last condition covers a reply that has confirmed nothing. */
+    /* The last condition covers a reply that did not confirm the session. */
     if (!is_negotiating && !heartbeat->wanted &&
         heartbeat->liveness.phase == LIVENESS_IDLE &&
         heartbeat->alive_ms >= heartbeat->liveness.asked_ms) {

@@ -7,7 +7,7 @@
  * request was sent at time C, a session with timeout T lives until C + T:
  *
  *     C + T/12     The application's next request triggers a confirmation.
- *     C + T/3      Most idle applications send a ping, which triggers one too.
+ *     C + T/3      Most idle applications ping, triggering a confirmation.
  *     C + 5T/12    The proxy leaves a server that has not confirmed.
  *     C + 2T/3     The proxy closes the application's connection.
  *

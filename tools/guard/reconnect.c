@@ -14,9 +14,9 @@
  * Servers refuse connections during an election, which is usually short. */
 #define PAUSE_MIN_MS 5
 #define PAUSE_MAX_MS 160
-/* If the move has enough time left, a server gets this fraction of the
- * session's timeout for each step of an attempt, or the minimum. A server that
- * is waiting for an election holds a handshake for up to a second. */
+/* Each step of an attempt gets this fraction of the session timeout, but at
+ * least STEP_MIN_MS, unless the move's deadline is too close. A server that is
+ * waiting for an election holds a handshake for up to a second. */
 #define STEPS_PER_TIMEOUT 12
 #define STEP_MIN_MS 1500
 
@@ -43,7 +43,7 @@ static void end_attempt(struct reconnect *reconnect)
     relay_login_destroy(reconnect->login);
     reconnect->login = NULL;
     if (reconnect->server.stream.fd >= 0) {
-        /* A late handshake would take the session from the next connection. */
+        /* A late handshake would detach the session from a newer connection. */
         socket_discard_unsent_on_close(reconnect->server.stream.fd);
     }
     endpoint_close(&reconnect->server);
@@ -152,7 +152,7 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
 }
 
 /* Sets the deadline for connecting or for the session handshake, so that an
- * unresponsive server does not use up the time of the move. */
+ * unresponsive server does not use all the time allowed for the move. */
 static void begin_step(const struct reconnect *reconnect,
                        uint32_t round_trip_ms, bool may_shorten)
 {
@@ -181,7 +181,7 @@ static void on_dial_done(void *arg, struct stream stream, size_t server)
         retry_after_pause(reconnect);
         return;
     }
-    /* The reply waits for earlier writes, which take long on slow disks. */
+    /* The reply waits for earlier writes, which slow disks can delay. */
     begin_step(reconnect, socket_round_trip_ms(stream.fd),
                liveness_can_skip_server(reconnect->settings.servers_count, 1));
     reconnect->settings.sending(reconnect->settings.arg);

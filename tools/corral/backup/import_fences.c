@@ -292,7 +292,7 @@ static int read_fence_levels(struct corral *client, const char *path,
 
 /* Returns the distance from path up to the innermost enforced subtree ACL, or
  * -1 if none is known. The servers reveal the distance only for an existing
- * znode, so an empty ephemeral znode briefly stands in for a missing one. */
+ * znode, so an empty ephemeral znode is briefly created if path is missing. */
 static int find_fence_levels(struct corral *client, const char *path)
 {
     const struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};

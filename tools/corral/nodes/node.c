@@ -334,7 +334,7 @@ static int run_set(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* Returns the czxid of an ephemeral znode, or 0 if path is no such znode. */
+/* Returns the czxid of path, or 0 if path is not an ephemeral znode. */
 static int64_t ephemeral_czxid(struct cli *cli, const char *path)
 {
     int code =
