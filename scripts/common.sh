@@ -71,18 +71,11 @@ need() {
         as_root=sudo
     fi
     log=$(mktemp)
-    # If the installation fails, update the package lists and retry, because
-    # they may never have been fetched.
     # shellcheck disable=SC2086 # word splitting is intended
-    if ! $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y \
-        --no-install-recommends $missing >"$log" 2>&1; then
-        { $as_root apt-get update &&
-            $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y \
-                --no-install-recommends $missing; } >"$log" 2>&1 || {
-            cat "$log" >&2
-            die "cannot install packages:$missing"
-        }
-    fi
+    $as_root "$root/scripts/apt_install.sh" $missing >"$log" 2>&1 || {
+        cat "$log" >&2
+        die "cannot install packages:$missing"
+    }
     rm -f "$log"
 }
 
@@ -147,10 +140,11 @@ dependency_files() {
 }
 
 # Configures ccache to ignore the build directory, so that distcheck can reuse
-# the objects of the first build.
+# the objects of the first build. The depend mode avoids a second run of the
+# preprocessor on every cache miss.
 cached_gcc() {
     export CCACHE_DIR="$root/build-tests/ccache" CCACHE_BASEDIR="$root" \
-        CCACHE_NOHASHDIR=1
+        CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
 }
 
 # built DIR TARGETS...: runs make for one argument after the other, and prints

@@ -36,10 +36,6 @@ def main() -> int:
                  '|'.join(debian.RELEASES))
     debian.own_mounts()
     tree = Debian(sys.argv[1], 'commands')
-    # Prevent the installed packages from starting services.
-    with open(tree.root + '/usr/sbin/policy-rc.d', 'w') as policy:
-        policy.write('#!/bin/sh\nexit 101\n')
-        os.fchmod(policy.fileno(), 0o755)
     debian.run('git', 'clone', '--quiet', debian.SOURCE, tree.root + '/corral')
     tree.mount(os.path.join(debian.PLACE, tree.release, 'ccache'),
                '/corral/build-tests/ccache')
