@@ -13,5 +13,5 @@ unit=${*:-$(make -C "$out/gcc" -s print-unit-tests)}
 cached_gcc
 CRITERION_JOBS=4 TEST_STEP=5 make -C "$out/gcc" -j"$(nproc)" distcheck \
     TESTS="$unit" AM_DISTCHECK_CONFIGURE_FLAGS="CC=/usr/lib/ccache/gcc \
-        --disable-lto --enable-werror --cache-file=$out/gcc.cache"
+        --disable-lto --with-pic --enable-werror --cache-file=$out/gcc.cache"
 say 'distcheck: ok'
