@@ -64,14 +64,10 @@ print-unit-tests:
 # Those who judge the chaos runs, judged.
 dist_check_SCRIPTS += tests/chaos/test_checkers.py \
 	tests/chaos/test_recipes_check.py tests/chaos/test_campaign_check.py
-TESTS += tests/chaos/test_checkers.py tests/chaos/test_recipes_check.py \
-	tests/chaos/test_campaign_check.py
 
 dist_check_SCRIPTS += tests/mutants/test_record.py
-TESTS += tests/mutants/test_record.py
 
 dist_check_SCRIPTS += tests/bench/test_builds.py
-TESTS += tests/bench/test_builds.py
 
 EXTRA_DIST += \
 	tests/bench/builds.py \

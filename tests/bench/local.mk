@@ -55,4 +55,3 @@ EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
 	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \
 	tests/bench/targets.py
 dist_check_SCRIPTS += tests/bench/test_report.py
-TESTS += tests/bench/test_report.py

@@ -17,17 +17,19 @@ dist_noinst_SCRIPTS = \
 	tests/lint/test_layers.sh
 EXTRA_DIST += tests/lint/untyped.txt tests/lint/README
 
-# "make lint" adds the checks that require developer tools to those of "make
-# check".
+# "make check" runs lint-basic, which needs only a shell. lint-sources also
+# needs Python, and lint needs further developer tools.
 lint: lint-sources
 	$(srcdir)/tests/lint/scripts.sh $(srcdir) || test $$? = 77
 	$(srcdir)/tests/lint/javascript.sh $(srcdir) || test $$? = 77
-lint-sources:
+lint-basic:
 	$(srcdir)/tests/lint/layers.sh $(srcdir)
 	$(srcdir)/tests/lint/test_layers.sh $(srcdir)
 	$(srcdir)/tests/lint/size.sh $(srcdir)
 	$(srcdir)/tests/lint/tables.sh $(srcdir)
 	$(srcdir)/tests/lint/docs.sh $(srcdir)
+	$(srcdir)/tests/lint/purity.sh $(builddir)
+lint-sources: lint-basic
 	$(srcdir)/tests/lint/links.py $(srcdir)
 	$(srcdir)/tests/lint/log_events.py $(srcdir)
 	$(srcdir)/tests/lint/openapi.py $(srcdir)
@@ -35,8 +37,7 @@ lint-sources:
 	$(srcdir)/scripts/c_docs.py --check $(srcdir)
 	$(srcdir)/scripts/server_docs.py --check $(srcdir)
 	$(srcdir)/tests/lint/order.py $(srcdir)
-	$(srcdir)/tests/lint/purity.sh $(builddir)
 	$(srcdir)/tests/lint/circles.py $(srcdir) $(builddir)
 	$(srcdir)/tests/mutants/record.py --check
-check-local: lint-sources
-.PHONY: lint lint-sources
+check-local: lint-basic
+.PHONY: lint lint-basic lint-sources

@@ -216,9 +216,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    # "make check" sets srcdir, and runs each test in the build directory.
-    parser.add_argument('--build', type=Path, default=(
-        Path.cwd() if 'srcdir' in os.environ else ROOT / 'build-tests/gcc'))
+    parser.add_argument('--build', type=Path, default=ROOT / 'build-tests/gcc')
     parser.add_argument('--corpus', type=Path,
                         default=ROOT / 'tests/sim/corpus.txt')
     parser.add_argument('--refresh', type=int, metavar='SEEDS',

@@ -113,9 +113,8 @@ tests_corral_sim_SOURCES = $(simfs_sources) \
 tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic $(simfs_ldflags) \
 	$(meter_ldflags)
 tests_corral_sim_LDADD = $(sim_libs)
-TESTS += tests/sim/intercepted.py
 dist_check_SCRIPTS += tests/sim/intercepted.py
-TESTS += tests/sim/seeds.sh tests/sim/corpus.py
+TESTS += tests/sim/seeds.sh
 dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/corpus.py
 EXTRA_DIST += tests/sim/findings/subscriber_on_lagging_server.faults \
 	tests/sim/campaign.py tests/sim/corpus.txt tests/sim/coverage_report.py \
