@@ -18,7 +18,7 @@ PUBLISHER = 'Publisher <publisher@corral.example>'
 FILES = ('client-lib/corral/corral.h', 'configure.ac',
          'contrib/kubernetes/chart', 'debian/changelog', 'docs/install.md',
          'docs/releases.md', 'scripts/common.sh', 'scripts/packages',
-         'scripts/release')
+         'scripts/apt_install.sh', 'scripts/release')
 KEY: str = named_tests.UNSET
 
 
@@ -126,8 +126,9 @@ def test_all_files_must_have_the_same_version() -> None:
     assert 'version in debian/changelog' in build('--unsigned', status=1)
 
 
-def test_the_workflow_passes_actionlint() -> None:
-    workflow = Path(SOURCE, '.github/workflows/release.yml')
+def test_the_workflows_pass_actionlint() -> None:
+    workflows = [Path(SOURCE, '.github/workflows', name)
+                 for name in ('release.yml', 'test.yml')]
     prefix = Path(SOURCE, 'build-tests/actionlint')
     program = shutil.which('actionlint') or prefix / 'bin/actionlint'
     if not os.path.exists(program) and (
@@ -135,7 +136,7 @@ def test_the_workflow_passes_actionlint() -> None:
                 ['micromamba', 'create', '-qy', '-p', str(prefix), '-c',
                  'conda-forge', 'actionlint'], timeout=300).returncode != 0):
         raise named_tests.Skip('cannot install actionlint from conda-forge')
-    run(program, workflow)
+    run(program, *workflows)
 
 
 def case_fixture() -> Iterator[None]:

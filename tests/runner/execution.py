@@ -14,12 +14,11 @@ TIMED_OUT = 124
 # How long a job may take to exit after a signal before it is killed.
 GRACE_SECONDS = 5
 
-# The kernel divides the cores among sessions first, so an idle job also needs
-# a session of its own with the lowest priority.
-IDLE = ['chrt', '--idle', '0', 'sh', '-c',
-        '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"', 'idle']
+# At this priority, a process still gets a quarter of a core that it shares
+# with a busy process, so it cannot starve.
+LOW_PRIORITY = ['nice', '-n', '5']
 # The shell reports a missing program in the log, with exit status 127.
-NORMAL = ['sh', '-c', 'exec "$@"', 'runtests']
+SHELL = ['sh', '-c', 'exec "$@"', 'runtests']
 # Tests send these signals, which nohup and background shells leave ignored.
 RESET_SIGNALS = ['env', '--default-signal=HUP,INT,QUIT']
 
@@ -30,7 +29,8 @@ class Result(NamedTuple):
 
 
 class Execution:
-    def __init__(self, job: Job, log: str, limit: float, idle: bool) -> None:
+    def __init__(self, job: Job, log: str, limit: float,
+                 low_priority: bool) -> None:
         self.job = job
         self.log = log
         self.limit = limit
@@ -38,10 +38,11 @@ class Execution:
         self.kill_at: Optional[float] = None
         with open(log, 'ab') as output:
             self.process = subprocess.Popen(
-                [*RESET_SIGNALS, *(IDLE if idle else NORMAL), *job.command],
+                [*RESET_SIGNALS, *(LOW_PRIORITY if low_priority else []),
+                 *SHELL, *job.command],
                 cwd=ROOT, env={**os.environ, **job.env},
                 stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                start_new_session=idle, process_group=None if idle else 0)
+                process_group=0)
 
     def signal_group(self, number: int) -> None:
         with contextlib.suppress(ProcessLookupError):

@@ -9,11 +9,22 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
     os.path.abspath(__file__))))
 OUT = os.path.join(ROOT, 'build-tests')
 TIMINGS = os.path.join(ROOT, 'tests', 'seconds')
+# The timings of one pass of the jobs that --long adds or enlarges.
+LONG_TIMINGS = os.path.join(ROOT, 'tests', 'seconds-long')
 
 
 class Timing(NamedTuple):
     seconds: int
     cpu: int
+    # The basis of a timing that was estimated instead of measured.
+    remark: str = ''
+
+    def times(self, factor: float) -> 'Timing':
+        return self._replace(seconds=round(self.seconds * factor),
+                             cpu=round(self.cpu * factor))
+
+
+UNKNOWN_TIMING = Timing(60, 30, 'unknown')
 
 
 @dataclasses.dataclass
@@ -36,13 +47,17 @@ class Job:
     cases: str = ''
     # The job depends on real clocks, so it is run again if it fails.
     retry: bool = False
-    # The job only computes, so it can use whatever CPU time is left.
+    # The job only computes, so it can run at a lower priority.
     background: bool = False
+    # The job starts a process on every core.
+    all_cores: bool = False
+    # The job starts systemd, Docker or Kubernetes. Such jobs share files and
+    # addresses, so they never overlap.
+    real_system: bool = False
     # No other foreground job may run at the same time.
     alone: bool = False
     long_only: bool = False
-    # The default applies to a job that tests/seconds does not list yet.
-    timing: Timing = Timing(60, 30)
+    timing: Timing = UNKNOWN_TIMING
 
     def is_build(self) -> bool:
         return self.name.startswith('build-')
@@ -55,13 +70,13 @@ class Job:
 
 
 def read_timings(path: str) -> Dict[str, Timing]:
-    """Parses lines of the form "NAME SECONDS CPU_SECONDS"."""
+    """Parses lines of the form "NAME SECONDS CPU_SECONDS [REMARK]"."""
     with open(path) as lines:
-        return {name: Timing(int(seconds), int(cpu))
-                for name, seconds, cpu in map(str.split, lines)}
+        return {name: Timing(int(seconds), int(cpu), ' '.join(remark))
+                for name, seconds, cpu, *remark in map(str.split, lines)}
 
 
 def write_timings(path: str, timings: Dict[str, Timing]) -> None:
     with open(path, 'w') as file:
         for name, timing in sorted(timings.items()):
-            print(name, *timing, file=file)
+            print(('%s %d %d %s' % (name, *timing)).rstrip(), file=file)

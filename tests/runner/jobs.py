@@ -5,49 +5,17 @@ because the table finds it in the source tree.
 """
 
 import os
+import re
 import shlex
 from typing import Any, Dict, List, Sequence
 
+import budget
 import sources
-from job import OUT, ROOT, TIMINGS, Job, read_timings
+import suites
+from job import (LONG_TIMINGS, OUT, ROOT, TIMINGS, UNKNOWN_TIMING, Job, Timing,
+                 read_timings)
 
 PYTHON = '/usr/bin/python3'  # Debian's modules, such as kazoo, belong to it.
-
-# The slowest campaigns. A run without arguments omits them in order to finish
-# within 25 minutes on two cores. They run with --long, and whenever a name on
-# the command line selects them. Every feature must keep an end-to-end test
-# that is not in this list.
-SLOW = [
-    # Fuzzing needs a further build. The unit-fuzz programs still run each
-    # target on a fixed set of inputs, also with sanitizers.
-    'fuzz-*',
-    # ThreadSanitizer needs a further build. The unit stage runs the same
-    # thread tests without it.
-    'tsan-*',
-    # A further build, with link-time optimization. The same scripts run on
-    # the gcc build.
-    'release-*',
-    # The most expensive form of every operation. The other cases of the
-    # script still run.
-    'server-expensive_requests-campaign',
-    # Millions of znodes and watches. unit-replica checks the same bounds.
-    'server-slices',
-    # The same programs run without sanitizers. asan-sim and the end-to-end
-    # tests of that stage still run this code with sanitizers.
-    'asan-unit-replica', 'asan-unit-scenarios', 'asan-unit-store',
-    'asan-unit-zab', 'asan-unit-znode',
-    # The same faults run against Corral's servers in recipes-corral.
-    'recipes-apache',
-]
-
-# What --quick runs: the lints, the unit tests, a short simulation, and a short
-# end-to-end test of each major component.
-QUICK = [
-    'lint', 'unit', 'sim-determinism', 'sim-corpus', 'powercut-kills',
-    'server-smoke', 'ensemble-members', 'cli-corral', 'http-http',
-    'security-secure_ensemble', 'guard-guard_commands', 'interop-clients',
-    'interop-recipes',
-]
 
 # The unit test programs that use real sockets and clocks. All other programs
 # are deterministic, so a failure there is never retried.
@@ -70,8 +38,6 @@ END_TO_END = [
 ]
 # These scripts take long, so each runs as two jobs with half of the cases.
 HALVED = {'client-client_recipes', 'client-examples', 'interop-dropin'}
-# The case of server-expensive_requests that takes most of the script's time.
-EXPENSIVE_CAMPAIGN = 'test_servers_survive_every_operation'
 # These scripts skip some or all of their cases unless LONG is set, so --long
 # sets it under ASan too. In the other scripts, LONG only increases the load.
 NEED_LONG = {
@@ -79,6 +45,16 @@ NEED_LONG = {
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
     'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
     'server-history_faults',
+}
+REAL_OPTIONS = {
+    'real-kubernetes_faults': ' --sequences {3}',
+    'real-kubernetes_secure': ' --updates {1}',
+}
+# These tests of real systems need all cores or measure pauses. The remaining
+# tests of real systems mostly wait.
+REAL_ALONE = {
+    'real-dockerfile', 'real-kubernetes_secure', 'real-kubernetes_smoke',
+    'real-release',
 }
 
 SMOKE = 'tests/system/server/test_smoke.py'
@@ -92,6 +68,10 @@ DIFFERENTIAL = 'tests/interop/differential.py'
 # Make targets.
 EVERYTHING = ['all', 'check-programs-am']
 SYSTEM_PROGRAMS = ['all', 'system-programs']
+DEFAULT_PROGRAMS = ['all', 'tests/shim.so', 'tests/client-worker']
+
+# The typical slowdown of an end-to-end test with ASan or coverage counters.
+INSTRUMENTED_SLOWDOWN = 1.5
 
 SANITIZER_ENV = {
     'asan': {
@@ -110,27 +90,18 @@ def script_name(path: str) -> str:
     return '%s-%s' % (directory, file.removeprefix('test_')[:-len('.py')])
 
 
-def build_job(build: str, targets: Sequence[str], first: bool) -> Job:
-    """Returns the job that makes the targets in build-tests/BUILD. The first
-    build of a run has the machine to itself, and later ones yield to tests."""
-    # The target "all" starts a second make, so it must finish first.
-    steps = ['all'] if 'all' in targets else []
-    rest = sorted(set(targets) - {'all'})
-    if rest:
-        steps.append(' '.join(rest))
-    return Job('build-' + build, 'build',
-               ['scripts/testbuild.sh', build, *steps], build=build,
-               alone=first, background=not first)
-
-
 class Table:
-    """The jobs of one run. They depend only on the seed and on --long."""
+    """The jobs of one run. They depend only on the seed, --long and --budget.
+    """
 
-    def __init__(self, seed: int, long: bool) -> None:
+    def __init__(self, seed: int, long: bool,
+                 minutes: int = budget.DEFAULT_MINUTES) -> None:
         self.seed = seed
         self.long = long
+        self.minutes = minutes if long else 0
         self.jobs: List[Job] = []
         self.timings = read_timings(TIMINGS)
+        self.long_timings = read_timings(LONG_TIMINGS) if long else {}
         for add_jobs in (self.lint, self.unit, self.sim, self.system,
                          self.chaos, self.sanitizers, self.threads, self.fuzz,
                          self.release, self.distcheck, self.tidy,
@@ -141,21 +112,56 @@ class Table:
     def size(self, default: object, long: object) -> Any:
         return long if self.long else default
 
+    def timing(self, name: str) -> Timing:
+        """Returns the timing of one pass. An instrumented job without a record
+        uses the timing of the same test in the gcc build."""
+        recorded = self.long_timings.get(name) or self.timings.get(name)
+        build, _, plain = name.partition('-')
+        if recorded or build not in ('asan', 'coverage'):
+            return recorded or UNKNOWN_TIMING
+        if plain in HALVED:
+            return self.timing(name + '-2').times(2)
+        base = self.timing(plain) if plain in NEED_LONG else \
+            self.timings.get(plain, UNKNOWN_TIMING)
+        return base.times(INSTRUMENTED_SLOWDOWN)
+
+    def passes(self, name: str) -> float:
+        return budget.passes(name, self.timing(name).seconds, self.minutes)
+
+    def build_job(self, build: str, targets: Sequence[str],
+                  first: bool) -> Job:
+        """Returns the job that makes the targets in build-tests/BUILD. The
+        first build of a run runs alone, and later builds yield to tests."""
+        # The target "all" starts a second make, so it must finish first.
+        steps = ['all'] if 'all' in targets else []
+        rest = sorted(set(targets) - {'all'})
+        if rest:
+            steps.append(' '.join(rest))
+        return Job('build-' + build, 'build',
+                   ['scripts/testbuild.sh', build, *steps], build=build,
+                   alone=first, background=not first, all_cores=True,
+                   timing=self.timing('build-' + build))
+
     def add(self, name: str, command: str, build: str = 'gcc',
             env: Dict[str, str] = {}, **fields: Any) -> None:
-        """Adds a job. In the command, {build} is the build directory."""
+        """Adds a job. In the command, {build} is the build directory, and a
+        number in braces is multiplied by the job's passes (see budget.py)."""
+        passes = self.passes(name)
+        command = re.sub(r'\{(\d+)\}', lambda count: str(
+            int(int(count[1]) * passes)), command)
         directory = os.path.join(OUT, build)
         words = [word.replace('{build}', directory)
                  for word in shlex.split(command)]
         fields.setdefault('files', [word for word in words
                                     if word.startswith('tests/') and
                                     word.endswith(('.py', '.sh'))])
-        if name in self.timings:
-            fields['timing'] = self.timings[name]
         env = {'CORRAL_BUILD': directory, 'CORRAL_TEST_SEED': str(self.seed),
                'PYTHONPATH': os.path.join(ROOT, 'tests'),
                **SANITIZER_ENV.get(build, {}), **env}
-        self.jobs.append(Job(name, self.stage, words, env, build, **fields))
+        if self.long:
+            env['CORRAL_TEST_PASSES'] = '%.2f' % passes
+        self.jobs.append(Job(name, self.stage, words, env, build,
+                             timing=self.timing(name).times(passes), **fields))
 
     def program(self, name: str, program: str, arguments: str = '',
                 **fields: Any) -> None:
@@ -167,7 +173,8 @@ class Table:
     def script(self, name: str, command: str, build: str = 'gcc',
                env: Dict[str, str] = {}, **fields: Any) -> None:
         """Adds a job that runs a Python script against the built programs."""
-        fields.setdefault('targets', SYSTEM_PROGRAMS)
+        fields.setdefault('targets', DEFAULT_PROGRAMS if suites.contains(
+            suites.DEFAULT, name) else SYSTEM_PROGRAMS)
         if os.path.basename(command.split()[0]).startswith('test_'):
             fields.setdefault('cases', 'script')
         self.add(name, PYTHON + ' ' + command, build, env, **fields)
@@ -179,11 +186,19 @@ class Table:
                          cases='' if '-fuzz-' in name else 'criterion',
                          **fields)
 
-    def client_programs(self, prefix: str, cycles: int, **fields: Any) -> None:
+    def client_programs(self, prefix: str, **fields: Any) -> None:
         for name in 'threads-client', 'threads-client-states':
             self.program(prefix + name, 'tests/' + name, **fields)
         self.program(prefix + 'client-cycles', 'tests/client-cycles',
-                     str(cycles), **fields)
+                     '{2000}', **fields)
+
+    def mutant_options(self, name: str, once: str) -> str:
+        """Returns the options that find each deliberate bug once, or that
+        check the median time to detection if the budget allows five tries."""
+        tries = '--tries {1} --limit 60' if self.passes(name) >= 5 else \
+            once + ' --limit 120'
+        return '--build {build} --mutations %s %s' % (
+            self.size('sample', 'all'), tries)
 
     def lint(self) -> None:
         self.add('lint', 'make -C {build} -s lint', targets=['all'],
@@ -196,26 +211,31 @@ class Table:
                  PYTHON + ' tests/packages/test_release_scripts.py',
                  cases='script')
         self.add('runner', PYTHON + ' tests/runner/test_runner.py')
+        self.add('runner-interrupted_build',
+                 PYTHON + ' tests/runner/test_interrupted_build.py')
 
     def unit(self) -> None:
         self.unit_programs('', env={'CRITERION_JOBS': '4'})
-        self.client_programs('unit-', self.size(2000, 1000000), retry=True)
+        self.client_programs('unit-', retry=True)
         for name in THREAD_TESTS:
             self.program('unit-' + name, 'tests/' + name, retry=True)
 
     def sim(self) -> None:
-        def simulate(name: str, options: str, **fields: Any) -> None:
+        def simulate(name: str, options: str, skip: int = 0,
+                     **fields: Any) -> None:
             self.program(name, 'tests/corral-sim',
-                         '--seed %d %s' % (self.seed * 1000, options),
+                         '--seed %d %s' % (self.seed * 1000 + skip, options),
                          background=True, **fields)
 
+        self.program('sim-fixed', 'tests/corral-sim', '--seed 1 --seeds 200',
+                     background=True)
         simulate('sim-seeds', '--seeds 1000 --marks-required')
         simulate('sim-determinism', '--seeds 40 --twice')
-        simulate('sim-history', '--history ' + self.size(
-            '--seeds 30', '--seeds 4000'))
-        simulate('sim-an-hour', '--minutes 60 --marks-required',
+        simulate('sim-history', '--history --seeds {30}')
+        # This job continues after sim-seeds, for as long as the budget allows.
+        simulate('sim-an-hour', '--seeds {1000} --marks-required', skip=1000,
                  long_only=True)
-        simulate('sim-branching', '--minutes 10 --branching', long_only=True)
+        simulate('sim-branching', '--minutes {1} --branching', long_only=True)
         self.script('sim-corpus', 'tests/sim/corpus.py --build {build}',
                     targets=['tests/corral-sim'], background=True)
         self.add('sim-intercepted', 'tests/sim/intercepted.py',
@@ -229,9 +249,8 @@ class Table:
                  background=True)
         # Some deliberate bugs are found by unit tests, which have timeouts,
         # so this is not a background job.
-        self.script('sim-mutants', 'tests/sim/mutants.py --build {build} ' +
-                    self.size('--mutations sample --any --tries 3 --limit 120',
-                              '--mutations all --tries 10 --limit 60'),
+        self.script('sim-mutants', 'tests/sim/mutants.py ' +
+                    self.mutant_options('sim-mutants', '--any --tries 3'),
                     targets=EVERYTHING)
 
     def system(self) -> None:
@@ -247,11 +266,12 @@ class Table:
             if name in HALVED:
                 test(name + '-1', path + ' 1/2')
                 test(name + '-2', path + ' 2/2')
-            elif name == 'server-expensive_requests':
-                cases = sources.script_cases(path)
-                cases.remove(EXPENSIVE_CAMPAIGN)
+            elif name in suites.SEPARATE_CASES:
+                suffix, separate = suites.SEPARATE_CASES[name]
+                cases = [case for case in sources.script_cases(path)
+                         if case not in separate]
                 test(name, ' '.join([path, *cases]))
-                test(name + '-campaign', path + ' ' + EXPENSIVE_CAMPAIGN)
+                test(name + '-' + suffix, ' '.join([path, *separate]))
             else:
                 test(name, path)
         # The job ensemble-rolling above upgrades from release 0.1.0.
@@ -264,26 +284,30 @@ class Table:
         for path in SMOKE, LIMITS:
             test(script_name(path) + '-threads', path, CLIENT_THREADS='2')
         test('differential', DIFFERENTIAL + self.size(
-            ' --seeds 4 --requests 1250', ' --seeds 20 --requests 5000'))
+            ' --seeds 4 --requests 1250', ' --seeds {1} --requests 5000'))
         test('bench-recipes',
              'tests/bench/recipes.py --clients libcorral --rounds 1 '
              '--seconds 0.1 --lock 2,20 --queue 1500 --membership 5 '
              '--barrier 5 --workers 4 --length 100')
 
+        # These jobs spend most of their time compiling.
+        compiles: Dict[str, Any] = dict(background=True, all_cores=True,
+                                        long_only=True)
         for release in 12, 13:
             self.add('debian-%d-packages' % release,
                      'tests/packages/test_packages.py %d' % release,
-                     retry=True, long_only=True)
+                     retry=True, **compiles)
             self.add('debian-%d-commands' % release,
                      'tests/packages/test_commands.py %d' % release,
                      alone=True, long_only=True)
         self.add('arm64', 'tests/packages/test_arm64.py', retry=True,
-                 long_only=True)
-        # Each of these scripts needs all cores, or starts systemd, Docker or
-        # Kubernetes.
-        for path in sources.find('tests/portable/test_*.py',
-                                 'tests/real/test_*.py'):
-            self.script(script_name(path), path, env=env, alone=True,
+                 **compiles)
+        for path in sources.find('tests/portable/test_*.py'):
+            self.script(script_name(path), path, env=env, **compiles)
+        for path in sources.find('tests/real/test_*.py'):
+            name = script_name(path)
+            self.script(name, path + REAL_OPTIONS.get(name, ''), env=env,
+                        real_system=True, alone=name in REAL_ALONE,
                         retry=path == KUBERNETES_SMOKE,
                         long_only=path != KUBERNETES_SMOKE)
 
@@ -293,18 +317,15 @@ class Table:
 
         def ensemble(servers: int, observers: int, **fields: Any) -> None:
             test('chaos-%d+%d' % (servers, observers),
-                 'chaos.py --quiet %s --servers %d --observers %d --seconds %d'
-                 % (directory, servers, observers, self.size(90, 1800)),
-                 **fields)
+                 'chaos.py --quiet %s --servers %d --observers %d --seconds '
+                 '{90}' % (directory, servers, observers), **fields)
 
         directory = '--directory ' + shlex.quote(OUT)
-        test('powercut-kills',
-             'powercut.py kills --count %d' % self.size(20, 100))
+        test('powercut-kills', 'powercut.py kills --count {20}')
         for fault in 'sync-fails', 'sync-slow', 'disk-full':
             test('powercut-' + fault, 'powercut.py ' + fault)
         test('bitflip', 'bitflip.py --part %d' % self.size(10, 1))
-        test('history-faults',
-             'history_faults.py --rounds %d' % self.size(11, 550))
+        test('history-faults', 'history_faults.py --rounds {11}')
         test('recover', 'recover.py')
         test('chaos-network', 'netns.py', targets=[])
         self.script('failover', 'tests/bench/failover.py --names ' +
@@ -312,26 +333,26 @@ class Table:
         ensemble(3, 1)
         ensemble(3, 0, long_only=True)
         ensemble(5, 0, long_only=True)
-        # With --long, these two jobs together cut connections at every byte.
         recipes = 'recipes.py %s ' % directory
-        runs = ' --runs %d' % self.size(11, 500)
-        test('recipes-corral', recipes + '--kind corral' + runs)
-        test('recipes-apache', recipes + '--kind apache --first 500' + runs)
-        test('recipes-guard',
-             recipes + '--guard --runs %d' % self.size(4, 300))
+        # The seed selects the bytes at which connections are cut. With 500
+        # runs each, these two jobs together cover every byte.
+        test('recipes-corral', recipes + '--kind corral --runs {11}')
+        test('recipes-apache',
+             recipes + '--kind apache --first 500 --runs {11}')
+        test('recipes-guard', recipes + '--guard --runs {4}')
         test('recipes-guard-apache',
-             recipes + '--guard --kind apache --runs 200', long_only=True)
+             recipes + '--guard --kind apache --runs {4}', long_only=True)
         for library in 'kazoo', 'curator':
             for kind in 'corral', 'apache':
                 test('recipes-%s-%s' % (library, kind),
-                     recipes + '--mixed %s --kind %s --seconds 4 --runs 56'
+                     recipes + '--mixed %s --kind %s --seconds 4 --runs {8}'
                      % (library, kind), long_only=True)
         campaign = 'recipe_campaign.py %s ' % directory
         test('recipes-campaign', campaign + self.size(
-            'recipes', 'recipes --runs 40 --rounds 6 --parallel 1'))
+            'recipes', 'recipes --runs {1} --rounds 6 --parallel 1'))
         test('recipes-campaign-proxied', campaign + self.size(
             'proxied --rounds 1 --locks 8 --timeout-max 4 --min-losses 2',
-            'proxied --runs 5 --parallel 1'))
+            'proxied --runs {1} --parallel 1'))
         for scenario in 'partitions', 'leader-kills':
             test('recipes-campaign-' + scenario, campaign + scenario,
                  long_only=True, alone=True)
@@ -351,17 +372,16 @@ class Table:
         test('recipes-campaign-checker', 'test_campaign_check.py', targets=[])
         test('chaos-checkers', 'test_checkers.py ' + self.size('', '--long'),
              targets=[], cases='', background=True)
-        test('store-mutants', 'store_mutants.py --build {build} ' + self.size(
-            '--mutations sample --tries 1 --limit 120',
-            '--mutations all --tries 10 --limit 60'))
+        test('store-mutants', 'store_mutants.py ' +
+             self.mutant_options('store-mutants', '--tries 1'))
 
     def sanitizers(self) -> None:
         step = {'TEST_STEP': self.size('5', '1')}
         self.unit_programs('asan-', build='asan', env=step)
-        self.client_programs('asan-', 2000, build='asan')
-        self.program('asan-sim', 'tests/corral-sim', '--seed %d --seeds %d' % (
-            self.seed * 1000 + 500, self.size(60, 1000)), build='asan',
-            background=True)
+        self.client_programs('asan-', build='asan')
+        self.program('asan-sim', 'tests/corral-sim',
+                     '--seed %d --seeds {60}' % (self.seed * 1000 + 500),
+                     build='asan', background=True)
         targets = self.size(['corrald', 'corral-dump'], SYSTEM_PROGRAMS)
         for path in sources.find(*END_TO_END):
             name = script_name(path)
@@ -370,34 +390,29 @@ class Table:
                         long_only=path not in (SMOKE, HOSTILE))
         self.script('asan-differential', DIFFERENTIAL + ' --first 101' +
                     self.size(' --seeds 1 --requests 1000',
-                              ' --seeds 20 --requests 5000'),
+                              ' --seeds {1} --requests 5000'),
                     'asan', targets=targets)
 
     def threads(self) -> None:
-        self.script('tsan-load',
-                    'tests/chaos/load.py --seconds %d' % self.size(30, 600),
-                    'tsan', targets=['corrald', 'corral-bench'])
+        self.script('tsan-load', 'tests/chaos/load.py --seconds {30}', 'tsan',
+                    targets=['corrald', 'corral-bench'])
         for name in THREAD_TESTS:
             self.program(name.replace('threads', 'tsan'), 'tests/' + name,
                          build='tsan')
-        self.client_programs('tsan-', 2000, build='tsan')
+        self.client_programs('tsan-', build='tsan')
 
     def fuzz(self) -> None:
-        def add_target(name: str, program: str, long_seconds: int,
-                       **env: str) -> None:
-            self.add(name, 'tests/fuzz/run.sh {build}/%s %s' % (
-                program, self.size('5', '%d --keep-corpus' % long_seconds)),
-                'fuzz', env, targets=[program],
-                files=sources.sources_of(program))
+        def add_target(name: str, program: str, **env: str) -> None:
+            self.add(name, 'tests/fuzz/run.sh {build}/%s {5}' % program +
+                     self.size('', ' --keep-corpus'), 'fuzz', env,
+                     targets=[program], files=sources.sources_of(program))
 
         for program in sources.fuzz_programs():
-            if program != 'tests/fuzz-parsers':
-                add_target(os.path.basename(program), program, 3600)
-                continue
-            # These parsers are small, so ten minutes each are enough.
-            for target in sources.parser_fuzz_targets():
-                add_target('fuzz-' + target, program, 600,
-                           CORRAL_FUZZ_TARGET=target)
+            if program != sources.PARSER_FUZZER:
+                add_target(os.path.basename(program), program)
+        for target in sources.parser_fuzz_targets():
+            add_target('fuzz-' + target, sources.PARSER_FUZZER,
+                       CORRAL_FUZZ_TARGET=target)
 
     def release(self) -> None:
         """Tests what quickstart and the packages build."""
@@ -414,11 +429,12 @@ class Table:
         # files that could be missing from the tarball.
         self.add('distcheck', 'scripts/distcheck.sh' +
                  self.size(' tests/unit-scenarios', ''), targets=['all'],
-                 alone=True)
+                 background=not self.long, alone=self.long, all_cores=True)
 
     def tidy(self) -> None:
         self.add('tidy', 'tests/lint/tidy.sh . {build} ' +
-                 self.size('short', 'long'), targets=['all'], background=True)
+                 self.size('short', 'long'), targets=['all'], background=True,
+                 all_cores=True)
 
     def coverage(self) -> None:
         """Writes the line coverage to build-tests/coverage/report.txt."""

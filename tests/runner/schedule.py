@@ -3,14 +3,14 @@
 Most tests spend their time waiting, and fail if they get no CPU time when they
 wake up. These foreground jobs start, longest first, as long as their combined
 CPU use stays below FOREGROUND_SHARE of the machine. Background jobs, such as
-builds and the simulator, run at idle priority and use the remaining CPU time.
+builds and the simulator, run at a low priority and use the remaining CPU time.
 """
 
 import dataclasses
 import os
 import signal
 import time
-from typing import Callable, Dict, List, Set
+from typing import Callable, Dict, List, Set, Tuple
 
 from execution import SKIPPED, Execution, Result
 from job import Job, Timing
@@ -19,6 +19,8 @@ FOREGROUND_SHARE = 0.75
 # The bounds of a foreground job's weight, in cores. The lower bound allows for
 # bursts. The upper bound lets one computing job run on each core.
 MIN_WEIGHT, MAX_WEIGHT = 0.25, FOREGROUND_SHARE
+# The fraction of the CPU time that a run with enough background jobs uses.
+UTILIZATION = 0.9
 POLL_SECONDS = 0.05
 # The suffix of the log of a failed attempt that was retried.
 FIRST_ATTEMPT = '.first'
@@ -34,6 +36,7 @@ def start_order(jobs: List[Job]) -> List[Job]:
     come first and keep their order, because tests wait for them."""
     return sorted(jobs, key=lambda job: (
         job.background, not job.is_build(), not job.alone,
+        not job.real_system, not job.all_cores,
         0 if job.is_build() else -job.timing.seconds))
 
 
@@ -42,8 +45,12 @@ def fits(job: Job, running: List[Job], cores: int) -> bool:
     peers = [other for other in running if other.background == job.background]
     if job.is_build() and any(other.is_build() for other in running):
         return False  # Builds share the files that configure reads and writes.
+    if job.real_system and any(other.real_system for other in running):
+        return False
     if job.background:
-        return job.is_build() or len(peers) < cores
+        # Allow about one background process for each core.
+        return not any(other.all_cores for other in peers) and (
+            job.is_build() or len(peers) < cores)
     if any(other.alone for other in [job, *peers]):
         return not peers
     return sum(map(weight, [job, *peers])) <= FOREGROUND_SHARE * cores
@@ -51,13 +58,26 @@ def fits(job: Job, running: List[Job], cores: int) -> bool:
 
 def time_limit(job: Job, long: bool) -> float:
     """Returns a limit in seconds that allows for a busy machine."""
-    if long:
-        return 4 * 3600
-    if job.background:  # It makes no progress while the tests need the cores.
-        return 3600
-    if job.is_build():
-        return 1800
-    return min(120 + 10 * job.timing.seconds, 600)
+    if long or job.background or job.all_cores:
+        return 3600 + 10 * max(job.timing.seconds, job.timing.cpu)
+    return 120 + 10 * job.timing.seconds
+
+
+def estimate(jobs: List[Job], cores: int) -> float:
+    """Returns the expected duration of a run in seconds. The run is limited
+    either by the schedule of the foreground jobs or by the total CPU time."""
+    waiting = [job for job in start_order(jobs) if not job.background]
+    running: List[Tuple[int, Job]] = []
+    now = 0
+    while waiting or running:
+        for job in list(waiting):
+            if fits(job, [other for _, other in running], cores):
+                waiting.remove(job)
+                running.append((now + job.timing.seconds, job))
+        running.sort(key=lambda entry: entry[0])
+        now, _ = running.pop(0)
+    cpu = sum(job.timing.cpu for job in jobs)
+    return max(now, cpu / (UTILIZATION * cores))
 
 
 class Pool:
@@ -80,11 +100,11 @@ class Pool:
             running = [execution.job for execution in self.running]
             if done.issuperset(job.needs) and fits(job, running, self.cores):
                 self.waiting.remove(job)
-                idle = job.background and not all(other.background
-                                                  for other in running)
+                low_priority = job.background and not all(
+                    other.background for other in running)
                 self.running.append(Execution(
                     job, os.path.join(self.logs, job.name),
-                    time_limit(job, self.long), idle))
+                    time_limit(job, self.long), low_priority))
 
     def record(self, execution: Execution, result: Result) -> None:
         job = execution.job
@@ -105,13 +125,13 @@ class Pool:
                 verdict = 'retry'
                 self.retried.append(job.name)
                 os.rename(execution.log, execution.log + FIRST_ATTEMPT)
-                self.waiting.append(
-                    dataclasses.replace(job, retry=False, alone=True))
+                self.waiting.append(dataclasses.replace(
+                    job, retry=False, alone=True, background=False))
             else:
                 verdict = 'FAIL'
                 self.failed.append(job.name)
         print('  %-5s %-38s %4d s %4d cpu  %s' % (
-            verdict, job.name, *result.timing, detail),
+            verdict, job.name, *result.timing[:2], detail),
             *('        ' + line for line in excerpt), sep='\n', flush=True)
 
     def wait_for_a_job(self) -> None:

@@ -7,8 +7,9 @@ import os
 from typing import Dict, Iterable, List, Sequence
 
 import sources
+import suites
 from job import ROOT, Job
-from jobs import EVERYTHING, SLOW, Table, build_job
+from jobs import EVERYTHING, Table
 
 # Accept the former name of the stage with the end-to-end tests.
 STAGE_ALIASES = {'interop': 'system'}
@@ -104,26 +105,39 @@ def resolve(table: Table, argument: str) -> List[Job]:
            for job in found):
         raise SelectionError('cannot select a case of "%s", which matches '
                              'several tests; name one job or file' % name)
-    return [only_case(found[0], path, case)]
+    listing = [job for job in found if case in job.command]
+    return [only_case((listing or found)[0], path, case)]
 
 
-def default_jobs(table: Table) -> List[Job]:
+def is_default(job: Job) -> bool:
+    """Returns true if the job, or the selected case, is in the default run."""
+    return suites.contains(suites.DEFAULT, job.name.partition('::')[0])
+
+
+def suite_jobs(table: Table, full: bool) -> List[Job]:
+    """Returns the jobs that run if the command line names none."""
     if table.long:
-        return table.jobs
+        return [job for job in table.jobs
+                if not suites.contains(suites.REPEATED, job.name)]
+    if not full:
+        return list(filter(is_default, table.jobs))
     return [job for job in table.jobs
             if not job.long_only and job.stage != 'coverage' and
-            not any(fnmatch.fnmatchcase(job.name, slow) for slow in SLOW)]
+            not suites.contains(suites.SLOW, job.name)]
 
 
-def select(table: Table, names: Sequence[str]) -> List[Job]:
+def select(table: Table, names: Sequence[str], full: bool = False,
+           skip_default: bool = False) -> List[Job]:
     """Returns the builds that the named jobs need, followed by these jobs."""
     targets: Dict[str, List[str]] = {}
-    found = [] if names else default_jobs(table)
+    found = [] if names else suite_jobs(table, full)
     for name in names:
         if name in ('build', 'build-gcc'):
             targets['gcc'] = list(EVERYTHING)
         else:
             found = found + resolve(table, name)
+    if skip_default:
+        found = [job for job in found if not is_default(job)]
     needed = {name for job in found for name in job.needs}
     found = [job for job in table.jobs if job.name in needed] + found
 
@@ -134,11 +148,6 @@ def select(table: Table, names: Sequence[str]) -> List[Job]:
             job = dataclasses.replace(
                 job, needs=[*job.needs, 'build-' + job.build])
         selected[job.name] = job
-    builds = [build_job(build, targets[build], first=index == 0)
+    builds = [table.build_job(build, targets[build], first=index == 0)
               for index, build in enumerate(targets)]
-    if len(builds) > 1:
-        return builds + list(selected.values())
-    # Idle priority gains little in a short run, and it would stall the run
-    # whenever other programs keep the machine busy.
-    return builds + [dataclasses.replace(job, background=False)
-                     for job in selected.values()]
+    return builds + list(selected.values())

@@ -9,6 +9,8 @@ from typing import Dict, List
 
 from job import ROOT
 
+PARSER_FUZZER = 'tests/fuzz-parsers'
+
 
 def find(*patterns: str) -> List[str]:
     """Returns the matching paths, relative to the source tree."""

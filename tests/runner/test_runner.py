@@ -7,6 +7,7 @@ import io
 import os
 import select as polling
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -14,20 +15,25 @@ import unittest
 from typing import Any, Dict, List
 from unittest import mock
 
+import budget
 import execution
 import jobs
+import leftovers
 import main
 import schedule
 import sources
-from job import ROOT, TIMINGS, Job, Timing, read_timings
+import suites
+from job import ROOT, TIMINGS, UNKNOWN_TIMING, Job, Timing, read_timings
 from selection import SelectionError, select
 
 FIND = 'tests/system/cli/test_find.py'
 FOLLOWER = 'tests/unit/zab/test_follower.c'
 
 
-def selected(*names: str, long: bool = False) -> Dict[str, Job]:
-    return {job.name: job for job in select(jobs.Table(7, long), names)}
+def selected(*names: str, long: bool = False,
+             **options: bool) -> Dict[str, Job]:
+    return {job.name: job
+            for job in select(jobs.Table(7, long), names, **options)}
 
 
 def shell_job(name: str, script: str = 'true', **fields: Any) -> Job:
@@ -58,11 +64,13 @@ class TableTest(unittest.TestCase):
 
     def test_hardcoded_job_lists_name_only_existing_jobs(self) -> None:
         names = [job.name for job in jobs.Table(7, long=False).jobs]
-        for pattern in (*jobs.SLOW, *jobs.UNIT_TESTS_WITH_CLOCKS,
+        for pattern in (*suites.DEFAULT, *suites.SLOW, *budget.fractions(),
+                        *suites.REPEATED, *jobs.REAL_ALONE,
+                        *jobs.UNIT_TESTS_WITH_CLOCKS,
                         *(name + '-2' for name in jobs.HALVED)):
             self.assertTrue(fnmatch.filter(names, pattern), pattern)
         self.assertEqual(
-            {job.build for job in selected(*jobs.QUICK).values()}, {'gcc'})
+            {job.build for job in selected(*suites.QUICK).values()}, {'gcc'})
 
     def test_every_job_gets_the_build_directory_and_the_seed(self) -> None:
         for job in jobs.Table(7, long=True).jobs:
@@ -90,14 +98,42 @@ class SelectionTest(unittest.TestCase):
             selected(*names)
         return str(caught.exception)
 
-    def test_the_default_run_omits_only_slow_long_and_coverage_jobs(
-            self) -> None:
-        default = selected()
+    def test_the_full_run_omits_only_slow_long_and_coverage_jobs(self) -> None:
+        full = selected(full=True)
         for job in jobs.Table(7, long=False).jobs:
-            slow = any(fnmatch.fnmatch(job.name, name) for name in jobs.SLOW)
+            slow = suites.contains(suites.SLOW, job.name)
             omitted = slow or job.long_only or job.stage == 'coverage'
-            self.assertEqual(job.name not in default, omitted, job.name)
-        self.assertLess(set(default), set(selected(long=True)))
+            self.assertEqual(job.name not in full, omitted, job.name)
+
+    def test_the_long_run_has_every_scenario_of_the_full_run(self) -> None:
+        long = selected(long=True)
+        for name in selected(full=True).keys() - long.keys():
+            self.assertEqual(long['asan-' + name].env['LONG'], 'yes')
+
+    def test_the_two_parts_of_ci_run_each_job_of_the_full_run_once(
+            self) -> None:
+        default = set(selected())
+        rest = set(selected(full=True, skip_default=True))
+        self.assertEqual(default | rest, set(selected(full=True)))
+        self.assertEqual(default & rest, {'build-gcc'})
+
+    def test_a_split_script_runs_each_case_once(self) -> None:
+        table = selected(long=True)
+        for name, (suffix, _) in suites.SEPARATE_CASES.items():
+            _, path, *cases = table[name].command
+            self.assertCountEqual(
+                [*cases, *table[name + '-' + suffix].command[2:]],
+                sources.script_cases(path))
+
+    def test_only_jobs_outside_the_default_run_install_large_packages(
+            self) -> None:
+        def purposes(*names: str) -> List[str]:
+            return main.purposes(list(selected(*names).values()), long=False)
+
+        self.assertEqual(purposes(), [])
+        self.assertEqual(purposes('build', FOLLOWER), [])
+        for name in 'lint', 'tests/system/cli/test_corral.py::test_on_apache':
+            self.assertIn('full', purposes(name))
 
     def test_a_stage_includes_its_slow_jobs(self) -> None:
         self.assertEqual(list(selected('tidy')), ['build-gcc', 'tidy'])
@@ -111,10 +147,6 @@ class SelectionTest(unittest.TestCase):
                          ['asan', 'tests/unit-base'])
         self.assertEqual(found['asan-unit-base'].needs, ['build-asan'])
         self.assertEqual(list(selected('format')), ['format'])
-
-    def test_only_a_run_with_several_builds_has_background_jobs(self) -> None:
-        self.assertTrue(selected()['sim-seeds'].background)
-        self.assertFalse(selected('sim')['sim-seeds'].background)
 
     def test_a_job_that_matches_two_patterns_runs_only_once(self) -> None:
         table = jobs.Table(7, long=False)
@@ -190,10 +222,10 @@ class CommandLineTest(unittest.TestCase):
                 main.parse_arguments(['--seed', seed])
             self.assertIn('invalid seed', output.getvalue())
 
-    def test_the_seed_comes_from_the_git_commit_or_else_the_version(
+    def test_the_full_seed_comes_from_the_git_commit_or_else_the_version(
             self) -> None:
         root = self.enterContext(tempfile.TemporaryDirectory())
-        options = main.parse_arguments([])
+        options = main.parse_arguments(['--full'])
         with open(os.path.join(root, 'configure.ac'), 'w') as file:
             file.write('AC_INIT([corral], [1.2.3], [], [corral])\n')
         seed, origin = main.choose_seed(options, root)
@@ -207,6 +239,63 @@ class CommandLineTest(unittest.TestCase):
                             message], check=True)
             seeds.add(main.choose_seed(options, root)[0])
         self.assertEqual(len(seeds), 3)
+        self.assertEqual(main.choose_seed(main.parse_arguments([]), root),
+                         (1, 'fixed'))
+
+    def test_an_option_without_its_kind_of_run_is_refused(self) -> None:
+        for arguments, text in ((['--budget', '5'], 'requires --long'),
+                                (['--skip-default'], 'requires --full'),
+                                (['--long', '--budget=2h'], 'invalid budget')):
+            with contextlib.redirect_stderr(io.StringIO()) as output, \
+                    self.assertRaises(SystemExit):
+                main.parse_arguments(arguments)
+            self.assertIn(text, output.getvalue())
+
+
+class BudgetTest(unittest.TestCase):
+    def table(self, minutes: int) -> Dict[str, Job]:
+        return {job.name: job for job in jobs.Table(7, True, minutes).jobs}
+
+    def test_the_campaigns_share_the_budget(self) -> None:
+        once, longer = self.table(0), self.table(6000)
+        self.assertEqual(list(once), list(longer))
+        added = sum(longer[name].timing.seconds - job.timing.seconds
+                    for name, job in once.items())
+        self.assertAlmostEqual(added / 60, 6000, delta=1)
+
+    def test_the_budget_lengthens_every_campaign_and_no_other_job(
+            self) -> None:
+        once = self.table(0)
+        for name, job in self.table(6000).items():
+            if name not in budget.fractions():
+                self.assertEqual(job, once[name])
+            elif job.command == once[name].command:
+                self.assertIn('repetitions(', sources.read(job.files[0]), name)
+
+    def test_every_job_that_only_the_long_run_has_is_timed(self) -> None:
+        self.assertEqual([name for name, job in self.table(0).items()
+                          if job.long_only and job.build == 'gcc' and
+                          job.timing == UNKNOWN_TIMING], [])
+
+    def test_the_estimate_respects_the_schedule_and_the_cpu_time(self) -> None:
+        def estimate(**fields: Any) -> float:
+            return schedule.estimate([shell_job('job', **fields)] * 6, cores=2)
+
+        self.assertEqual(estimate(timing=Timing(90, 1)), 90)
+        self.assertEqual(estimate(timing=Timing(90, 1), alone=True), 540)
+        self.assertEqual(estimate(timing=Timing(90, 90), background=True), 300)
+
+
+class LeftoversTest(unittest.TestCase):
+    def test_only_the_sockets_of_dead_servers_are_removed(self) -> None:
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch.object(leftovers, 'SOCKETS', directory))
+        live = self.enterContext(socket.socket(socket.AF_UNIX))
+        with leftovers.removed(), socket.socket(socket.AF_UNIX) as dead:
+            dead.bind(directory + '/1.sock')
+            live.bind(directory + '/2.sock')
+            live.listen()
+        self.assertEqual(os.listdir(directory), ['2.sock'])
 
 
 class AdmissionTest(unittest.TestCase):
@@ -222,11 +311,15 @@ class AdmissionTest(unittest.TestCase):
         self.assertEqual(self.count_that_fit(timing=Timing(100, 200)), 2)
         self.assertEqual(self.count_that_fit(background=True), 2)
         self.assertEqual(self.count_that_fit(alone=True), 1)
+        self.assertEqual(self.count_that_fit(real_system=True), 1)
+        self.assertEqual(
+            self.count_that_fit(background=True, all_cores=True), 1)
 
     def test_builds_never_overlap(self) -> None:
+        table = jobs.Table(7, long=False)
         self.assertFalse(schedule.fits(
-            jobs.build_job('asan', [], first=False),
-            [jobs.build_job('gcc', [], first=True)], cores=8))
+            table.build_job('asan', [], first=False),
+            [table.build_job('gcc', [], first=True)], cores=8))
 
     def test_the_longest_job_starts_first(self) -> None:
         order = schedule.start_order([shell_job('a', timing=Timing(1, 1)),
@@ -296,9 +389,9 @@ class PoolTest(unittest.TestCase):
         self.assertIn('/nothing', self.log('gone'))
 
     def test_a_background_job_yields_to_a_foreground_job(self) -> None:
-        self.run_jobs(shell_job('back', 'chrt -p $$', background=True),
+        self.run_jobs(shell_job('back', 'nice', background=True),
                       shell_job('fore'))
-        self.assertIn('SCHED_IDLE', self.log('back'))
+        self.assertEqual(int(self.log('back')), min(os.nice(0) + 5, 19))
 
     def test_a_job_does_not_inherit_ignored_signals(self) -> None:
         previous = signal.signal(signal.SIGHUP, signal.SIG_IGN)
@@ -346,11 +439,11 @@ class ResumeTest(unittest.TestCase):
         os.environ.pop('CORRAL_TEST_SEED', None)
         self.enterContext(mock.patch.multiple(
             main, LOGS=self.out + '/logs', PASSED=self.out + '/passed',
-            select=self.select))
+            select=self.select, install=mock.Mock()))
         # The runner installs signal handlers, which must not outlive the test.
         self.enterContext(mock.patch.object(main.signal, 'signal'))
 
-    def select(self, table: jobs.Table, names: List[str]) -> List[Job]:
+    def select(self, table: jobs.Table, *selection: Any) -> List[Job]:
         def job(name: str, **fields: Any) -> Job:
             return shell_job(
                 name, 'echo %s %d | tee -a "$OUT/runs"; test ! -e "$OUT/%s"' %
