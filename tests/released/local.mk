@@ -288,4 +288,5 @@ EXTRA_DIST += tests/released/0.1.0/corral/corral.h \
 	tests/released/0.5.0/corral/loop.h \
 	tests/released/0.5.0/corral/recipes.h \
 	tests/released/0.5.0/corral/revert.h \
+	tests/released/0.5.0/data.tar.xz \
 	tests/released/0.5.0/interface.txt

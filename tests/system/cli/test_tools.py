@@ -257,8 +257,8 @@ def released_data():
     """A server of each release was killed over these data: 400 nodes were made,
     after a restart each third was set and each seventh deleted. Those of 0.2.0
     are of more kinds, and fill two files of its checkpoint. Those of 0.3.0 and
-    0.4.0 have a history with a redacted value, a subtree ACL and a quota."""
-    for release in '0.1.0', '0.2.0', '0.3.0', '0.4.0':
+    later have a history with a redacted value, a subtree ACL and a quota."""
+    for release in '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0':
         archive = os.path.join(SOURCE,
                                'tests/released', release, 'data.tar.xz')
         # The history must not expire as the archive gets older.
@@ -311,7 +311,7 @@ def serves_released_data(server, release):
         conn = zkwire.open_session(server.address)
         reply = conn.ask('getChildren', path='/')
         names = set(reply.body['names'])
-        if release in ('0.3.0', '0.4.0'):
+        if release not in ('0.1.0', '0.2.0'):
             names.remove(b'shop')
             has_history_and_subtree_acl(server)
         assert names == {name for name in expected if b'/' not in name} | \
