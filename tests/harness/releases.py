@@ -67,7 +67,7 @@ def tree(version: str, *targets: str) -> str:
 
 def program(version: str, name: str = 'corrald') -> str:
     """Returns the path of a release's program. Skips the test unless LONG is
-    set, because the default run has no time to build releases."""
+    set, because only ./runtests --long has time to build releases."""
     named_tests.require_long()
     return os.path.join(tree(version, name), name)
 
