@@ -12,6 +12,7 @@ out=$root/build-tests
 unit=${*:-$(make -C "$out/gcc" -s print-unit-tests)}
 cached_gcc
 CRITERION_JOBS=4 TEST_STEP=5 make -C "$out/gcc" -j"$(nproc)" distcheck \
-    TESTS="$unit" AM_DISTCHECK_CONFIGURE_FLAGS="CC=/usr/lib/ccache/gcc \
+    TESTS="$unit" CHECK_LINT=lint-sources \
+    AM_DISTCHECK_CONFIGURE_FLAGS="CC=/usr/lib/ccache/gcc \
         --disable-lto --with-pic --enable-werror --cache-file=$out/gcc.cache"
 say 'distcheck: ok'

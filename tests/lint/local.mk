@@ -39,5 +39,6 @@ lint-sources: lint-basic
 	$(srcdir)/tests/lint/order.py $(srcdir)
 	$(srcdir)/tests/lint/circles.py $(srcdir) $(builddir)
 	$(srcdir)/tests/mutants/record.py --check
-check-local: lint-basic
+CHECK_LINT = lint-basic
+check-local: $(CHECK_LINT)
 .PHONY: lint lint-basic lint-sources

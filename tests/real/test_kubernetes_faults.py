@@ -303,7 +303,7 @@ class Campaign:
 
     def run_sequence(self, seed: int) -> None:
         self.random.seed(seed)
-        count = self.random.choice([3, 3, 3, 5])
+        count = 5 if seed % 3 == 0 else 3
         if count != len(self.volumes):
             self.scale(count)
         faults = [self.delete_pods, self.kill_servers, self.power_off,

@@ -14,6 +14,11 @@ import sources
 
 DEFAULT_MINUTES = 30
 
+# These campaigns call repetitions() in tests/harness/seeds.py.
+SCRIPTS = [
+    'client-restarts', 'guard-killed_commands', 'guard-session_survival',
+    'http-console_edit', 'interop-proxied_clients',
+]
 # The relative shares of the campaigns, apart from the fuzzers.
 SHARES = {
     'sim-an-hour': 20,
@@ -27,10 +32,7 @@ SHARES = {
         'powercut-kills', 'recipes-campaign-proxied', 'recipes-curator-apache',
         'recipes-curator-corral', 'recipes-guard', 'recipes-guard-apache',
         'recipes-kazoo-apache', 'recipes-kazoo-corral', 'store-mutants',
-        'unit-client-cycles',
-        # These scripts call repetitions() in tests/harness/seeds.py.
-        'client-restarts', 'guard-killed_commands', 'guard-session_survival',
-        'http-console_edit', 'interop-proxied_clients',
+        'unit-client-cycles', *SCRIPTS,
     ), 1),
 }
 FUZZER_SHARE = 4

@@ -57,6 +57,8 @@ class Job:
     # No other foreground job may run at the same time.
     alone: bool = False
     long_only: bool = False
+    # How many times the job repeats its scenarios (see budget.py).
+    passes: float = 1
     timing: Timing = UNKNOWN_TIMING
 
     def is_build(self) -> bool:

@@ -147,8 +147,12 @@ class Table:
         """Adds a job. In the command, {build} is the build directory, and a
         number in braces is multiplied by the job's passes (see budget.py)."""
         passes = self.passes(name)
-        command = re.sub(r'\{(\d+)\}', lambda count: str(
-            int(int(count[1]) * passes)), command)
+        if placeholder := re.search(r'\{(\d+)\}', command):
+            count = int(int(placeholder[1]) * passes)
+            command = command.replace(placeholder[0], str(count))
+            passes = count / int(placeholder[1])
+        elif name not in budget.SCRIPTS:
+            passes = 1
         directory = os.path.join(OUT, build)
         words = [word.replace('{build}', directory)
                  for word in shlex.split(command)]
@@ -160,8 +164,9 @@ class Table:
                **SANITIZER_ENV.get(build, {}), **env}
         if self.long:
             env['CORRAL_TEST_PASSES'] = '%.2f' % passes
-        self.jobs.append(Job(name, self.stage, words, env, build,
-                             timing=self.timing(name).times(passes), **fields))
+        self.jobs.append(Job(
+            name, self.stage, words, env, build, passes=passes,
+            timing=self.timing(name).times(passes), **fields))
 
     def program(self, name: str, program: str, arguments: str = '',
                 **fields: Any) -> None:
@@ -284,7 +289,7 @@ class Table:
         for path in SMOKE, LIMITS:
             test(script_name(path) + '-threads', path, CLIENT_THREADS='2')
         test('differential', DIFFERENTIAL + self.size(
-            ' --seeds 4 --requests 1250', ' --seeds {1} --requests 5000'))
+            ' --seeds 4 --requests 1250', ' --seeds {4} --requests 5000'))
         test('bench-recipes',
              'tests/bench/recipes.py --clients libcorral --rounds 1 '
              '--seconds 0.1 --lock 2,20 --queue 1500 --membership 5 '
@@ -315,10 +320,13 @@ class Table:
         def test(name: str, command: str, **fields: Any) -> None:
             self.script(name, 'tests/chaos/' + command, **fields)
 
-        def ensemble(servers: int, observers: int, **fields: Any) -> None:
+        def ensemble(servers: int, observers: int, third: int) -> None:
+            # Each job begins with a different third of the kinds of faults.
             test('chaos-%d+%d' % (servers, observers),
-                 'chaos.py --quiet %s --servers %d --observers %d --seconds '
-                 '{90}' % (directory, servers, observers), **fields)
+                 'chaos.py --quiet %s --servers %d --observers %d --seed %d '
+                 '--seconds {90}' % (directory, servers, observers,
+                                     self.seed + 11 * third),
+                 long_only=third > 0)
 
         directory = '--directory ' + shlex.quote(OUT)
         test('powercut-kills', 'powercut.py kills --count {20}')
@@ -330,22 +338,24 @@ class Table:
         test('chaos-network', 'netns.py', targets=[])
         self.script('failover', 'tests/bench/failover.py --names ' +
                     self.size('--check', ''))
-        ensemble(3, 1)
-        ensemble(3, 0, long_only=True)
-        ensemble(5, 0, long_only=True)
+        ensemble(3, 1, third=0)
+        ensemble(3, 0, third=1)
+        ensemble(5, 0, third=2)
         recipes = 'recipes.py %s ' % directory
-        # The seed selects the bytes at which connections are cut. With 500
-        # runs each, these two jobs together cover every byte.
-        test('recipes-corral', recipes + '--kind corral --runs {11}')
-        test('recipes-apache',
-             recipes + '--kind apache --first 500 --runs {11}')
+        test('recipes-fixed', recipes + '--seed 1')
+        # Two runs of each recipe cover padded and unpadded paths. The seed
+        # selects the bytes at which connections are cut, and with 500 runs
+        # each, these two jobs together cover every byte.
+        runs = self.size('', ' --runs {24}')
+        test('recipes-corral', recipes + '--kind corral' + runs)
+        test('recipes-apache', recipes + '--kind apache --first 500' + runs)
         test('recipes-guard', recipes + '--guard --runs {4}')
         test('recipes-guard-apache',
              recipes + '--guard --kind apache --runs {4}', long_only=True)
         for library in 'kazoo', 'curator':
             for kind in 'corral', 'apache':
                 test('recipes-%s-%s' % (library, kind),
-                     recipes + '--mixed %s --kind %s --seconds 4 --runs {8}'
+                     recipes + '--mixed %s --kind %s --seconds 4 --runs {16}'
                      % (library, kind), long_only=True)
         campaign = 'recipe_campaign.py %s ' % directory
         test('recipes-campaign', campaign + self.size(

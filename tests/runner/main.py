@@ -142,9 +142,10 @@ def record_timings(table: Table, passed: Dict[str, Timing]) -> None:
     """Adds to the measurements of the earlier parts of the run."""
     path = measured(table.size(TIMINGS, LONG_TIMINGS))
     timings = read_timings(path) if os.path.exists(path) else {}
+    passes = {job.name: job.passes for job in table.jobs}
     for name, timing in passed.items():
         # A later part only completes a build, which takes much less time.
-        timings.setdefault(name, timing.times(1 / table.passes(name)))
+        timings.setdefault(name, timing.times(1 / passes.get(name, 1)))
     write_timings(path, timings)
 
 

@@ -40,12 +40,21 @@ def start_order(jobs: List[Job]) -> List[Job]:
         0 if job.is_build() else -job.timing.seconds))
 
 
+def disturbs(job: Job, other: Job) -> bool:
+    """Returns true if even a background job would leave too little CPU time
+    for a long test of a real system."""
+    return (job.all_cores and other.alone and other.real_system and
+            other.long_only)
+
+
 def fits(job: Job, running: List[Job], cores: int) -> bool:
     """Returns true if the job can start alongside the running jobs."""
     peers = [other for other in running if other.background == job.background]
     if job.is_build() and any(other.is_build() for other in running):
         return False  # Builds share the files that configure reads and writes.
     if job.real_system and any(other.real_system for other in running):
+        return False
+    if any(disturbs(job, other) or disturbs(other, job) for other in running):
         return False
     if job.background:
         # Allow about one background process for each core.

@@ -105,7 +105,8 @@ def resolve(table: Table, argument: str) -> List[Job]:
            for job in found):
         raise SelectionError('cannot select a case of "%s", which matches '
                              'several tests; name one job or file' % name)
-    listing = [job for job in found if case in job.command]
+    listing = [job for job in table.jobs if case in job.command and
+               (job.files, job.build) == (found[0].files, found[0].build)]
     return [only_case((listing or found)[0], path, case)]
 
 

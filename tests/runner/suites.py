@@ -10,7 +10,7 @@ DEFAULT = [
     # Failover, observers, sessions and watches.
     'ensemble-ensemble', 'ensemble-leader_change',
     # Every recipe under faults, with libcorral and with kazoo.
-    'recipes-corral', 'interop-recipes',
+    'recipes-fixed', 'interop-recipes',
     # The CLI. The job cli-tools also opens the data of earlier releases.
     'cli-corral', 'cli-status', 'cli-tools',
     'http-http', 'http-http_outage',
@@ -18,10 +18,10 @@ DEFAULT = [
 ]
 
 # These cases form a separate job, whose name is the script's job name plus a
-# suffix. A case that needs Java or nginx must not be in a default job. It
-# would be skipped there, and CI does not repeat the default jobs.
+# suffix. A case that needs Java, nginx or root must not be in a default job.
+# It would be skipped there, and CI does not repeat the default jobs.
 SEPARATE_CASES = {
-    'cli-corral': ('full', ['test_on_apache']),
+    'cli-corral': ('full', ['test_on_apache', 'test_a_full_disk_is_no_quota']),
     'cli-status': ('full', [
         'test_status_causes_no_len_error_on_a_zookeeper_without_a_quorum']),
     'http-http': ('full', [
@@ -64,8 +64,10 @@ REPEATED = [
     'coverage-cli-*', 'coverage-interop-*', 'coverage-report',
     'coverage-server-*', 'coverage-unit-*',
     # The same cases run at the same size with sanitizers.
-    'interop-fenced_systems', 'interop-kafka', 'interop-proxied_suites',
-    'interop-stale_ephemerals', 'interop-suites',
+    'interop-fenced_systems', 'interop-kafka', 'interop-stale_ephemerals',
+    'interop-suites',
+    # The same cases run without sanitizers, which some of them do not allow.
+    'asan-interop-proxied_suites',
 ]
 
 # What --quick runs: the lints, the unit tests, a short simulation, and a short
