@@ -1,9 +1,34 @@
 /* Compares and replaces the peer addresses in lists of servers. */
 #include "proto/members_location.h"
 
+#include <string.h>
+#include <strings.h>
+
 #include "base/mem.h"
 #include "proto/address.h"
 #include "proto/members_text.h"
+
+static size_t length_without_final_dot(const char *host)
+{
+    size_t len = strlen(host);
+
+    return len > 0 && host[len - 1] == '.' ? len - 1 : len;
+}
+
+/* Returns true if a and b are spellings of the same name or IP address. */
+static bool hosts_match(const char *a, const char *b)
+{
+    size_t len = length_without_final_dot(a);
+    struct address_prefix x, y;
+
+    if (address_parse(slice_from_text(a), &x) &&
+        address_parse(slice_from_text(b), &y)) {
+        /* The same address in another IPv6 zone belongs to another machine. */
+        return address_matches(&x, &y) &&
+               strcmp(a + strcspn(a, "%"), b + strcspn(b, "%")) == 0;
+    }
+    return len == length_without_final_dot(b) && strncasecmp(a, b, len) == 0;
+}
 
 static bool addresses_match(const struct member *a, const struct member *b,
                             bool compare_hosts)
@@ -11,9 +36,9 @@ static bool addresses_match(const struct member *a, const struct member *b,
     struct server_line x = {0}, y = {0};
     bool same = a->id == b->id && server_line_parse(a->address, &x) == NULL &&
                 server_line_parse(b->address, &y) == NULL &&
-                (compare_hosts ? server_line_same_peer_address(&x, &y)
-                               : x.quorum_port == y.quorum_port &&
-                                     x.election_port == y.election_port);
+                x.quorum_port == y.quorum_port &&
+                x.election_port == y.election_port &&
+                (!compare_hosts || hosts_match(x.host, y.host));
 
     server_line_deinit(&x);
     server_line_deinit(&y);
@@ -100,9 +125,9 @@ bool members_reached_as_recorded(const struct member_list *configured,
     const struct member *own = members_find(configured, self);
     const struct member *stored = members_find(recorded, self);
     struct server_line line = {0};
-    bool reached = own != NULL && stored != NULL &&
+    bool reached = stored != NULL &&
                    host_is_specific(stored, is_distributed(recorded)) &&
-                   addresses_match(own, stored, false) &&
+                   (own == NULL || addresses_match(own, stored, false)) &&
                    server_line_parse(stored->address, &line) == NULL &&
                    slice_equal_text(host, line.host);
 

@@ -1,4 +1,4 @@
-/* Compares the peer addresses in two lists of servers, to tell whether data has
+/* Compares the peer addresses in two lists of servers, to detect data that has
  * been copied or moved (docs/internals/ensembles.md#relocated-data). The lists
  * need not be sorted, and may contain several addresses of a server. */
 #ifndef CORRAL_PROTO_MEMBERS_LOCATION_H
@@ -7,7 +7,8 @@
 #include "proto/members.h"
 
 /* Returns true if the list contains the member's ID with the same host, quorum
- * port and election port. */
+ * port and election port. Ignores letter case, a final dot and the notation of
+ * an IPv6 address. */
 bool members_have_peer_address(const struct member_list *list,
                                const struct member *member);
 /* Returns true if the lists agree on any server's address that identifies a

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/parse.h"
+#include "proto/address.h"
 
 #define HOST_MAX 255
 
@@ -249,7 +250,15 @@ bool server_line_same_peer_address(const struct server_line *a,
 
 bool server_line_host_is_specific(const struct server_line *line)
 {
-    return strcmp(line->host, "0.0.0.0") != 0 &&
-           strcmp(line->host, "::") != 0 &&
-           strcmp(line->host, SERVER_LINE_UNKNOWN_HOST) != 0;
+    struct slice host = slice_from_text(line->host);
+    struct address_prefix address;
+    char text[ADDRESS_TEXT_MAX];
+
+    /* Normalize the address, because Java prints "::" as "0:0:0:0:0:0:0:0". */
+    if (address_parse(host, &address)) {
+        host = address_format(&address, text);
+    }
+    return !slice_equal_text(host, "0.0.0.0") &&
+           !slice_equal_text(host, "::") &&
+           !slice_equal_text(host, SERVER_LINE_UNKNOWN_HOST);
 }

@@ -53,7 +53,8 @@ void server_lines_free(struct server_line *lines, size_t count);
 struct server_line server_line_copy(const struct server_line *line);
 bool server_line_equal(const struct server_line *a,
                        const struct server_line *b);
-/* Compares only the hosts, the quorum ports and the election ports. */
+/* Returns true if the hosts are spelled identically, and the quorum and
+ * election ports are equal. */
 bool server_line_same_peer_address(const struct server_line *a,
                                    const struct server_line *b);
 /* Returns false for a wildcard host and for SERVER_LINE_UNKNOWN_HOST. */
