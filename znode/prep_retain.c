@@ -1,21 +1,25 @@
 /* Keeps a container that kazoo has used as the path of a lock, or that
  * libcorral has used as a counter. libcorral creates lock paths as containers,
- * but a kazoo lock object fails permanently once its path has been deleted.
+ * but a kazoo lock object fails permanently once the path has been deleted.
  *
  * The leader marks such a container with an ordinary setACL transaction, which
  * leaves the ACL unchanged and sets aversion to CONTAINER_RETAINED_AVERSION.
- * Servers of every release apply and store that transaction identically, and it
- * triggers no watch. A leader of release 0.5.0 or older ignores the mark. */
+ * Servers of every release apply and store that transaction identically, and no
+ * watch is triggered. A leader of release 0.5.0 or older ignores the mark. */
 #include "znode/prep_internal.h"
 
 #include "proto/path.h"
+#include "znode/acl.h"
 #include "znode/container.h"
 
 #define SEMAPHORE_SUFFIX SLICE_LITERAL("-__lock__")
 #define COUNTER_PREFIX SLICE_LITERAL("add-")
 #define ID_LEN 32
+#define ACL_BYTES_MAX 16384
+#define ACL_ENTRIES_MAX 1024 /* Limits the time to compute the size. */
 
-/* kazoo's names are the same as libcorral's, but libcorral uses create2. */
+/* Recognizes kazoo by the opcode. libcorral uses the same znode names, but
+ * sends create2. */
 static bool is_kazoo_contender(const struct client_request *request)
 {
     return request->op == ZK_OP_CREATE &&
@@ -41,8 +45,21 @@ static bool is_counter_addition(const struct txn *txn)
            slice_equal(path_parent(marker), txn->multi.ops[1].set_data.path);
 }
 
-/* Checks the permission, because a semaphore's path is not the parent of the
- * new znode. A client that may create a child can keep a container anyway. */
+/* Limits the size of the mark, which repeats the ACL. Otherwise, a few small
+ * requests could delay all other writes for seconds. */
+static bool acl_is_small(const struct prep *prep,
+                         const struct pending_view *view)
+{
+    size_t count;
+    const struct zk_acl *acl = pending_acl(&prep->pending, view, &count);
+
+    return count <= ACL_ENTRIES_MAX &&
+           acl_stored_bytes(acl, count) <= ACL_BYTES_MAX;
+}
+
+/* Returns true if the path is an unmarked container in which the client may
+ * create a child, which would also prevent the deletion. The request does not
+ * prove that permission, because a semaphore is not the new znode's parent. */
 static bool may_retain(struct prep *prep, const struct prep_context *context,
                        struct slice path)
 {
@@ -53,6 +70,7 @@ static bool may_retain(struct prep *prep, const struct prep_context *context,
     return path_is_valid(path) && pending_find(&prep->pending, path, &view) &&
            zk_owner_kind(view.owner) == ZK_NODE_CONTAINER &&
            !container_is_retained(view.owner, view.aversion) &&
+           acl_is_small(prep, &view) &&
            prep_authorize_path(&work, path, ZK_PERM_CREATE) == ZK_OK &&
            prep_has_permission(&work, &view, ZK_PERM_CREATE);
 }
@@ -65,7 +83,7 @@ bool prep_needs_container(struct prep *prep, const struct prep_context *context,
     *prefix_len = 0;
     if (is_kazoo_contender(request)) {
         *path = path_parent(txn->create.path);
-        /* A semaphore needs both its wait queue and its own path. */
+        /* Keep the semaphore's znode as well as the wait queue. */
         if (slice_ends_with(*path, SEMAPHORE_SUFFIX)) {
             size_t len = path->len - SEMAPHORE_SUFFIX.len;
 

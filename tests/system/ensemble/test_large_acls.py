@@ -126,6 +126,16 @@ def test_an_older_peer_protocol_prevents_a_restore_on_a_standalone_server(
         server.corral('get', '/later', status=3)
 
 
+def test_a_kazoo_contender_does_not_rewrite_a_large_acl() -> None:
+    with CorralServer(CONFIG) as server, h.Wire(server.address) as wire:
+        for path, acl, aversion in ('/a', ACL, 0), ('/b', ACL[-100:], 10 ** 9):
+            wire.must('createContainer', path=path, flags=4, acl=acl)
+            for _ in range(2):  # The second request waits for any mark.
+                wire.must('create', path=path + '/x__lock__', flags=3)
+            equal(wire.must('exists', path=path).body['stat']['aversion'],
+                  aversion)
+
+
 def resynchronize(member: Member) -> None:
     logged = len(member.log_text())
     member.wipe()
