@@ -275,7 +275,8 @@ static bool zoo_cfg_lists_other_voters(const struct config *config)
             config->overridden_voter_number != server_number(config->my_id));
 }
 
-/* Returns the value of replica_config.configured_alone_at. */
+/* Returns the last stored zxid if zoo.cfg makes this server the only voter, and
+ * otherwise 0. */
 static zxid_t configured_alone_at(const struct config *config,
                                   const struct durable_state *durable)
 {
@@ -386,6 +387,30 @@ static int check_role(const struct config *config, struct store *store,
                           error[0] != '\0' ? error : store_failure(store));
 }
 
+/* Refuses to start if the stored addresses may belong to other servers, and
+ * zoo.cfg cannot replace them. May change *relocation and config. */
+static int check_location(struct config *config,
+                          const struct durable_state *durable,
+                          enum relocation *relocation)
+{
+    /* Without the members file, an emptied member would serve an empty tree. */
+    if (config->members_file_ignored && durable->members_count == 0 &&
+        !has_other_voters(config) && !config->joins) {
+        return log_start_failure(
+            "dataDir/" CONFIG_MEMBERS_FILE " lists an ensemble that zoo.cfg "
+            "does not confirm; copy the server.N lines of that file to zoo.cfg "
+            "to rejoin the ensemble, or delete the file to run alone");
+    }
+    if (*relocation == RELOCATION_NONE ||
+        config_own_server_line(config) != NULL) {
+        return 0;
+    }
+    *relocation = RELOCATION_UNCONFIRMED;
+    return relocation_adopt_address(config, durable)
+               ? 0
+               : log_start_failure(RELOCATION_NEEDS_OWN_LINE);
+}
+
 /* Refuses to start a server that would lead alone with data that has reverted.
  * No membership change can commit without a server that is a quorum by itself,
  * so a later membership in the files proves that the log has lost records. */
@@ -483,9 +508,8 @@ int boot_open(struct config *config, struct restart_state *previous,
                       ? relocation_detect(config, store_durable_state(*store))
                       : RELOCATION_NONE;
     err = check_role(config, *store, cluster_id);
-    if (err == 0 && *relocation != RELOCATION_NONE &&
-        config_own_server_line(config) == NULL) {
-        err = log_start_failure(RELOCATION_NEEDS_OWN_LINE);
+    if (err == 0) {
+        err = check_location(config, store_durable_state(*store), relocation);
     }
     if (err != 0) {
         store_close(*store);

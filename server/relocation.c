@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/array_size.h"
+#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -22,9 +23,10 @@
 #include "server/replace_file.h"
 #include "store/owner.h"
 
-#define FILE_HEADER "# Known addresses of this data, format 1\n"
+#define FILE_HEADER "# Known addresses of this data, format 1"
 #define FILE_SIZE_MAX ((size_t)4 * 1024 * 1024)
 #define ADDRESSES_MAX 1024 /* The file keeps the most recent addresses. */
+#define LINES_MAX (2 * ADDRESSES_MAX) /* Limits the search for duplicates. */
 #define RESOLVE_TIMEOUT_MS 10000
 
 /* Returns the distinct addresses in the server.N lines of the text. */
@@ -35,7 +37,9 @@ static struct member_list parse_addresses(struct slice text,
     struct member_list list = {items, 0};
     struct slice line;
 
-    while (list.count < ADDRESSES_MAX && text_next_line(&text, &line)) {
+    for (int i = 0; i < LINES_MAX && list.count < ADDRESSES_MAX &&
+                    text_next_line(&text, &line);
+         i++) {
         struct member member;
 
         if (members_text_parse_server(line, arena, &member) == NULL &&
@@ -86,12 +90,21 @@ static struct slice read_known_addresses(const char *data_dir,
 {
     char *path = text_printf("%s/" CONFIG_ADDRESSES_FILE, data_dir);
     struct slice text = SLICE_LITERAL("");
-    struct buf bytes = {0};
+    struct buf raw = {0}, bytes = {0};
+    const char *why;
 
-    if (text_file_read_raw(path, FILE_SIZE_MAX, &bytes) == 0 &&
-        slice_starts_with(buf_bytes(&bytes), SLICE_LITERAL(FILE_HEADER))) {
-        text = arena_copy(arena, buf_bytes(&bytes));
+    if (text_file_read_raw(path, FILE_SIZE_MAX, &raw) == 0) {
+        struct slice rest, header;
+
+        /* Use the lines before any error, because they can reveal a copy. */
+        (void)text_decode(buf_bytes(&raw), &bytes, &why);
+        rest = buf_bytes(&bytes);
+        if (text_next_line(&rest, &header) &&
+            slice_equal_text(header, FILE_HEADER)) {
+            text = arena_copy(arena, buf_bytes(&bytes));
+        }
     }
+    buf_deinit(&raw);
     buf_deinit(&bytes);
     mem_free(path);
     return text;
@@ -99,25 +112,27 @@ static struct slice read_known_addresses(const char *data_dir,
 
 /* ---- detection ---- */
 
-/* Returns a socket that listens on the line's host, or a negative number. */
+/* Returns a socket that listens on the line's host. Returns ERR_NOT_FOUND if
+ * the host cannot be resolved, and ERR_IO if listening fails. */
 static int listen_on_host(const struct server_line *line, uint16_t port)
 {
     struct addrinfo *found;
     int fd = -1;
 
-    if (server_line_host_is_specific(line) &&
-        resolve(line->host, port, RESOLVE_TIMEOUT_MS, -1, &found) == 0) {
-        for (struct addrinfo *at = found; at != NULL && fd < 0;
-             at = at->ai_next) {
-            fd = socket_listen(at->ai_addr, at->ai_addrlen, 0, 1);
-        }
-        freeaddrinfo(found);
+    if (!server_line_host_is_specific(line) ||
+        resolve(line->host, port, RESOLVE_TIMEOUT_MS, -1, &found) != 0) {
+        return ERR_NOT_FOUND;
     }
-    return fd;
+    for (struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
+        fd = socket_listen(at->ai_addr, at->ai_addrlen, 0, 1);
+    }
+    freeaddrinfo(found);
+    return fd >= 0 ? fd : ERR_IO;
 }
 
 /* Returns true if the stored address is an unused address of this machine, and
- * the configured host is not a second such address. Either can be NULL. */
+ * the configured host is not a second such address. Both arguments can be NULL.
+ */
 static bool runs_at_stored_address(const struct member *stored,
                                    const struct member *configured)
 {
@@ -154,8 +169,9 @@ static bool commands_explain_difference(const struct config *config,
     const struct member *own = members_find(configured, config->my_id);
     const struct member *stored = members_find(recorded, config->my_id);
 
-    /* Releases up to 0.5.0 did not write the file, so it may be missing, or be
-     * left over from data that this data has overwritten. */
+    /* Releases up to 0.5.0 did not write the file. With data from such a
+     * release, the file is missing or describes the directory's previous data.
+     */
     if (!members_share_address(&known, recorded)) {
         return members_share_address(configured, recorded) ||
                runs_at_stored_address(stored, own);
@@ -188,6 +204,15 @@ static enum relocation compare_with_record(const struct config *config,
                : RELOCATION_ENSEMBLE;
 }
 
+static bool decode_last_record(const struct durable_state *durable,
+                               struct arena *arena, struct members *record)
+{
+    return durable->members_count > 0 &&
+           members_decode(
+               blob_bytes(durable->members[durable->members_count - 1].payload),
+               arena, record) == 0;
+}
+
 enum relocation relocation_detect(const struct config *config,
                                   const struct durable_state *durable)
 {
@@ -196,15 +221,47 @@ enum relocation relocation_detect(const struct config *config,
     struct members record;
 
     /* A standalone server ignores static records. */
-    if (durable->members_count > 0 &&
-        members_decode(
-            blob_bytes(durable->members[durable->members_count - 1].payload),
-            arena, &record) == 0 &&
+    if (decode_last_record(durable, arena, &record) &&
         (config->ensemble || !record.is_static)) {
         relocation = compare_with_record(config, &record, arena);
     }
     arena_destroy(arena);
     return relocation;
+}
+
+/* Returns false if the host resolves, but this server cannot listen there. */
+static bool may_be_local(const struct server_line *line)
+{
+    int fd = listen_on_host(line, line->election_port);
+
+    if (fd >= 0) {
+        (void)close(fd); /* nothing was written */
+    }
+    return fd != ERR_IO;
+}
+
+bool relocation_adopt_address(struct config *config,
+                              const struct durable_state *durable)
+{
+    struct arena *arena = arena_create(4096);
+    struct server_line *line = MEM_NEW(struct server_line);
+    struct members record;
+    const struct member *stored = decode_last_record(durable, arena, &record)
+                                      ? members_find(&record.now, config->my_id)
+                                      : NULL;
+    bool usable = config->configured_count == 0 && stored != NULL &&
+                  server_line_parse(stored->address, line) == NULL &&
+                  server_line_host_is_specific(line) &&
+                  (config->quorum_listen_on_all || may_be_local(line));
+
+    if (usable) {
+        line->id = config->my_id;
+        config_members_set(config, line, 1, config->members_zxid);
+    } else {
+        server_lines_free(line, 1);
+    }
+    arena_destroy(arena);
+    return usable;
 }
 
 bool relocation_affects_members_file(const struct config *config)
@@ -260,7 +317,7 @@ void relocation_remember(const char *data_dir, uint64_t self,
     }
     known = parse_addresses(buf_bytes(&text), arena);
     buf_clear(&text);
-    buf_append_text(&text, FILE_HEADER);
+    buf_append_text(&text, FILE_HEADER "\n");
     for (size_t i = 0; i < known.count; i++) {
         buf_printf(&text, "server.%" PRIu64 "=",
                    server_number(known.items[i].id));

@@ -1,6 +1,6 @@
 /* Detects data that has been copied or moved to other addresses. A server with
- * such data must not contact the addresses in its membership, because the
- * original ensemble may still run there
+ * such data must not contact the addresses in the stored membership, because
+ * the original ensemble may still run there
  * (docs/internals/ensembles.md#relocated-data). */
 #ifndef CORRAL_SERVER_RELOCATION_H
 #define CORRAL_SERVER_RELOCATION_H
@@ -17,19 +17,28 @@ struct durable_state;
 
 enum relocation {
     RELOCATION_NONE,
-    /* This server's address has changed, but its configuration still lists
+    /* This server's address has changed, but the configuration still lists
      * another server at the recorded address. */
     RELOCATION_SERVER,
     RELOCATION_ENSEMBLE, /* No configured address is in the record. */
+    /* The configuration has no address, and NAT or a DNS failure prevents a
+     * test of the recorded address. The server contacts no member until a
+     * member has connected to that address. */
+    RELOCATION_UNCONFIRMED,
 };
 
 /* Returns config->configured as a list that is allocated in the arena. */
 struct member_list relocation_configured(const struct config *config,
                                          struct arena *arena);
 /* Compares the configuration with the last membership record. Call this
- * function before the server listens for peers. It may wait for a DNS reply. */
+ * function before listening for peers. The call may wait for a DNS reply. */
 enum relocation relocation_detect(const struct config *config,
                                   const struct durable_state *durable);
+/* Adds this server's recorded address to a configuration without server.N
+ * lines, so that the server can start as RELOCATION_UNCONFIRMED. Returns false
+ * if the server could never listen for the members at that address. */
+bool relocation_adopt_address(struct config *config,
+                              const struct durable_state *durable);
 /* Returns true if config was read with a CONFIG_MEMBERS_FILE that belongs to
  * other addresses. The same restrictions apply as for relocation_detect(). */
 bool relocation_affects_members_file(const struct config *config);

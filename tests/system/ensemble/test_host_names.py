@@ -10,6 +10,7 @@ The exit status is 77 if network namespaces are unavailable."""
 
 import os
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -22,7 +23,7 @@ from typing import Any, Dict, Iterator, List
 from harness import SOURCE, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_server import ADMIN
-from harness.ensemble import Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Growing
 from harness.processes import capture
 from harness.programs import CORRALD
 from harness.tls_dir import request
@@ -339,6 +340,60 @@ def test_names_resolve_although_a_search_domain_fails() -> None:
             member.start()
         for member in there:
             member.wait_serving(DEADLINE_S)
+
+
+class GrownMachines(Machines, Growing):  # type: ignore[misc]
+    """Server 1 gets a standalone zoo.cfg at every start."""
+
+    def __init__(self) -> None:
+        super().__init__(lambda _: {address(n): NAME % n for n in (1, 2, 3)},
+                         config=NO_RESTART_WAIT + 'preAllocSize=256\n')
+
+    def line(self, member: Any, role: str = '') -> str:
+        text: str = super().line(member, role)
+        return text.replace('127.0.0.1', NAME % member.id)
+
+    def grow(self) -> None:
+        one = self.servers[0]
+        self.start()
+        one.wait_serving()
+        one.corral('server', 'add', *map(self.line, self.servers))
+        self.wait_serving()
+        one.wait_log('event=members_written')
+
+
+def test_a_member_without_a_server_line_starts_without_its_address() -> None:
+    """The server could be a copy, so it waits for a member to connect."""
+    with GrownMachines() as e:
+        e.grow()
+        one, *others = e.servers
+        hosts = Path(one.directory, 'hosts')
+        complete = hosts.read_text()
+
+        # The server's name resolves only after the start.
+        one.stop()
+        hosts.write_text(complete.replace(NAME % 1, 'other'))
+        one.start().wait_log('event=own_name_unknown')
+        hosts.write_text(complete)
+        one.wait_serving()
+
+        # The name belongs to another machine, which may be a NAT gateway.
+        for member in e.servers:
+            member.stop()
+        hosts.write_text(complete.replace(address(1), address(9)))
+        equal(one.start().wait_exit(), 1)
+        os.remove(one.log_path)
+        one.config += 'quorumListenOnAllIPs=true\n'
+        with socket.create_server(('', others[0].election_port)) as original:
+            one.start().wait_log('event=waiting')
+            equal(select.select([original], [], [], 0)[0], [])
+        for member in others:
+            member.start()
+        e.wait_serving()
+        others[0].corral('leader', 'move', '1')
+        one.corral('create', '/written')
+        equal(re.findall(r'server\.\d=(.*?):', one.corral('config')),
+              [NAME % n for n in (1, 2, 3)])
 
 
 def script_fixture() -> Iterator[None]:

@@ -308,6 +308,29 @@ def clone_to_a_standalone_server(original: Site) -> None:
             check_works_and_restarts(copy)
 
 
+def empty_a_member_without_server_lines(original: Site) -> None:
+    """The server cannot listen on the stored address, as behind NAT."""
+    one = original.servers[0]
+    capture([CORRALD, '--quarantine', one.config_path], status=0)
+    config = Path(one.config_path)
+    config.write_text(re.sub(r'server\.\d=.*\n', '', config.read_text()))
+    with socket.create_server((one.host, one.election_port)):
+        equal(one.start().wait_exit(), 1)
+    assert 'copy the server.N lines' in one.log_text()
+    original.configure()
+    check_serves(*original.start().servers)
+
+
+def clone_to_other_ports_after_a_windows_edit(original: Site) -> None:
+    """Only known-addresses can reveal a copy on the same host."""
+    known = Path(original.servers[0].data_dir, 'known-addresses')
+    known.write_bytes(
+        known.read_text().replace('\n', '\r\n').encode('utf-8-sig'))
+    with Site(original.membership, OLD, 1) as copy:
+        copy_data(original, copy)
+        assert 'copied or moved' in advice(copy.servers[0].start())
+
+
 def move_all_by_command(original: Site) -> None:
     """Afterward, no line of the read-only zoo.cfg is correct."""
     original.start().wait_serving()
@@ -392,6 +415,8 @@ TESTS = (
          restore_one_among_empty_servers, move_a_quorum_only), MEMBERSHIPS)),
     case(clone_data_of_release_0_5_0, 'read_only'),
     case(clone_to_a_standalone_server, 'read_only'),
+    case(empty_a_member_without_server_lines, 'read_only'),
+    case(clone_to_other_ports_after_a_windows_edit, 'dynamic'),
     case(switch_to_aliases, 'read_only'),
     case(clone_with_a_leftover_line, 'dynamic'),
     case(move_all_by_command, 'read_only'),
