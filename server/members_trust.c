@@ -34,6 +34,14 @@ static void log_relocation(const struct config *config,
 {
     struct buf reason = {0};
 
+    if (relocation == RELOCATION_UNCONFIRMED) {
+        log_single_field(
+            LOG_WARN, "data_relocated", "reason",
+            "the data may be a copy, so this server contacts no other server "
+            "until a member connects to the stored address; to avoid the wait, "
+            "add this server's server.N line to zoo.cfg");
+        return;
+    }
     buf_append_text(&reason, "the data was copied or moved from another "
                              "address, so this server contacts only the "
                              "servers in its configuration");
