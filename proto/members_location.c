@@ -2,11 +2,15 @@
 #include "proto/members_location.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/mem.h"
 #include "proto/address.h"
 #include "proto/members_text.h"
+
+static int ascii_to_lower(char c)
+{
+    return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+}
 
 static size_t length_without_final_dot(const char *host)
 {
@@ -27,7 +31,15 @@ static bool hosts_match(const char *a, const char *b)
         return address_matches(&x, &y) &&
                strcmp(a + strcspn(a, "%"), b + strcspn(b, "%")) == 0;
     }
-    return len == length_without_final_dot(b) && strncasecmp(a, b, len) == 0;
+    if (len != length_without_final_dot(b)) {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (ascii_to_lower(a[i]) != ascii_to_lower(b[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool addresses_match(const struct member *a, const struct member *b,
