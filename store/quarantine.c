@@ -178,8 +178,7 @@ static int set_quarantine_flag(struct store *store)
 /* Copies the state files and the end record into the quarantine directory,
  * because the data cannot be restored without them. Does not overwrite a copy
  * that was made before the quarantine flag was set, because that copy has the
- * original contents. Returns ERR_IO if a state file cannot be read or synced.
- */
+ * original contents. Returns ERR_IO if a state file cannot be copied. */
 static int copy_state_files(struct store *store, const char *to)
 {
     static const char *const names[] = {"state.0", "state.1", END_RECORD_NAME};
@@ -208,12 +207,11 @@ static int copy_state_files(struct store *store, const char *to)
         out = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | how, 0600);
         if (out >= 0) {
             owner_inherit_from_parent(path);
-            /* Ignore errors, because a full disk may have no space for the
-             * copy. */
-            if (write(out, bytes, len) > 0) {
-                err = file_sync_all(&store->fs, out, path);
-            }
+            err = file_write(&store->fs, out, path, slice_make(bytes, len), 0);
+            err = err != 0 ? err : file_sync_all(&store->fs, out, path);
             (void)close(out);
+        } else if (errno != EEXIST) {
+            err = store_fs_report_errno(&store->fs, "create", path);
         }
         if (err != 0) {
             return err;

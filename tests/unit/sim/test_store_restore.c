@@ -1,5 +1,6 @@
-/* Cuts the power during a quarantine and during the restore of its data. */
+/* Interrupts a quarantine and the restore of the quarantined data. */
 #include <criterion/criterion.h>
+#include <errno.h>
 
 #include "base/log.h"
 #include "store/store_internal.h"
@@ -104,6 +105,29 @@ Test(store_restore, an_interruption_neither_loses_the_data_nor_grants_a_vote)
             cr_assert(store_durable_state(store)->recovering);
             cr_assert_eq(try_restore(), 0, "seed %u: %s", seed, error);
         }
+        cr_assert_eq(restart()->zxid_last, E1 + 4);
+        cut_power();
+        simfs_leave();
+        simfs_destroy(fs);
+    }
+}
+
+Test(store_restore, a_full_disk_during_the_quarantine_keeps_the_data)
+{
+    bool failed = true;
+
+    log_set_level(LOG_ERROR);
+    for (unsigned call = 0; failed; call++) {
+        fs = simfs_create(call, false);
+        simfs_enter(fs, UINT64_C(1000000000));
+        create_shortened_log();
+        simfs_set_trap(
+            fs, (struct simfs_trap){SIMFS_EIO, WRITE_CALLS, WRITE_CALLS, call});
+        simfs_set_errno(fs, ENOSPC);
+        (void)store_open(&options, &store, error, sizeof(error));
+        failed = !simfs_has_trap(fs);
+        cr_assert(restart()->recovering);
+        cr_assert_eq(try_restore(), 0, "call %u: %s", call, error);
         cr_assert_eq(restart()->zxid_last, E1 + 4);
         cut_power();
         simfs_leave();
