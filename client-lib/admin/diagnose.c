@@ -497,10 +497,8 @@ static void correct_isolated_servers(struct server_state *states, size_t count)
                       "server and run 'corrald --new-ensemble ZOO.CFG' to "
                       "continue alone"
                     : "the other servers have a quorum; repair the network "
-                      "between "
-                      "them and this server, and compare the server.N lines in "
-                      "their "
-                      "zoo.cfg files";
+                      "between them and this server, and compare the server.N "
+                      "lines in their zoo.cfg files";
         }
     }
 }

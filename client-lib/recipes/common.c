@@ -25,8 +25,7 @@ enum {
 
 /* Owned by the function that corral_post() runs for the call. */
 struct queued_call {
-    struct list
-        link; /* the entry in recipe.calls, until the call has started */
+    struct list link; /* in recipe.calls, until the call has started */
     struct recipe *recipe;
     void (*fn)(void *arg);
     void *arg;
