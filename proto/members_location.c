@@ -81,7 +81,7 @@ static bool host_is_specific(const struct member *member, bool distributed)
     return specific;
 }
 
-static bool is_distributed(const struct member_list *list)
+bool members_are_distributed(const struct member_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (host_is_specific(&list->items[i], true)) {
@@ -94,7 +94,7 @@ static bool is_distributed(const struct member_list *list)
 bool members_share_address(const struct member_list *a,
                            const struct member_list *b)
 {
-    bool distributed = is_distributed(b);
+    bool distributed = members_are_distributed(b);
 
     for (size_t i = 0; i < a->count; i++) {
         if (host_is_specific(&a->items[i], distributed) &&
@@ -137,11 +137,12 @@ bool members_reached_as_recorded(const struct member_list *configured,
     const struct member *own = members_find(configured, self);
     const struct member *stored = members_find(recorded, self);
     struct server_line line = {0};
-    bool reached = stored != NULL &&
-                   host_is_specific(stored, is_distributed(recorded)) &&
-                   (own == NULL || addresses_match(own, stored, false)) &&
-                   server_line_parse(stored->address, &line) == NULL &&
-                   slice_equal_text(host, line.host);
+    bool reached =
+        stored != NULL &&
+        host_is_specific(stored, members_are_distributed(recorded)) &&
+        (own == NULL || addresses_match(own, stored, false)) &&
+        server_line_parse(stored->address, &line) == NULL &&
+        slice_equal_text(host, line.host);
 
     server_line_deinit(&line);
     return reached;

@@ -11,6 +11,8 @@
  * an IPv6 address. */
 bool members_have_peer_address(const struct member_list *list,
                                const struct member *member);
+/* Returns true if any host is neither a wildcard nor a loopback address. */
+bool members_are_distributed(const struct member_list *list);
 /* Returns true if the lists agree on any server's address that identifies a
  * machine. */
 bool members_share_address(const struct member_list *a,

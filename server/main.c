@@ -303,7 +303,9 @@ static int load_config(const struct options *options, struct config *config)
     if (file != NULL && config_read(config, file, options->data_dir) != 0) {
         return EXIT_FAILURE;
     }
-    if (relocation_affects_members_file(config) &&
+    /* A running server would make the test of the stored address fail. */
+    if (options->check_file == NULL &&
+        relocation_affects_members_file(config) &&
         config_read_without_members_file(config, file, options->data_dir) !=
             0) {
         return EXIT_FAILURE;

@@ -173,8 +173,13 @@ static bool commands_explain_difference(const struct config *config,
      * release, the file is missing or describes the directory's previous data.
      */
     if (!members_share_address(&known, recorded)) {
+        /* A single line with "localhost" identifies no machine. */
+        bool placeholder = configured->count == 1 &&
+                           !members_are_distributed(configured) &&
+                           members_are_distributed(recorded);
+
         return members_share_address(configured, recorded) ||
-               runs_at_stored_address(stored, own);
+               runs_at_stored_address(stored, placeholder ? NULL : own);
     }
     if (members_same_location(configured, &known, config->my_id)) {
         return true;

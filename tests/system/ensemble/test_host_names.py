@@ -396,6 +396,25 @@ def test_a_member_without_a_server_line_starts_without_its_address() -> None:
               [NAME % n for n in (1, 2, 3)])
 
 
+def test_an_upgraded_member_with_a_localhost_line_has_not_moved() -> None:
+    """The container image generates this line for a single server."""
+    with GrownMachines() as e:
+        e.grow()
+        one = e.servers[0]
+        Path(one.config_path).write_text(e.config_text(one))
+        check = e.command(one)
+        check.insert(-1, '--check-config')
+        assert NAME % 3 in capture(check, 0).stdout
+        one.stop()
+        os.remove(os.path.join(one.data_dir, 'known-addresses'))
+        one.config += ('standaloneEnabled=false\n'
+                       'server.1=127.0.0.1:%d:%d\n' % (one.quorum_port,
+                                                       one.election_port))
+        one.start().wait_serving()
+        one.corral('create', '/written')
+        assert 'data_relocated' not in one.log_text()
+
+
 def script_fixture() -> Iterator[None]:
     if not names.enter():
         raise named_tests.Skip('no namespaces here')
