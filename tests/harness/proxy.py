@@ -141,12 +141,13 @@ class Proxy:
 
 class Interrupter(Proxy):
     """Breaks the connection at a chosen request, and then refuses connections
-    until allow() is called."""
+    until allow() is called. The attribute lost_request holds that request."""
 
     def __init__(self, target: Tuple[str, int]) -> None:
         self.opcodes: Tuple[int, ...] = ()
         self.deliver = False
         self.lost_xid: Optional[int] = None
+        self.lost_request = b''
         super().__init__(target)
 
     def lose(self, opcodes: Tuple[int, ...], deliver: bool) -> None:
@@ -163,6 +164,7 @@ class Interrupter(Proxy):
             size, xid, opcode = struct.unpack_from('>Iii', data, at)
             if way == 'up' and opcode in self.opcodes:
                 self.opcodes, self.lost_xid = (), xid
+                self.lost_request = data[at:at + 4 + size]
             if xid == self.lost_xid and (way == 'down') == self.deliver:
                 self.lost_xid = None
                 self.refuse()

@@ -86,6 +86,7 @@ def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
                 do(a, lambda: proxy.cut_after(count, way))
                 cut = proxy.cuts > 0
                 proxy.cut_after(None, way)
+            check(cut or count > 1, 'the connection was never cut')
             cuts += cut
             count += step * (5 if replay else 1)
     print('        %d cuts' % cuts)

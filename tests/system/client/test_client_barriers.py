@@ -36,10 +36,14 @@ def in_both_modes(test: Callable[[Address, KazooClient, str, bool], None]
     return on_each(run)
 
 
+def wait_for_watch(zk: KazooClient, path: str) -> None:
+    wait_for(lambda: path in zk.command(b'wchp').split(), 'a watch on ' + path)
+
+
 def wait_until_watching(a: Agent, zk: KazooClient, path: str) -> None:
     """Returns once the agent's earlier barrier wait has read its znode, which
     must have no other watch."""
-    wait_for(lambda: path in zk.command(b'wchp').split(), 'the watch')
+    wait_for_watch(zk, path)
     # Replies arrive in order, so this call returns after that read.
     a.ok('barrier', path + '-absent', 0)
 
@@ -55,16 +59,28 @@ def test_barrier_interoperates_with_kazoo(address: Address, zk: KazooClient,
         check(not theirs.wait(0.1), 'kazoo does not see it')
         equal(a.call('barrier', path + '/b', 0)[0], TIMEOUT)
         equal(a.call('barrier', path + '/b', 200)[0], TIMEOUT)
+        zk.set(path + '/b', b'clears the watches of the earlier waits')
         waiting = a.start('barrier', path + '/b', -1)
+        wait_until_watching(a, zk, path + '/b')
+        check(waiting.pending(), 'the waiter passed a raised barrier')
         check(theirs.remove(), 'kazoo could not remove it')
         equal(waiting.result()[0], OK)
         theirs.create()
         waiting = a.start('barrier', path + '/b', 20000)
+        wait_until_watching(a, zk, path + '/b')
         zk.set(path + '/b', b'changed')
+        wait_until_watching(a, zk, path + '/b')
+        check(waiting.pending(), 'a data change released the waiter')
         a.ok('lift', path + '/b')
         equal(waiting.result()[0], OK)
         a.ok('lift', path + '/b')
-        check(theirs.wait(5), 'kazoo does not see it lifted')
+        a.ok('raise', path + '/b')
+        with ThreadPoolExecutor() as threads:
+            passed = threads.submit(theirs.wait, 30)
+            wait_for_watch(zk, path + '/b')
+            check(not passed.done(), 'kazoo passed a raised barrier')
+            a.ok('lift', path + '/b')
+            check(passed.result(), 'kazoo does not see it lifted')
 
 
 @on_each
@@ -73,9 +89,11 @@ def test_barrier_wait_survives_a_connection_loss(
     zk.ensure_path(path)
     with proxied(address) as (a, proxy):
         waiting = a.start('barrier', path, 20000)
-        a.wait_for(lambda: a.states and a.states[-1] == 'connected', 'up')
+        wait_until_watching(a, zk, path)
         proxy.refuse()
+        a.wait_for(lambda: a.states[-1] != 'connected', 'the connection loss')
         zk.delete(path)
+        check(waiting.pending(), 'the wait returned before the reconnection')
         proxy.allow()
         equal(waiting.result()[0], OK)
 
@@ -275,11 +293,16 @@ def test_double_barrier_works_with_kazoo(address: Address, zk: KazooClient,
             equal(call.result()[0], OK)
             entering.join(20)
             check(theirs.participating, 'kazoo is not in')
+            our_name, = set(children(zk, path)) - {'ready', theirs.node_name}
             leaving = threading.Thread(target=theirs.leave, daemon=True)
             if kazoo_first:
                 leaving.start()
+                wait_for_watch(zk, path + '/' + our_name)
+                check(leaving.is_alive(), 'kazoo left alone')
             call = a.start('leave', ours, 20000)
             if not kazoo_first:
+                wait_for_watch(zk, theirs.create_path)
+                check(call.pending(), 'the member left without kazoo')
                 leaving.start()
             equal(call.result()[0], OK)
             leaving.join(20)
@@ -480,22 +503,33 @@ def test_a_resent_leave_does_not_delete_the_ready_znode_of_the_next_round(
 
 @in_both_modes
 def test_a_resent_cleanup_does_not_delete_the_znodes_of_the_next_round(
-        address: Address, zk: KazooClient, path: str, replay: bool) -> None:
-    zk.ensure_path(path + '/ready')
-    with interrupted(address, replay) as (a, proxy), agent(address) as b:
-        da, db = a.make('double', path, 1), b.make('double', path, 1)
-        proxy.lose(MULTIS + DELETES, deliver=False)
-        entering = a.start('enter', da, -1)
-        proxy.wait_for_loss()
-        b.ok('enter', db, -1)
-        second_round = children(zk, path)
-        proxy.allow()
-        for _ in range(3):  # These round trips let the cleanup finish.
-            a.ok('barrier', path + '-absent', 0)
-        equal(children(zk, path), second_round)
-        check(entering.pending(), 'the rounds overlap')
-        b.ok('leave', db, -1)
-        equal(entering.result()[0], OK)
+        address: Address, zk: KazooClient, prefix: str, replay: bool) -> None:
+    """The barrier's version protects the next round, unless the barrier's
+    znode was recreated and has reached the same version again."""
+    for recreate in False, True:
+        path = zk.create(prefix, sequence=True)
+        ready = zk.create(path + '/ready')
+        version = zk.set(path, b'').version
+        with interrupted(address, replay) as (a, proxy), agent(address) as b:
+            da, db = a.make('double', path, 1), b.make('double', path, 1)
+            proxy.lose(MULTIS + DELETES, deliver=False)
+            entering = a.start('enter', da, -1)
+            proxy.wait_for_loss()
+            check(ready.encode() in proxy.lost_request,
+                  'the lost request was not the cleanup')
+            equal(children(zk, path), ['ready'], 'after the lost cleanup')
+            if recreate:
+                zk.delete(path, recursive=True)
+            b.ok('enter', db, -1)
+            equal(zk.exists(path).version == version, recreate, 'same version')
+            member, = set(children(zk, path)) - {'ready'}
+            proxy.allow()
+            # The member sets this watch once it has dealt with the cleanup.
+            wait_for_watch(zk, path + '/' + member)
+            equal(children(zk, path), [member, 'ready'])
+            check(entering.pending(), 'the rounds overlap')
+            b.ok('leave', db, -1)
+            equal(entering.result()[0], OK)
 
 
 @on_each
