@@ -40,6 +40,7 @@ tests_threads_client_SOURCES = tests/threads/test_client.c $(fake_server)
 tests_threads_client_CFLAGS = $(client_test_cflags)
 tests_threads_client_LDADD = $(client_libs)
 tests_threads_client_states_SOURCES = tests/threads/test_client_states.c \
+	tests/support/test_clock.c tests/support/test_clock.h \
 	$(fake_server)
 tests_threads_client_states_CFLAGS = $(client_test_cflags)
 tests_threads_client_states_LDADD = $(client_libs)

@@ -19,20 +19,14 @@
 #include "base/mem.h"
 #include "client-lib/drive.h"
 #include "tests/support/fake_server.h"
+#include "tests/support/test_clock.h"
 
 #define TIMEOUT_MS 1200
+#define DEADLINE_MS 30000
 
 /* Simulates a suspended machine. CLOCK_BOOTTIME advances and its timers expire
  * on resume, while all other clocks stand still. */
-static _Atomic int slept_s, boot_timer = -1;
-
-int clock_gettime(clockid_t id, struct timespec *time)
-{
-    long err = syscall(SYS_clock_gettime, id, time);
-
-    time->tv_sec += id == CLOCK_BOOTTIME ? slept_s : 0;
-    return (int)err;
-}
+static _Atomic int boot_timer = -1;
 
 int timerfd_create(int clock, int flags)
 {
@@ -49,7 +43,7 @@ static void suspend(int seconds)
     static const struct itimerspec now = {.it_value = {0, 1}};
     struct itimerspec set;
 
-    slept_s += seconds;
+    test_clock_suspend(seconds * 1000L);
     if (timerfd_gettime(boot_timer, &set) == 0 &&
         set.it_value.tv_sec + set.it_value.tv_nsec > 0) {
         CHECK(timerfd_settime(boot_timer, 0, &now, NULL) == 0);
@@ -156,7 +150,7 @@ static void begin_with(struct play *play, const struct corral_options *options)
 
 static void wait_for(const _Atomic int *count, int wanted)
 {
-    int64_t until_ms = clock_monotonic_ms() + 20000;
+    int64_t until_ms = clock_monotonic_ms() + DEADLINE_MS;
     struct timespec some = {0, 500000};
 
     while (atomic_load(count) < wanted) {
@@ -169,7 +163,7 @@ static void begin(struct play *play)
 {
     memset(play, 0, sizeof(*play));
     begin_with(play, &(struct corral_options){0});
-    CHECK(corral_connect_wait(play->client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play->client, DEADLINE_MS) == CORRAL_OK);
     wait_for(&play->states[CORRAL_STATE_CONNECTED], 1);
 }
 
@@ -192,7 +186,8 @@ static void a_rejected_resume_reports_session_expiry(void)
     /* The request may be made before or after the rejection. */
     int code = corral_get(play.client, "/", NULL, on_answer, &play);
 
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_SESSION_EXPIRED);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) ==
+          CORRAL_SESSION_EXPIRED);
     if (code == CORRAL_OK) {
         wait_for(&play.answers, 1);
         CHECK(play.code == CORRAL_SESSION_EXPIRED);
@@ -313,7 +308,7 @@ static void session_loss_is_reported_right_after_a_system_suspend(void)
                                                .listener = on_state,
                                                .listener_arg = &play},
                       &play.client) == CORRAL_OK);
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     CHECK(corral_sync_wait(play.client, "/") == CORRAL_OK);
     suspend(190); /* the next ping would be due in 66 s */
     wait_for(&play.states[CORRAL_STATE_LOST], 1);
@@ -409,7 +404,7 @@ static void an_oversized_reply_causes_connection_loss(void)
     struct play play = {0};
 
     begin_with(&play, &(struct corral_options){.reply_size_max = 80});
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     CHECK(corral_get_wait(play.client, "/", NULL, NULL) ==
           CORRAL_CONNECTION_LOSS);
     end(&play);
@@ -426,7 +421,7 @@ static void requests_over_the_outstanding_limit_return_busy(void)
     char data[1600] = {0};
 
     begin_with(&play, &options);
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     play.answering = FAKE_KEEPS_SILENT;
     CHECK(corral_set(play.client, "/a", data, 1600, -1, on_answer, &play) ==
           CORRAL_BAD_ARGUMENTS);
@@ -460,16 +455,17 @@ static void a_read_only_server_is_used_only_if_enabled(void)
     struct play play = {.greeting = FAKE_READ_ONLY};
 
     begin_with(&play, &(struct corral_options){0});
-    CHECK(corral_connect_wait(play.client, 300) == CORRAL_OPERATION_TIMEOUT);
-    CHECK(play.greetings > 0);
+    /* A second attempt shows that the client rejected the first reply. */
+    wait_for(&play.greetings, 2);
+    CHECK(corral_connect_wait(play.client, 1) == CORRAL_OPERATION_TIMEOUT);
     CHECK(play.read_only == 0);
     play.greeting = FAKE_ANSWERS;
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     end(&play);
     memset(&play, 0, sizeof(play));
     play.greeting = FAKE_READ_ONLY;
     begin_with(&play, &(struct corral_options){.read_only = true});
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     CHECK(corral_state(play.client) == CORRAL_STATE_READ_ONLY);
     CHECK(play.read_only == 1);
     CHECK(corral_time_left_ms(play.client) == 0);
@@ -486,7 +482,7 @@ static void a_read_only_server_does_not_keep_the_session_alive(void)
     struct play play = {0};
 
     begin_with(&play, &(struct corral_options){.read_only = true});
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     wait_for(&play.states[CORRAL_STATE_CONNECTED], 1);
     play.greeting = FAKE_READ_ONLY;
     fake_drop_all(play.fake);
@@ -510,7 +506,7 @@ static void a_read_only_client_moves_to_a_writable_server(void)
     char hosts[128], server[64];
 
     begin_with(&play, &(struct corral_options){.read_only = true});
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     wait_for(&play.states[CORRAL_STATE_READ_ONLY], 1);
     (void)snprintf(hosts, sizeof(hosts), "%s,%s", fake_hosts(play.fake),
                    fake_hosts(writable));
@@ -565,7 +561,7 @@ static void a_detached_session_can_be_resumed(void)
     fake_stop(play.fake);
     memset(&play, 0, sizeof(play));
     begin_with(&play, &options);
-    CHECK(corral_connect_wait(play.client, 5000) == CORRAL_OK);
+    CHECK(corral_connect_wait(play.client, DEADLINE_MS) == CORRAL_OK);
     CHECK(play.session == session.id);
     CHECK(corral_session(play.client).id == session.id);
     end(&play);
@@ -599,15 +595,6 @@ struct looped {
     int answers, closed;
 };
 
-static void close_in_answer(void *arg, const struct corral_result *result)
-{
-    struct looped *looped = arg;
-
-    CHECK(result->code == CORRAL_OK);
-    CHECK(corral_on_thread(looped->client));
-    looped->answers++;
-}
-
 static void on_closed(void *arg)
 {
     struct looped *looped = arg;
@@ -621,6 +608,17 @@ static void close_it(void *arg)
     struct looped *looped = arg;
 
     corral_close_notify(looped->client, on_closed, looped);
+}
+
+static void close_in_answer(void *arg, const struct corral_result *result)
+{
+    struct looped *looped = arg;
+
+    CHECK(result->code == CORRAL_OK);
+    CHECK(corral_on_thread(looped->client));
+    if (++looped->answers == 1000) {
+        corral_post(looped->client, 0, close_it, looped);
+    }
 }
 
 static void a_client_on_an_event_base_needs_no_thread(void)
@@ -640,7 +638,6 @@ static void a_client_on_an_event_base_needs_no_thread(void)
               CORRAL_OK);
     }
     CHECK(looped.answers == 0);
-    corral_post(looped.client, 200, close_it, &looped);
     fake_drop_all(fake);
     CHECK(event_base_dispatch(looped.base) == 0);
     CHECK(looped.answers == 1000);
@@ -662,6 +659,7 @@ static void corral_on_thread_is_false_on_the_callers_thread(void)
 
 int main(void)
 {
+    test_clock_start();
     a_rejected_resume_reports_session_expiry();
     rejected_credentials_fail_the_client_permanently();
     a_session_outlives_its_connection();

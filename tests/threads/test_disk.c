@@ -392,6 +392,16 @@ static void log_writes_do_not_wait_for_a_checkpoint(void)
     rig_finish(&rig);
 }
 
+static bool was_tidied(struct store *store)
+{
+    bool tidied;
+
+    CHECK(pthread_mutex_lock(&store->mutex) == 0);
+    tidied = store->tidied > 0;
+    CHECK(pthread_mutex_unlock(&store->mutex) == 0);
+    return tidied;
+}
+
 /* Each result triggers the next append, so the log queue is never empty. */
 static void a_slow_op_is_not_starved(void)
 {
@@ -402,7 +412,7 @@ static void a_slow_op_is_not_starved(void)
     rig_init(&rig);
     submit(&rig, STORE_PURGE, 1);
     submit(&rig, STORE_APPEND, seq);
-    while (rig.slow_seq == 0 || clock_monotonic_ms() - began_ms < 250) {
+    while (rig.slow_seq == 0 || !was_tidied(rig.store)) {
         if (disk_queued(rig.disk) < 2 && seq < 90000) {
             submit(&rig, STORE_APPEND, ++seq);
         }
@@ -410,9 +420,6 @@ static void a_slow_op_is_not_starved(void)
         CHECK(clock_monotonic_ms() - began_ms < 20000);
     }
     run_until(&rig, seq + 1);
-    CHECK(pthread_mutex_lock(&rig.store->mutex) == 0);
-    CHECK(rig.store->tidied > 0);
-    CHECK(pthread_mutex_unlock(&rig.store->mutex) == 0);
     rig_finish(&rig);
 }
 

@@ -19,6 +19,7 @@
 #include "client-lib/server_kind.h"
 #include "io/tls/tls.h"
 #include "proto/frame.h"
+#include "tests/support/test_clock.h"
 
 #define FRAME_MAX ((uint32_t)64 << 20)
 
@@ -61,6 +62,7 @@ void fake_init(struct fake *fake)
     struct sockaddr_in address = {.sin_family = AF_INET};
     socklen_t len = sizeof(address);
 
+    test_clock_start();
     *fake = (struct fake){.fd = -1, .arena = arena_create(4096)};
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     fake->listen_fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);

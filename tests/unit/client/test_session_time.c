@@ -5,35 +5,15 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "client-lib/client.h"
+#include "tests/support/test_clock.h"
 #include "tests/unit/client/fake.h"
 
 #define SLACK_MS 400
-
-static int64_t skipped_ms; /* added to all clocks */
-/* The times at which clocks were stopped. On a stopped clock, only skipped time
- * passes, however slow the machine is. */
-static struct timespec stopped_at[CLOCK_BOOTTIME + 1];
-
-int clock_gettime(clockid_t id, struct timespec *time)
-{
-    int result = (int)syscall(SYS_clock_gettime, id, time);
-    int64_t ns;
-
-    if (id <= CLOCK_BOOTTIME && stopped_at[id].tv_sec != 0) {
-        *time = stopped_at[id];
-    }
-    ns = time->tv_nsec + skipped_ms % 1000 * 1000000;
-    time->tv_sec += skipped_ms / 1000 + ns / 1000000000;
-    time->tv_nsec = ns % 1000000000;
-    return result;
-}
 
 /* Blocks for longer than a server may be silent, while the second reply
  * arrives. */
@@ -43,7 +23,7 @@ static void slow_callback(void *arg, const struct corral_result *result)
 
     cr_assert_eq(result->code, CORRAL_NO_NODE);
     fake_code(fake, 2, CORRAL_NO_NODE);
-    cr_assert_eq(poll(NULL, 0, 1650), 0);
+    test_clock_advance(1650);
 }
 
 /* Waits until the client reports LOST. Returns the milliseconds since began. */
@@ -267,9 +247,9 @@ Test(client_timing, a_slow_server_gets_more_time_to_create_a_session)
     fake_open(&fake,
               (struct corral_options){.hosts = hosts, .timeout_ms = 20000});
     (void)fake_accept(&fake);
-    skipped_ms += 6000;
+    test_clock_advance(6000);
     (void)fake_accept(&fake);
-    skipped_ms += 6000;
+    test_clock_advance(6000);
     fake_turn(&fake, 0);
     fake_welcome(&fake, 20000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
@@ -307,7 +287,7 @@ Test(client_timing,
 
 static void skip_time(struct fake *fake, int ms)
 {
-    skipped_ms += ms;
+    test_clock_advance(ms);
     fake_drive(fake, 20);
 }
 
@@ -321,7 +301,7 @@ Test(client_timing, an_event_does_not_postpone_leaving_a_silent_server)
     fake_event(&fake, ZK_EVENT_CREATED, "/a");
     fake_drive(&fake, 20);
     skip_time(&fake, 10000);
-    skipped_ms += 100000;
+    test_clock_advance(100000);
     cr_assert_eq(fake_accept(&fake).request.session_id, FAKE_SESSION);
     fake_welcome(&fake, 600000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
@@ -343,7 +323,7 @@ Test(client_timing, a_busy_client_waits_longer_for_a_confirming_sync)
     fake_drive(&fake, 20);
     skip_time(&fake, 160000);
     cr_assert_eq(fake.client->conn.phase, CONN_UP);
-    skipped_ms += 40000;
+    test_clock_advance(40000);
     (void)fake_accept(&fake);
     fake_welcome(&fake, 600000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
@@ -358,12 +338,12 @@ Test(client_timing, attempts_are_shortened_only_until_the_session_is_lost)
     fake_start(&fake, 600000);
     fake_negotiate(&fake);
     skip_time(&fake, 200000);
-    skipped_ms += 100000;
+    test_clock_advance(100000);
     (void)fake_accept(&fake);
-    skipped_ms += 50000;
+    test_clock_advance(50000);
     (void)fake_accept(&fake);
     cr_assert_eq(fake_told(&fake, CORRAL_STATE_LOST), 0);
-    skipped_ms += 50000;
+    test_clock_advance(50000);
     (void)fake_accept(&fake);
     cr_assert_eq(fake_told(&fake, CORRAL_STATE_LOST), 1);
     /* A late reply can record an outdated confirmation in the LOST state. */
@@ -458,7 +438,7 @@ static void busy(void *arg, const struct corral_result *result)
     struct busy *busy = arg;
 
     cr_assert_eq(result->code, CORRAL_NO_NODE);
-    skipped_ms += 2;
+    test_clock_advance(2);
     /* All requests have been consumed, so any remaining input is a ping. */
     busy->pinged = busy->fake->in_at < busy->fake->in.len;
     busy->called++;
@@ -471,8 +451,7 @@ Test(client_timing, pings_go_out_between_callbacks)
     struct busy all = {.fake = &fake};
 
     fake_start(&fake, 6000);
-    (void)syscall(SYS_clock_gettime, CLOCK_BOOTTIME,
-                  &stopped_at[CLOCK_BOOTTIME]);
+    test_clock_freeze_boottime(true);
     fake.client->conn.outbox.window = CALLS;
     for (int i = 0; i < CALLS; i++) {
         cr_assert_eq(corral_get(fake.client, "/n", NULL, busy, &all), 0);
@@ -485,7 +464,7 @@ Test(client_timing, pings_go_out_between_callbacks)
     }
     cr_assert(all.pinged);
     cr_assert_eq(fake_told(&fake, CORRAL_STATE_LOST), 0);
-    stopped_at[CLOCK_BOOTTIME].tv_sec = 0;
+    test_clock_freeze_boottime(false);
     fake_finish(&fake);
 }
 
@@ -592,7 +571,8 @@ Test(client_timing, dns_lookup_that_finishes_during_a_callback_wakes_the_client)
         fake_turn(&fake, 10);
     }
     cr_assert_eq(call.count, 0);
-    (void)usleep(1100000); /* exceeds the backoff and the request's timeout */
+    /* Exceed the backoff and the request's timeout. */
+    test_clock_advance(1100);
     drive_step(fake.client, false, false);
     call_was(&call, CORRAL_CONNECTION_LOSS);
     if (client_phase(fake.client) == CONN_RESOLVING) {

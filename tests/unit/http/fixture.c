@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -30,16 +31,29 @@ int talk_connect(const struct http *http)
 
 void talk_send(int fd, const char *bytes)
 {
-    size_t len = strlen(bytes);
+    for (size_t len = strlen(bytes), at = 0; at < len;) {
+        ssize_t n = send(fd, bytes + at, len - at, MSG_NOSIGNAL);
 
-    cr_assert_eq(send(fd, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
+        cr_assert(n > 0 || errno == EINTR);
+        at += n > 0 ? (size_t)n : 0;
+    }
+}
+
+ssize_t talk_recv(int fd, void *bytes, size_t size)
+{
+    ssize_t n;
+
+    do {
+        n = recv(fd, bytes, size, 0);
+    } while (n < 0 && errno == EINTR);
+    return n;
 }
 
 /* Returns false if the peer has closed the connection. */
 static bool read_more(int fd)
 {
     size_t before = got.len;
-    ssize_t n = recv(fd, buf_extend(&got, 4096), 4095, 0);
+    ssize_t n = talk_recv(fd, buf_extend(&got, 4096), 4095);
 
     cr_assert_geq(n, 0, "no answer");
     got.len = before + (size_t)n;

@@ -438,7 +438,7 @@ Test(http_limits, busy_connection_is_evicted_only_after_its_response_is_sent,
 static void expect_closed(int fd)
 {
     char byte;
-    ssize_t got = recv(fd, &byte, 1, 0);
+    ssize_t got = talk_recv(fd, &byte, 1);
 
     cr_expect(got == 0 || (got < 0 && errno == ECONNRESET), "%zd %d", got,
               errno);

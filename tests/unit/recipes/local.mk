@@ -2,6 +2,7 @@ if UNIT_TESTS
 check_PROGRAMS += tests/unit-recipes
 TESTS += tests/unit-recipes
 tests_unit_recipes_SOURCES = \
+	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/client/fake.c tests/unit/client/fake.h \
 	tests/unit/recipes/test_claim_queue.c \
 	tests/unit/recipes/test_identity.c \

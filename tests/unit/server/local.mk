@@ -7,6 +7,7 @@ server_net_libs = server/libserver.a $(threads_libs) proto/libproto.a \
 check_PROGRAMS += tests/unit-server-net tests/unit-server-net-threads
 TESTS += tests/unit-server-net tests/unit-server-net-threads
 tests_unit_server_net_SOURCES = \
+	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/server/net_rig.c tests/unit/server/net_rig.h \
 	tests/unit/server/test_deferred_timer.c \
 	tests/unit/server/test_event_log.c \
@@ -16,6 +17,7 @@ tests_unit_server_net_SOURCES = \
 tests_unit_server_net_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) -DRIG_THREADS=0
 tests_unit_server_net_LDADD = $(server_net_libs)
 tests_unit_server_net_threads_SOURCES = \
+	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/server/net_rig.c tests/unit/server/net_rig.h \
 	tests/unit/server/test_net.c
 tests_unit_server_net_threads_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) \
@@ -29,6 +31,7 @@ check_PROGRAMS += tests/unit-server-peer
 TESTS += tests/unit-server-peer
 tests_unit_server_peer_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
+	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/server/peer_rig.c tests/unit/server/peer_rig.h \
 	tests/unit/server/test_net_peer.c \
 	tests/unit/server/test_net_peer_hello.c \

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "server/admin_job.h"
+#include "tests/support/test_clock.h"
 
 /* ---- loop.c ---- */
 
@@ -200,6 +201,7 @@ struct loop *rig_new(void)
 {
     struct loop *loop = MEM_NEW(struct loop);
 
+    test_clock_start();
     (void)signal(SIGPIPE, SIG_IGN); /* as main.c does */
     loop->base = event_base_new();
     loop->bytes = arena_create(1 << 16);

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "tests/support/test_clock.h"
 
 /* ---- loop.c ---- */
 
@@ -117,6 +118,7 @@ void rig_init(struct rig *rig)
 {
     static char host[] = "127.0.0.1";
 
+    test_clock_start();
     (void)signal(SIGPIPE, SIG_IGN); /* as main.c does */
     memset(rig, 0, sizeof(*rig));
     rig->base = event_base_new();

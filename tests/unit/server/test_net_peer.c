@@ -13,6 +13,7 @@
 #include "peer_rig.h"
 #include "proto/restore_part.h"
 #include "proto/txn.h"
+#include "tests/support/test_clock.h"
 
 #define UP REPLICA_PEER_UP
 #define DOWN REPLICA_PEER_DOWN
@@ -655,7 +656,7 @@ Test(net_peer, local_process_pause_does_not_time_out_links)
 
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 1);
     rig_run(&rig, 300);
-    (void)usleep(2500 * 1000); /* pauses the whole process */
+    test_clock_advance(2500);
     rig_run(&rig, 300);
     cr_assert_eq(rig_told(one, DOWN, PEER_LINK_ELECTION, 2), 0);
     (void)close(fd);
@@ -674,7 +675,7 @@ Test(net_peer, local_process_pause_does_not_extend_later_timeouts)
     rig_run(&rig, 300);
     cr_assert_eq(write(fd, keepalive, sizeof(keepalive)), sizeof(keepalive));
     stranger = raw_connect(&rig, rig.quorum_ports[0]);
-    (void)usleep(6000 * 1000);
+    test_clock_advance(6000);
     began_ms = clock_monotonic_ms();
     cr_assert(raw_at_end(&rig, stranger));
     RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
