@@ -9,7 +9,7 @@ import os
 import shutil
 import subprocess
 
-from harness import apache_server, dropin
+from harness import apache_server, dropin, jvm
 from harness.named_tests import Skip
 from harness.processes import capture
 
@@ -57,7 +57,7 @@ def build(program: str, directory: str) -> str:
                              download(directory))
     client = os.path.join(source, 'zookeeper-client', 'zookeeper-client-c')
     subprocess.run(
-        ['java', '-cp', apache_server.class_path(),
+        [*jvm.command(), '-cp', apache_server.class_path(),
          'org.apache.jute.compiler.generated.Rcc', '-l', 'c',
          source + '/zookeeper-jute/src/main/resources/zookeeper.jute'],
         cwd=directory, check=True, stdout=subprocess.DEVNULL,

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tempfile
 
-from harness import named_tests
+from harness import jvm, named_tests
 from harness.server_process import ServerProcess, free_port
 
 JARS = ('zookeeper zookeeper-jute slf4j-api slf4j-simple slf4j-nop netty-all '
@@ -63,7 +63,7 @@ class ApacheServer(ServerProcess):
     def start(self, deadline_s=60):
         log = open(self.log_path, 'ab')
         self.process = subprocess.Popen(
-            ['java', '-Xmx' + self.heap, '-cp', class_path()] +
+            [*jvm.command(), '-Xmx' + self.heap, '-cp', class_path()] +
             self.properties +
             ['org.apache.zookeeper.server.quorum.QuorumPeerMain', self.config],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log,

@@ -21,7 +21,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import apache_server
+from harness import apache_server, jvm
 from harness.checks import ServerFailed, wait_for
 from harness.programs import CORRALD
 from harness.server_process import ServerProcess, listens
@@ -313,7 +313,7 @@ class Ensemble:
         if self.kind == 'corral':
             return [member.binary or CORRALD] + member.args + \
                 [member.config_path]
-        return ['java', '-Xmx' + self.heap] + member.args + [
+        return [*jvm.command(), '-Xmx' + self.heap] + member.args + [
             '-cp', apache_server.class_path(),
             '-Dorg.slf4j.simpleLogger.showDateTime=true',
             'org.apache.zookeeper.server.quorum.QuorumPeerMain',

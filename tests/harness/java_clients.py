@@ -7,7 +7,7 @@ import tempfile
 import time
 from typing import Iterator, List
 
-from harness import SOURCE, apache_server, maven, named_tests
+from harness import SOURCE, apache_server, jvm, maven, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.processes import LineProcess, capture
@@ -43,7 +43,8 @@ def current_curator() -> str:
 def compiled(name: str, class_path: str) -> Iterator[str]:
     """Compiles a class once, and returns the class path that runs it."""
     with tempfile.TemporaryDirectory(prefix='java-test-') as directory:
-        capture(['javac', '-nowarn', '-cp', class_path, '-d', directory,
+        capture([*jvm.command('javac'), '-nowarn', '-proc:none',
+                 '-cp', class_path, '-d', directory,
                  os.path.join(JAVA_SOURCES, name + '.java')], 0, timeout=120)
         yield '%s:%s' % (directory, class_path)
 
@@ -57,7 +58,7 @@ class JavaClient(LineProcess):
         self.answers: List[str] = []
         self.late: List[str] = []
         self.others: List[str] = []
-        super().__init__(['java', '-Xmx128m', *options, '-cp',
+        super().__init__([*jvm.command(), '-Xmx128m', *options, '-cp',
                           compiled('Client', apache_server.class_path()),
                           'Client'], stderr=subprocess.STDOUT)
         self.ask('connect %s %d' % (hosts, timeout_ms))
@@ -100,7 +101,8 @@ class JavaClient(LineProcess):
 def curator_agent(hosts: str, *login: str, jars: str = '') -> Agent:
     class_path = compiled('CuratorAgent', jars or curator_class_path())
     return Agent(hosts, deadline_s=60, command=[
-        'java', '-Xmx128m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
+        *jvm.command(), '-Xmx128m',
+        '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
         '-cp', class_path, 'CuratorAgent', hosts, *login])
 
 

@@ -25,6 +25,8 @@ import time
 import traceback
 from typing import Any
 
+from harness import jvm
+
 # The initial value of a global variable that a script's fixture assigns.
 UNSET: Any = None
 # Holds the script's fixture and the shared fixtures until the run ends.
@@ -104,6 +106,7 @@ def main(script, arguments=None):
     if '--list' in arguments:
         print('\n'.join(wanted))
         sys.exit(0)
+    jvm.optimize_for_startup()
     with _cleanup:
         try:
             _cleanup.enter_context(_fixture(script, 'script_fixture'))

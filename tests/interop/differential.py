@@ -25,6 +25,7 @@ import time
 
 from harness import apache_server
 from harness import corral_server
+from harness import jvm
 from harness import zkwire
 
 SLOTS = 4
@@ -612,6 +613,7 @@ def run_seed(seed, requests, left_server, right_server, same_kind, verbose):
 
 
 def main():
+    jvm.optimize_for_startup()
     parser = argparse.ArgumentParser()
     parser.add_argument('--seeds', type=int, default=4)
     parser.add_argument('--first', type=int, default=1)

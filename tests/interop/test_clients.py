@@ -6,7 +6,7 @@ import os
 import subprocess
 import threading
 
-from harness import apache_server, named_tests
+from harness import apache_server, jvm, named_tests
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
@@ -170,7 +170,7 @@ def java_shell(server):
     if not apache_server.available():
         print('java shell: skipped: the zookeeper package is not installed')
         return
-    shell = ['java', '-cp', apache_server.class_path(),
+    shell = [*jvm.command(), '-cp', apache_server.class_path(),
              'org.apache.zookeeper.ZooKeeperMain', '-server', server.hosts]
     out = run(shell, 'create /java hello\n'
                      'get -s -w /java\n'

@@ -5,7 +5,7 @@ have overflowed on Apache ZooKeeper."""
 import subprocess
 import tempfile
 
-from harness import apache_server, named_tests
+from harness import apache_server, jvm, named_tests
 from harness.checks import equal
 from harness.claim_agent import Agent
 from harness.java_clients import compiled
@@ -40,7 +40,7 @@ def test_lock_stays_exclusive_after_sequence_number_overflow() -> None:
     if not apache_server.available():
         raise named_tests.Skip('needs java and zookeeper.jar')
     with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
-            ['java', '-Xmx128m', '-Dzookeeper.preAllocSize=64', '-cp',
+            [*jvm.command(), '-Xmx128m', '-Dzookeeper.preAllocSize=64', '-cp',
              compiled('OverflowServer', apache_server.class_path()),
              'OverflowServer', directory, *('/' + name for name in LAYOUTS)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,

@@ -13,7 +13,7 @@ from kazoo.exceptions import BadVersionError, ConnectionLoss
 from kazoo.recipe.cache import TreeCache
 from kazoo.retry import KazooRetry
 
-from harness import apache_server, named_tests
+from harness import apache_server, jvm, named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
@@ -343,7 +343,7 @@ class JavaShell(LineProcess):
     def __init__(self, hosts):
         self.lines = []
         super().__init__(
-            ['java', '-Xmx128m', '-cp', apache_server.class_path(),
+            [*jvm.command(), '-Xmx128m', '-cp', apache_server.class_path(),
              'org.apache.zookeeper.ZooKeeperMain', '-timeout', '20000',
              '-server', hosts], stderr=subprocess.STDOUT)
 

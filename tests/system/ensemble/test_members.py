@@ -21,7 +21,7 @@ from kazoo import exceptions
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
-from harness import apache_server, named_tests
+from harness import apache_server, jvm, named_tests
 from harness.background import Background
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Growing, Member
@@ -201,7 +201,7 @@ def zkcli(hosts: str) -> None:
     if not apache_server.available():
         return
     done = capture(
-        ['java', '-cp', apache_server.class_path(),
+        [*jvm.command(), '-cp', apache_server.class_path(),
          'org.apache.zookeeper.ZooKeeperMain', '-server', hosts],
         input='addauth digest super:test\nreconfig -remove 3\nconfig\nquit\n',
         timeout=120)

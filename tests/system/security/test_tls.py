@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 from typing import Any, Dict, Iterator, List, Optional
 
-from harness import SOURCE, apache_server, named_tests, zkwire
+from harness import SOURCE, apache_server, jvm, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
@@ -244,7 +244,8 @@ def test_stalled_handshakes_do_not_block_other_clients() -> None:
 
 
 def keytool(*args: str) -> None:
-    subprocess.run(('keytool', '-noprompt', '-storepass', PASSWORD) + args,
+    subprocess.run([*jvm.command('keytool'), '-noprompt',
+                    '-storepass', PASSWORD, *args],
                    check=True, timeout=DEADLINE_S, stdout=subprocess.PIPE,
                    stderr=subprocess.STDOUT)
 
