@@ -14,7 +14,6 @@ from selenium.common.exceptions import (ElementClickInterceptedException,
                                         StaleElementReferenceException)
 from selenium.webdriver.chrome.options import Options
 from selenium.webdriver.chrome.service import Service
-from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
@@ -27,6 +26,22 @@ T = TypeVar('T')
 DEADLINE_S = 60
 MOVING = (ElementClickInterceptedException, NoSuchElementException,
           StaleElementReferenceException)
+ARGUMENTS = (
+    '--headless=new', '--no-sandbox', '--disable-gpu', '--no-first-run',
+    '--disable-dev-shm-usage', '--window-size=1280,860',
+    '--disable-background-networking', '--disable-component-update',
+    # The remaining arguments save CPU time. Without them, Chromium renders its
+    # own user interface, and starts a process for every page load.
+    '--disable-extensions', '--disable-software-rasterizer',
+    '--disable-site-isolation-trials',
+    '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,'
+    'WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,'
+    'PreloadTopChromeWebUI,SpareRendererForSitePerProcess,BackForwardCache,'
+    'RenderDocument')
+# Returns the elements that match a selector and contain a text.
+FIND = """const [selector, text] = arguments;
+return [...document.querySelectorAll(selector)].filter(
+    (one) => !text || one.innerText.slice(0, 9999).includes(text));"""
 # Delays the next fetch() of a URL with the given prefix until resume() is
 # called. The argument of resume() is called after the page has handled the
 # response.
@@ -52,10 +67,7 @@ window.fetch = async (url, options) => {
 class Browser:
     def __init__(self, url: str) -> None:
         options = Options()
-        for argument in ('--headless=new', '--no-sandbox', '--disable-gpu',
-                         '--disable-dev-shm-usage', '--window-size=1280,860',
-                         '--disable-background-networking',
-                         '--disable-component-update', '--no-first-run'):
+        for argument in ARGUMENTS:
             options.add_argument(argument)
         options.set_capability('goog:loggingPrefs', {'browser': 'ALL'})
         self.driver = webdriver.Chrome(
@@ -70,7 +82,7 @@ class Browser:
               deadline_s: float = DEADLINE_S) -> T:
         """Polls look() until it returns a true value, and returns that value.
         Retries if the page replaces an element while look() is using it."""
-        wait: Any = WebDriverWait(self.driver, deadline_s, 0.05, MOVING)
+        wait: Any = WebDriverWait(self.driver, deadline_s, 0.1, MOVING)
         try:
             found: T = wait.until(lambda _: look())
             return found
@@ -82,8 +94,9 @@ class Browser:
         """Waits for a visible element that matches a CSS selector and contains
         the text, and returns the first such element."""
         def look() -> Optional[WebElement]:
-            for one in self.driver.find_elements(By.CSS_SELECTOR, selector):
-                if one.is_displayed() and text in self.text(one):
+            one: WebElement
+            for one in self.driver.execute_script(FIND, selector, text):
+                if one.is_displayed():
                     return one
             return None
 

@@ -3,7 +3,7 @@
 ZooKeeper ensemble: browsing, editing, and concurrent changes by another
 user."""
 
-import atexit
+import contextlib
 import json
 import os
 import re
@@ -50,19 +50,19 @@ class Desk:
     """An ensemble with its console, a browser that connects through a proxy,
     and a second user who calls the HTTP API directly."""
 
-    def __init__(self, kind: str) -> None:
+    def __init__(self, kind: str, stack: contextlib.ExitStack) -> None:
         self.ensemble: Any = Ensemble(3, kind=kind,
                                       config='4lw.commands.whitelist=*')
-        atexit.register(self.ensemble.close)
+        stack.callback(self.ensemble.close)
         self.ensemble.start()
         for member in self.ensemble.servers:
             member.wait_serving()
         self.web = Web('--servers', self.ensemble.hosts).__enter__()
-        atexit.register(self.web.__exit__, None, None, None)
+        stack.callback(self.web.__exit__, None, None, None)
         proxy = WebProxy(self.web.host, self.web.port)
-        atexit.register(proxy.close)
+        stack.callback(proxy.close)
         self.browser = Browser(proxy.url)
-        atexit.register(self.browser.close)
+        stack.callback(self.browser.close)
 
     def other(self, method: str, call: str, body: Any = b'') -> Any:
         answer = self.web(method, '/v1' + call, body)
@@ -274,8 +274,7 @@ def read_the_charts(desk: Desk) -> None:
     assert count(markers) >= 2
 
 
-def use(kind: str) -> None:
-    desk = Desk(kind)
+def use(desk: Desk) -> None:
     fill(desk)
     for part in (look_around, create_copy_move, edit_with_a_conflict,
                  see_what_others_do, keep_what_is_typed, text_stays_text,
@@ -287,12 +286,14 @@ def use(kind: str) -> None:
 
 
 def test_the_main_console_workflows_work_on_corral() -> None:
-    use('corral')
+    with contextlib.ExitStack() as stack:
+        use(Desk('corral', stack))
 
 
 def test_the_main_console_workflows_work_on_apache_zookeeper() -> None:
     assert apache_server.available()
-    use('apache')
+    with contextlib.ExitStack() as stack:
+        use(Desk('apache', stack))
 
 
 def test_the_console_explains_and_recovers_from_a_lost_quorum() -> None:
