@@ -86,6 +86,7 @@ class Writer:
             while not self.stopping:
                 try:
                     self.write(ensemble.leader(), 20)
+                    time.sleep(0.02)  # Limit the size of the trees.
                 except (OSError, Wrong, zkwire.Malformed):
                     time.sleep(0.05)  # no leader just now
 
@@ -314,6 +315,7 @@ def promised(_):
                     check(member.mode() not in ('leader', 'follower'),
                           '%s: %r serves as %s' % (how, member, member.mode()))
                 check(refuses(b) and refuses(c), '%s: a read is served' % how)
+                time.sleep(0.02)
             a.start()
             ensemble.wait_serving(DEADLINE_S)
             same_trees(ensemble, [writer])

@@ -37,13 +37,19 @@ def _dump(conn, timeout_s):
     todo = collections.deque(['/'])
     waiting = {}  # xid of the first of three requests -> path
     while todo or waiting:
-        while todo and len(waiting) < DEPTH:
+        # Send in batches, because a system call per request is expensive.
+        refill = len(waiting) <= DEPTH // 2
+        batch = []
+        while refill and todo and len(waiting) < DEPTH:
             path = todo.popleft()
             waiting[xid + 1] = path
             for op in ('getData', 'getACL', 'getChildren2'):
                 xid += 1
-                conn.send_request(xid, op, path=path)
-        first = min(waiting)
+                conn.ops[xid] = op
+                batch.append(zkwire.request(xid, op, path=path))
+        if batch:
+            conn.send(b''.join(batch))
+        first = next(iter(waiting))
         path = waiting.pop(first)
         replies = [conn.read_reply(timeout_s) for _ in range(3)]
         if None in replies or [r.xid for r in replies] != [first, first + 1,

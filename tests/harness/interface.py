@@ -313,11 +313,12 @@ class Build:
         source = read(SOURCE, '**/*.[ch]') + read(SOURCE, '**/*.def')
         # The preprocessor makes a string of the name in each METRIC_ constant.
         source = re.sub(r'\bMETRIC_(\w+)', r'"\1"', source)
+        quoted = set(source.split('"'))
         content = b''
         for program in programs:
             content += Path(BUILD, program).read_bytes()
-        return {name for name in names if name.encode() + b'\0' in content and
-                '"%s"' % name in source}
+        return {name for name in quoted.intersection(names)
+                if name.encode() + b'\0' in content}
 
     def event(self, names: Iterable[str]) -> Set[str]:
         return self._constants(names, 'corrald')
