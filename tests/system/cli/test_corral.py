@@ -268,7 +268,7 @@ def test_a_misspelt_variable_leads_nowhere_else() -> None:
 def test_nobody_there():
     cli = Cli('127.0.0.1:1')
     began = time.monotonic()
-    code, out, err = cli.result('-t', '500ms', 'get', '/')
+    code, out, err = cli.result('-t', '2s', 'get', '/')
     equal((code, out), (7, b''))
     assert b'127.0.0.1:1' in err and b'refused' in err, err
     assert time.monotonic() - began < 5

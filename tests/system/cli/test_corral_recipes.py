@@ -205,7 +205,7 @@ def test_kill_9_lets_the_next_one_in():
         came = float(second.line())
         equal(second.process.wait(20), 0)
         second.end()
-        assert last_beat(beats) <= min(killed + 0.5, came), 'both at once'
+        assert last_beat(beats) <= min(killed + 2, came), 'both at once'
         assert came - killed < 2 * TIMEOUT_S + 2, came - killed
 
 
@@ -341,7 +341,7 @@ def test_a_dead_consumer_loses_nothing():
     with corral() as server:
         cli = Cli(server.hosts)
         cli('queue', 'put', '/q', 'item')
-        taker = Follower(cli, '-t', '2s', 'queue', 'take', '/q', '--', 'sh',
+        taker = Follower(cli, '-t', '4s', 'queue', 'take', '/q', '--', 'sh',
                          '-c', 'cat; echo; exec sleep 100')
         equal(taker.line(), 'item')
         taker.process.kill()

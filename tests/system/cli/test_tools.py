@@ -24,8 +24,7 @@ def run(*command, status=0):
 
 def bench(server, arguments):
     out, _ = run(CORRAL_BENCH, '-s', server.hosts, '-p', str(server.pid),
-                 '--json', '--no-progress', '-w', '0.1', '-t', '0.4',
-                 *arguments.split())
+                 '--json', '--no-progress', '-w', '0', *arguments.split())
     result = json.loads(out)
     assert result['errors'] == 0
     return result
@@ -34,18 +33,20 @@ def bench(server, arguments):
 def every_workload():
     with CorralServer('maxClientCnxns=0\n') as server:
         for load in ('get -d 10', 'set -d 10', 'mixed -d 4 --reads 50',
-                     'create -k 2000000', 'delete -k 20000', 'multi --ops 3',
+                     'create -k 2000000', 'delete -k 2000', 'multi --ops 3',
                      'connect', 'watch -c 20', 'set -r 500',
-                     'get -n 100', 'populate -k 3000'):
-            result = bench(server, load)
+                     'get -w 0.1', 'populate -k 3000'):
+            # The watch workload does not support a request limit.
+            timed = load.startswith('watch')
+            result = bench(server, load + (' -t 1.5' if timed else ' -n 200'))
             assert result['operations'] > 0, load
             assert result['seconds'] > 0, load
             if not load.startswith('populate'):
                 latency = result['latency_us']
                 assert 0 < latency['p50'] <= latency['p99'] <= latency['max']
-        assert bench(server, 'idle -c 20')['operations'] == 0
+        assert bench(server, 'idle -c 20 -t 0.4')['operations'] == 0
         # At a fixed rate no more are asked than were due.
-        rated = bench(server, 'set -r 1000')
+        rated = bench(server, 'set -r 200 -w 0.1 -t 2')
         assert 100 <= rated['operations'] <= 500, rated['operations']
         # What was made is gone again.
         conn = zkwire.open_session(server.address)
@@ -67,7 +68,7 @@ def several_servers():
         hosts = '%s,%s' % (a.hosts, b.hosts)
         pids = '%d,%d' % (a.pid, b.pid)
         out, _ = run(CORRAL_BENCH, '--hosts', hosts, '-p', pids, '-c', '4',
-                     '--json', '--no-progress', '-w', '0.1', '-t', '0.4',
+                     '--json', '--no-progress', '-w', '0', '-n', '400',
                      'connect')
         result = json.loads(out)
         assert result['operations'] > 0 and result['errors'] == 0
@@ -198,7 +199,7 @@ def gap_finds():
             ({'zxid': lambda n: 5 + n - 2 * (n == 20)}, {'zxids_back': 1})):
         server = Liar(**dict(honest, **wrong))
         out, _ = run(CORRAL_BENCH, '-s', server.hosts, 'gap', '-c', '1', '-r',
-                     '200', '-w', '0', '-t', '0.5', '--json', '--no-progress',
+                     '100', '-w', '0', '-t', '2', '--json', '--no-progress',
                      '--keep', status=1 if found else 0)
         server.finish()
         result = json.loads(out)

@@ -384,7 +384,7 @@ def test_an_outage_fails_the_take_command_but_the_example_worker_retries(
     path = s.path()
     with contextlib.closing(Proxy(s.address)) as proxy:
         command = Cli(proxy.hosts).start(
-            '--timeout', '30', 'queue', 'take', '--wait', '2s', path,
+            '--timeout', '30', 'queue', 'take', '--wait', '4s', path,
             stderr=subprocess.DEVNULL)
         with Program('queue', proxy.hosts, path, 'work') as worker:
             wait_for(lambda: len(tickets(s.zk, path)) == 2, 'both to wait')

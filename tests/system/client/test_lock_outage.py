@@ -119,9 +119,9 @@ def test_a_release_that_races_with_the_loss_deletes_the_znodes() -> None:
     """The application releases the lock before the client's thread has
     processed the loss, so the release succeeds and must not be delayed."""
     results: 'queue.SimpleQueue[Tuple[int, List[str]]]' = queue.SimpleQueue()
-    with Server('corral', ['minSessionTimeout=1500']) as s, \
+    with Server('corral') as s, \
             contextlib.closing(Proxy(s.address)) as proxy, \
-            Client(proxy.hosts, timeout_ms=1500) as client:
+            Client(proxy.hosts, timeout_ms=TIMEOUT_MS) as client:
         lock = client.claim('/lock')
         on_released = libcorral.CodeFn(
             lambda _, code: results.put((code, s.children('/lock'))))

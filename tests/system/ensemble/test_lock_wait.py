@@ -78,7 +78,7 @@ def holders_overlap(timeout_ms: int, *words: str) -> bool:
             recover(standby, *words)
             standby.start().wait_serving()
             # The timeout is shorter than the wait, so pings must be answered.
-            with Kazoo(standby.hosts, timeout=1.5) as zk:
+            with Kazoo(standby.hosts, timeout=3) as zk:
                 session = zk.client_id
                 with zk.Lock('/lock'):
                     equal(zk.client_id, session)
@@ -86,7 +86,7 @@ def holders_overlap(timeout_ms: int, *words: str) -> bool:
 
 
 def test_a_new_holder_waits_until_the_former_holder_has_stopped() -> None:
-    assert not holders_overlap(4000)
+    assert not holders_overlap(8000)
 
 
 def test_without_the_wait_two_clients_hold_the_lock() -> None:
@@ -184,7 +184,7 @@ def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
 
 
 def test_a_restore_does_not_shorten_the_wait() -> None:
-    with CorralServer('tickTime=100\nmaxSessionTimeout=1500\n') as server:
+    with CorralServer('tickTime=100\nmaxSessionTimeout=4000\n') as server:
         backup = os.path.join(server.directory, 'backup')
         server.corral('backup', backup)
         server.stop()

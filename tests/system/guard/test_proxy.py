@@ -134,7 +134,7 @@ def test_kazoo_is_suspended_before_its_session_expires() -> None:
 def test_the_session_of_a_silent_client_expires() -> None:
     with breakable(SHORT_SESSIONS) as (server, _, proxy), \
             Kazoo(server.hosts) as direct, \
-            zkwire.open_session(proxy.address, timeout=1000) as conn:
+            zkwire.open_session(proxy.address, timeout=3000) as conn:
         conn.must('create', path='/lock', flags=1)
         assert conn.at_end()
         wait_for(lambda: direct.exists('/lock') is None, 'the expiry')

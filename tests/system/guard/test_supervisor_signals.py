@@ -286,7 +286,7 @@ def test_blocked_input_or_output_does_not_prevent_termination() -> None:
 
 def test_a_member_joins_again_after_its_session_expires() -> None:
     def check(case: Case) -> None:
-        corral = case.start(*case.wrap('member', timeout='2s'), *SHELL,
+        corral = case.start(*case.wrap('member', timeout='3s'), *SHELL,
                             *case.worker)
         worker = case.accept()
         for _ in range(2):

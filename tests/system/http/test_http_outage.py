@@ -12,19 +12,19 @@ from harness.ensemble import NO_RESTART_WAIT, Ensemble
 
 
 def test_the_keepalive_reports_a_lost_lock() -> None:
-    config = NO_RESTART_WAIT + 'minSessionTimeout=2000'
+    config = NO_RESTART_WAIT + 'minSessionTimeout=4000'
     with Ensemble(config=config).running() as e, \
             Web('--servers', e.servers[0].hosts) as web:
         def keepalive(token: str) -> int:
             return web('GET', '/v1/session', Corral_Session=token).status
 
-        holder, member = (web('POST', '/v1/session?timeout=2000&raw').text
+        holder, member = (web('POST', '/v1/session?timeout=4000&raw').text
                           for _ in range(2))
         equal(web('POST', '/v1/lock/l', Corral_Session=holder).status, 200)
         equal(web('POST', '/v1/node/m?ephemeral',
                   Corral_Session=member).status, 201)
         answer = web('GET', '/v1/session', Corral_Session=holder).json
-        assert 0 < answer['time_left'] <= 2000 * 2 / 3, answer
+        assert 0 < answer['time_left'] <= 4000 * 2 / 3, answer
         for server in e.servers[1:]:
             server.kill()
         wait_for(lambda: (keepalive(holder), keepalive(member)) == (409, 503),

@@ -296,7 +296,7 @@ def test_tls_mismatch_names_the_option() -> None:
         for server in secure, plain:
             options = ['--tls-dir', ADMIN] if server is plain else []
             for words in ['ls', '/'], ['status'], ['word', 'ruok']:
-                done = capture([CORRAL, '-s', server.hosts, '-t', '500ms',
+                done = capture([CORRAL, '-s', server.hosts, '-t', '2s',
                                 *options, *words], merge=True, env=cli.env)
                 assert '--tls-dir' in done.stdout, done
 

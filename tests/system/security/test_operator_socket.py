@@ -385,7 +385,7 @@ def test_the_socket_works_at_the_connection_limit() -> None:
                     break
         server.wait_log('too many connections')
         causes = 'connection limit.*TLS.*--tls-dir'
-        tcp = '-s', server.hosts, '-t', '700ms'
+        tcp = '-s', server.hosts, '-t', '2s'
         for words in (['status'], ['sessions'], ['ls', '/']):
             says(7, causes, *tcp, *words)
         assert re.search(causes.encode(), CLI.result(*tcp, 'word', 'srvr')[2])

@@ -14,7 +14,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, Iterator, List, Optional, Sequence
 
-from harness import apache_server, kerberos, named_tests, zkwire
+from harness import apache_server, jvm, kerberos, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web
@@ -77,7 +77,8 @@ class Scene:
     def java(self, port: int, name: str, module: str) -> List[str]:
         """Returns the Java shell's identity as an ACL and whoami report it."""
         done = subprocess.run(
-            ['java', '-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8',
+            [*jvm.command(),
+             '-Dfile.encoding=UTF-8', '-Dstdout.encoding=UTF-8',
              '-cp', apache_server.class_path(),
              '-Djava.net.preferIPv4Stack=true',  # localhost can also be ::1.
              '-Djava.security.krb5.conf=' + self.realm.conf,
@@ -255,10 +256,10 @@ def test_the_cli_authenticates_with_tickets_or_a_keytab() -> None:
     for user in '', ':app/host1':
         assert 'sasl:app@%s\n' % kerberos.REALM in corral(
             '--sasl', 'GSSAPI' + user, '--sasl-keytab', scene.users)
-    why = corral('--sasl', 'GSSAPI', '-t', '1s', status=7,
+    why = corral('--sasl', 'GSSAPI', '-t', '3s', status=7,
                  KRB5CCNAME='FILE:/nonexistent/tickets')
     assert 'No Kerberos credentials available' in why, why
-    why = corral('--sasl', 'GSSAPI', '-t', '1s', '--sasl-service', 'none/h',
+    why = corral('--sasl', 'GSSAPI', '-t', '3s', '--sasl-service', 'none/h',
                  status=7)
     assert 'none/h@%s not found in Kerberos database' % kerberos.REALM in \
         why, why

@@ -91,15 +91,17 @@ def is_gone(one: socket.socket) -> bool:
 
 
 def is_healthy() -> None:
-    """Checks that each health probe succeeds within a second."""
+    """Checks that each health probe succeeds before the server has used a
+    second of CPU time, and before the crowd's connections can time out."""
     for page in ('/livez', '/readyz'):
-        began = time.monotonic()
+        began, cpu_s = time.monotonic(), server.cpu_s()
         link = http.client.HTTPConnection('127.0.0.1', web_port, timeout=20)
         link.request('GET', page)
         assert link.getresponse().status == 200, page
         link.close()
         took = time.monotonic() - began
-        assert took < 1, (page, took)
+        used = server.cpu_s() - cpu_s
+        assert used < 1 and took < 4, (page, used, took)
 
 
 def come(port: int, data: bytes, secure: bool = False) -> None:

@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 from typing import List
 
-from harness import SOURCE, named_tests
+from harness import SOURCE, named_tests, zkwire
 from harness.checks import wait_for
 from harness.kazoo_client import Kazoo
 from harness.processes import lives
@@ -57,10 +57,15 @@ def test_concurrent_servers_are_isolated_and_remove_their_data() -> None:
 
 def test_session_timeout_of_200_ms_is_accepted() -> None:
     with start([]) as process:
-        client = Kazoo(first_line(process), timeout=0.2)
-        assert client._session_timeout == 200  # pylint: disable=W0212
-        client.stop()
-        client.close()
+        host, port = first_line(process).split(':')
+
+        def granted_timeout() -> int:
+            # After a pause, the session can expire before the reply is sent.
+            with zkwire.Conn((host, int(port))) as conn:
+                conn.handshake(timeout=200)
+                return int(conn.timeout)
+
+        assert wait_for(granted_timeout, 'a session') == 200
         process.terminate()
 
 

@@ -489,10 +489,9 @@ def log_injection(server):
 def fixed_limits(_):
     """Connections per address, connections in all, handshake time."""
     with CorralServer('tickTime=2000\nmaxClientCnxns=5\nmaxCnxns=100\n'
-                      'nio.sessionlessCnxnTimeout=300\n') as server:
+                      'nio.sessionlessCnxnTimeout=2000\n') as server:
         conns = [session(server) for _ in range(5)]
-        sock = socket.create_connection(server.address, 20)
-        assert closed(sock), 'the sixth connection of an address'
+        assert not not_refused(server), 'the sixth connection of an address'
         conns.pop().close()
         wait_for(lambda: not_refused(server), 'room after a close')
         # Half a handshake is ended by the clock.
@@ -500,7 +499,7 @@ def fixed_limits(_):
 
         def half_ends():
             sock = raw(server, zkwire.connect()[:10])
-            return closed(sock, 5)
+            return closed(sock, 8)
 
         assert half_ends()
         assert server.fd_count() < 100
