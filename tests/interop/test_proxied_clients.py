@@ -13,7 +13,7 @@ from typing import Counter, Dict, List
 
 from harness import apache_server, named_tests
 from harness.busy_writers import (CONNECTION_LOSS, CREATE, DEADLINE_S, DELETE,
-                                  LONG, PERIOD, REJECTED, SET, SYNC, Client,
+                                  PERIOD, REJECTED, SET, SYNC, Client,
                                   Load, Replies, build_clients)
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
@@ -22,9 +22,9 @@ from harness.guard_support import CorralProxy
 from harness.java_clients import compiled, curator_class_path
 from harness.processes import LineProcess
 from harness.proxy import Proxy
-from harness.seeds import SEED
+from harness.seeds import SEED, repetitions
 
-ROLLING_RESTARTS, KILLS = (10, 100) if LONG else (1, 3)
+ROLLING_RESTARTS, KILLS = repetitions(1, 10), repetitions(3, 100)
 LATCHES = 30
 TIMEOUT_MS = 20000
 READ = REJECTED

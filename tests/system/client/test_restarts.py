@@ -17,7 +17,7 @@ from harness.ensemble import Ensemble
 from harness.processes import end_hard, next_line
 from harness.programs import LIBRARIES
 
-ROLLING_RESTARTS, KILLS = (10, 100) if os.environ.get('LONG') else (1, 5)
+ROLLING_RESTARTS, KILLS = seeds.repetitions(1, 10), seeds.repetitions(5, 100)
 
 
 @contextlib.contextmanager

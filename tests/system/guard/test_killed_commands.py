@@ -19,9 +19,9 @@ from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import each_server
 from harness.programs import CORRAL
-from harness.seeds import SEED
+from harness.seeds import SEED, repetitions
 
-KILLS = 1000 if os.environ.get('LONG') else 40
+KILLS = repetitions(40, 1000)
 RNG = random.Random(SEED)
 # All processes of a command share a file lock, which becomes free only when
 # the last process has exited. The jobs exit with the test at the latest.

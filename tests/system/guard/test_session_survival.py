@@ -24,9 +24,10 @@ from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
 from harness.kazoo_client import Kazoo
 from harness.processes import freeze
 from harness.proxy import Proxy
+from harness.seeds import repetitions
 
 LONG = bool(os.environ.get('LONG'))
-CHANGES = 1000 if LONG else 12
+CHANGES = repetitions(12, 1000)
 EPHEMERAL = 1
 WAITS = ('sh', '-c', 'echo; read end')
 # kazoo logs a line for each lost connection, which would fill its stderr pipe.
@@ -247,7 +248,7 @@ def test_a_session_survives_repeated_guard_crashes(s: Any) -> None:
     with state_file() as state, contextlib.ExitStack() as stack:
         first = last = stack.enter_context(Guard(s.hosts, state, *command))
         pid = first.held()
-        for turn in range(20 if LONG else 2):
+        for turn in range(repetitions(2, 20)):
             last.process.kill()
             last.process.wait()
             if turn == 1:

@@ -4,7 +4,6 @@ and never loses typed text. LONG=yes edits about a thousand random values."""
 
 import base64
 import json
-import os
 import random
 import tempfile
 from typing import Callable, Iterator, List
@@ -14,11 +13,11 @@ from harness.browser import Browser, console
 from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
-from harness.seeds import SEED
+from harness.seeds import SEED, repetitions
 from selenium.webdriver.common.keys import Keys
 
 AT_ONCE = 24
-VALUES = 42 * AT_ONCE if os.environ.get('LONG') else AT_ONCE
+VALUES = repetitions(1, 42) * AT_ONCE
 server: CorralServer = named_tests.UNSET
 web: Web = named_tests.UNSET
 page: Browser = named_tests.UNSET
