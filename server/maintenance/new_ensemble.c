@@ -85,7 +85,7 @@ static int open_existing_store(struct recovery_run *recovery)
         .reserve_size = config->disk_reserve,
         .sync = true,
         .accept_outdated_log = true,
-        .finish_quarantine = config->ensemble,
+        .finish_quarantine = true,
         .server_id = config->ensemble ? config->my_id : 0};
     char error[512] = "";
     int err;

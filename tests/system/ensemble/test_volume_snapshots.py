@@ -3,9 +3,11 @@
 times, starts the servers, and follows their advice."""
 
 import os
+import re
 import shutil
 from pathlib import Path
 from typing import List
+from unittest import mock
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
@@ -139,6 +141,28 @@ def test_data_that_release_0_5_0_quarantined_is_recovered() -> None:
         start_without_quorum(e)
         Path(e.servers[0].data_dir, 'damaged.1/end.record').unlink(True)
         recover(e, 'early')
+
+
+def test_an_unfinished_quarantine_is_recovered_without_server_lines() -> None:
+    with ensemble(NO_CHECKPOINTS).running() as e:
+        one = e.servers[0]
+        revert_one_volume(e, 'datalog')
+        # The quarantine fails halfway, because it cannot move the log here.
+        obstacle = Path(one.directory, 'datalog/damaged.1')
+        obstacle.symlink_to('nowhere')
+        equal(one.start().wait_exit(), 1)
+        obstacle.unlink()
+        config = Path(one.config_path)
+        text = re.sub(r'server\.\d=.*\n', '', config.read_text())
+        text += 'clientPort=%d\n' % one.port
+        config.write_text(text)
+        assert 'marked the data' in corrald(one, status=1)
+        corrald(one, '--new-ensemble', status=1)  # declined
+        corrald(one, status=1)  # The server must not serve an empty tree.
+        corrald(one, '--new-ensemble', '--yes')
+        with mock.patch.object(e, 'config_text', return_value=text):
+            one.start().wait_serving()
+        equal(one.corral('get', '/early').strip(), 'kept')
 
 
 def check_dynamic_members(volume: str, config: str) -> None:
