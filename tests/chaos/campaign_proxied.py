@@ -18,7 +18,7 @@ import os
 import subprocess
 import sys
 import types
-from typing import Iterator, List, Optional, Sequence
+from typing import Any, Iterator, List, Optional, Sequence
 
 import campaign_check
 import campaign_clients as clients
@@ -34,21 +34,29 @@ PROXY_ADDRESS = '127.0.0.1:2181'
 
 
 @contextlib.contextmanager
+def proxy(corral: List[str], hosts: str, log_path: str) -> Iterator[Any]:
+    """Runs a proxy with the given corral command, and returns its process."""
+    with open(log_path, 'wb') as log:
+        process = subprocess.Popen(
+            ['setpriv', '--pdeathsig', 'KILL', *corral, 'proxy',
+             '--servers', hosts, '--listen', PROXY_ADDRESS],
+            stdout=subprocess.PIPE, stderr=log)
+    try:
+        next_line(process, "the proxy's address")
+        yield process
+        assert process.poll() is None, 'a proxy exited'
+    finally:
+        end_hard(process)
+
+
+@contextlib.contextmanager
 def proxies(rig: clients.Rig) -> Iterator[None]:
-    running = []
     with contextlib.ExitStack() as stack:
         for site, door in enumerate(rig.doors):
-            log = stack.enter_context(open(os.path.join(
-                rig.directory, 'proxy-%d.log' % site), 'wb'))
-            proxy = subprocess.Popen(
-                ['setpriv', '--pdeathsig', 'KILL', *rig.at_site(site), CORRAL,
-                 'proxy', '--servers', door.hosts, '--listen', PROXY_ADDRESS],
-                stdout=subprocess.PIPE, stderr=log)
-            stack.callback(end_hard, proxy)
-            next_line(proxy, "the proxy's address")
-            running.append(proxy)
+            stack.enter_context(proxy(
+                [*rig.at_site(site), CORRAL], door.hosts,
+                os.path.join(rig.directory, 'proxy-%d.log' % site)))
         yield
-        assert all(proxy.poll() is None for proxy in running), 'a proxy exited'
 
 
 class Holder(recipes_run.Worker):
