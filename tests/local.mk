@@ -100,6 +100,20 @@ EXTRA_DIST += \
 	tests/chaos/checkers_session.py \
 	tests/chaos/checkers_watch.py \
 	tests/chaos/cluster.py \
+	tests/chaos/continuity/AppCurator.java \
+	tests/chaos/continuity/README \
+	tests/chaos/continuity/__init__.py \
+	tests/chaos/continuity/app.py \
+	tests/chaos/continuity/app_cli.py \
+	tests/chaos/continuity/app_kazoo.py \
+	tests/chaos/continuity/app_libcorral.c \
+	tests/chaos/continuity/applications.py \
+	tests/chaos/continuity/cells.py \
+	tests/chaos/continuity/events.py \
+	tests/chaos/continuity/expected.txt \
+	tests/chaos/continuity/producer.py \
+	tests/chaos/continuity/trial.py \
+	tests/chaos/continuity/verdict.py \
 	tests/chaos/history.py \
 	tests/chaos/history_model.py \
 	tests/chaos/load.py \
@@ -120,6 +134,8 @@ EXTRA_DIST += \
 	tests/chaos/recover.py \
 	tests/chaos/slowlink.py \
 	tests/chaos/store_mutants.py \
+	tests/chaos/test_continuity.py \
+	tests/chaos/test_continuity_check.py \
 	tests/chaos/trees.py \
 	tests/chaos/workload.py \
 	tests/chaos/workload_actors.py \
