@@ -26,7 +26,7 @@ sys.path.append(os.path.join(HERE, '..', 'bench'))
 import names  # noqa: E402
 import netns  # noqa: E402
 from continuity import applications, verdict  # noqa: E402
-from continuity.cells import FIGURES  # noqa: E402
+from continuity.cells import CELLS, CLIENTS, FIGURES  # noqa: E402
 from continuity.events import EVENTS  # noqa: E402
 from continuity.trial import Trial  # noqa: E402
 from harness import named_tests, releases  # noqa: E402
@@ -34,7 +34,9 @@ from harness import named_tests, releases  # noqa: E402
 # The releases before 0.5.0 have no proxy.
 TARGETS = ['current', 'zookeeper',
            *(version for version in releases.COMMITS if version >= '0.5.0')]
-SAMPLE = ['follower-frozen', 'all-down', 'application-killed']
+# The events of --sample and their clients. kazoo and Curator use the most CPU.
+SAMPLE = {'follower-frozen': CLIENTS, 'all-down': ['libcorral', 'cli'],
+          'application-killed': ['libcorral', 'cli']}
 TIMEOUT_S = 10
 PACE_MS, BENCHMARK_PACE_MS = 500, 100
 
@@ -43,14 +45,17 @@ def run_events(args: argparse.Namespace, name: str, top: str,
                findings: List[str]) -> verdict.Table:
     top = tempfile.mkdtemp(prefix=name + '-', dir=top)
     target = applications.build_target(name, top)
+    pace_ms = BENCHMARK_PACE_MS if args.benchmark else PACE_MS
     table = {}
     for event in args.events:
         directory, start = os.path.join(top, event), time.monotonic()
         os.mkdir(directory)
+        cells = [cell for cell in CELLS
+                 if not args.sample or cell.client in SAMPLE[event]]
         try:
             with contextlib.ExitStack() as stack:
-                trial = Trial(stack, target, event, directory, args.timeout,
-                              BENCHMARK_PACE_MS if args.benchmark else PACE_MS)
+                trial = Trial(stack, target, event, cells, directory,
+                              args.timeout, pace_ms)
                 for cell, figures in trial.run().items():
                     table['%s %s' % (event, cell)] = figures
         except Exception:
@@ -87,7 +92,7 @@ def parse_arguments() -> argparse.Namespace:
     add = parser.add_argument
     add('events', nargs='*', metavar='EVENT',
         help='an event or a pattern, such as "leader-*" (default: all)')
-    add('--sample', action='store_true', help='run ' + ', '.join(SAMPLE))
+    add('--sample', action='store_true', help='run a small part of the table')
     add('--target', default='current', help='what to test (default: current)')
     add('--against', metavar='TARGET', action='append', default=[],
         help='also list the cells that are worse than with this target')
@@ -99,11 +104,12 @@ def parse_arguments() -> argparse.Namespace:
     add('--directory', help='the parent of the working directory')
     add('--keep', action='store_true', help='also keep the logs of a success')
     args = parser.parse_args()
-    patterns = args.events + SAMPLE * args.sample or ['*']
+    patterns = args.events or ['*']
+    events = list(SAMPLE if args.sample else EVENTS)
     for pattern in patterns:
-        if not fnmatch.filter(EVENTS, pattern):
+        if not fnmatch.filter(events, pattern):
             parser.error('unknown event "%s" (see --help)' % pattern)
-    args.events = [event for event in EVENTS
+    args.events = [event for event in events
                    if any(fnmatch.fnmatch(event, p) for p in patterns)]
     for name in args.target, *args.against:
         if name not in TARGETS and not os.path.isfile(name):

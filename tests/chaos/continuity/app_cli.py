@@ -99,10 +99,12 @@ class Cli(app.Application):
             time.sleep(self.pace_s)
 
     def watcher(self) -> None:
+        version = 0  # The command prints no versions, so count the changes.
         for line in self.corral('watch', self.cell).stdout:
             if line.startswith('changed'):
+                version += 1
                 self.report('event')
-                self.report('ok')
+                self.report('ok', version)
             elif 'watching' in line:
                 self.report('ready')
             else:

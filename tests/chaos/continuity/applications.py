@@ -14,7 +14,7 @@ from typing import Dict, List, NamedTuple
 import campaign_clients
 import recipes_run
 from campaign_proxied import PROXY_ADDRESS
-from continuity.cells import CELLS, Cell
+from continuity.cells import Cell
 from harness import SOURCE, programs, releases
 from harness.java_clients import curator_class_path
 from harness.processes import capture, lives, stat_fields
@@ -136,17 +136,17 @@ class Applications(campaign_clients.Workload):
     restarts those that have exited, as a service manager would."""
 
     def __init__(self, rig: campaign_clients.Rig, target: Target, hosts: str,
-                 timeout_s: int, pace_ms: int) -> None:
+                 cells: List[Cell], timeout_s: int, pace_ms: int) -> None:
         super().__init__(rig, 'applications', 0)
         self.target = target
         self.hosts = hosts
         self.timeout_ms = timeout_s * 1000
-        self.workers = [
-            Program(self, [c for c in CELLS if c.client.startswith(library)],
-                    pace_ms) for library in ('curator', 'kazoo')]
-        self.workers += [
-            Program(self, [cell], pace_ms) for cell in CELLS
-            if cell.client in ('libcorral', 'cli') and cell != STAGGERED]
+        groups = [[cell for cell in cells if cell.client.startswith(library)]
+                  for library in ('curator', 'kazoo')]
+        groups += [[cell] for cell in cells if cell != STAGGERED and
+                   cell.client in ('libcorral', 'cli')]
+        self.workers = [Program(self, group, pace_ms)
+                        for group in groups if group]
         self.workers += [
             Program(self, [STAGGERED._replace(instance=str(i))],
                     STAGGERED_PACE_MS, 1 + timeout_s / 4 * i / STAGGERED_COUNT)

@@ -80,6 +80,11 @@ def check_writes(rows: List[Row]) -> Tuple[int, int]:
     return repeated, missed
 
 
+def versions_behind(rows: List[Row], sent: Set[int]) -> int:
+    return max(sent) - max((row['n'] for row in rows if row['e'] == 'ok'),
+                           default=0)
+
+
 def check_deliveries(cell: Cell, rows: List[Row],
                      sent: Set[int]) -> Tuple[int, int]:
     """Returns the numbers of repeated and of missed jobs, events or writes.
@@ -93,7 +98,7 @@ def check_deliveries(cell: Cell, rows: List[Row],
         return 0, 0
     if cell.client.startswith('kazoo'):
         # kazoo has no persistent watches, so only the last version matters.
-        return 0, max(sent) - max(r['n'] for r in rows if r['e'] == 'ok')
+        return 0, versions_behind(rows, sent)
     surplus = total(rows, 'event') - max(sent)
     return max(0, surplus), max(0, -surplus)
 

@@ -31,7 +31,7 @@ RETRY = dict(max_tries=-1, delay=0.05, max_delay=0.1, deadline=90)
 POLL_S = 0.5
 START_S = 90     # the deadline for steps that involve no fault
 RECOVERY_S = 15  # in addition to the session timeout
-DRAIN_S = 5      # the deadline for the last job and the last watch event
+DRAIN_S = 3      # the deadline for the last job and the last watch event
 CONTAINER = 4    # the create flag
 
 
@@ -67,7 +67,8 @@ class Trial:
     cannot test its event, it raises an exception."""
 
     def __init__(self, stack: contextlib.ExitStack, target: Target, event: str,
-                 directory: str, timeout_s: int, pace_ms: int) -> None:
+                 selected: List[Cell], directory: str, timeout_s: int,
+                 pace_ms: int) -> None:
         self.event = events.EVENTS[event]
         self.brief = event == 'all-paused'
         self.timeout_s = timeout_s
@@ -93,7 +94,8 @@ class Trial:
         self.proxy = stack.enter_context(campaign_proxied.proxy(
             [os.path.join(target.build, 'corral')], hosts,
             os.path.join(directory, 'proxy.log')))
-        self.apps = Applications(self.rig, target, hosts, timeout_s, pace_ms)
+        self.apps = Applications(self.rig, target, hosts, selected, timeout_s,
+                                 pace_ms)
         stack.callback(self.apps.stop)
         self.producer = Producer(self.rig.admin, self.apps.cells, pace_ms)
         stack.callback(setattr, self.producer, 'stopping', True)
@@ -232,19 +234,15 @@ class Trial:
         self.wait_while(stuck, deadline_s)
 
     def drain(self) -> None:
-        """Waits until the applications have caught up with the producer. A
-        watch event may be lost for good, so watchers only have to report a
-        change that follows the last job."""
+        """Waits until the workers and watchers have caught up."""
         self.producer.stop()
         self.wait_while(lambda: any(
             self.rig.children(cell.path + '/entries')
             for cell in self.producer.cells), self.timeout_s + DRAIN_S)
-        watchers = [c for c in self.apps.cells if c.application == 'watcher']
-        since = now_us()
-        assert self.producer.supply(watchers)
-        self.wait_while(
-            lambda: set(watchers) & set(self.apps.silent(since, 'ok')),
-            DRAIN_S)
+        self.wait_while(lambda: any(
+            cells.versions_behind(rows, self.producer.sent[cell])
+            for cell, rows in self.apps.reports().items()
+            if cell.application == 'watcher'), DRAIN_S)
 
     def wait_for_cleanup(self) -> None:
         """Waits until the sessions have ended and the servers have had the
