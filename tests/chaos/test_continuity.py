@@ -105,7 +105,7 @@ def parse_arguments() -> argparse.Namespace:
     add('--keep', action='store_true', help='also keep the logs of a success')
     args = parser.parse_args()
     patterns = args.events or ['*']
-    events = list(SAMPLE if args.sample else EVENTS)
+    events = list(SAMPLE) if args.sample else list(EVENTS)
     for pattern in patterns:
         if not fnmatch.filter(events, pattern):
             parser.error('unknown event "%s" (see --help)' % pattern)
