@@ -19,6 +19,7 @@ import tempfile
 import time
 from pathlib import Path
 from typing import Any, Dict, Iterator, List
+from unittest import mock
 
 from harness import SOURCE, named_tests
 from harness.checks import equal, wait_for
@@ -407,10 +408,12 @@ def test_an_upgraded_member_with_a_localhost_line_has_not_moved() -> None:
         assert NAME % 3 in capture(check, 0).stdout
         one.stop()
         os.remove(os.path.join(one.data_dir, 'known-addresses'))
-        one.config += ('standaloneEnabled=false\n'
-                       'server.1=127.0.0.1:%d:%d\n' % (one.quorum_port,
-                                                       one.election_port))
-        one.start().wait_serving()
+        text = e.config_text(one) + (
+            'standaloneEnabled=false\ninitLimit=10\nsyncLimit=5\n'
+            'server.1=127.0.0.1:%d:%d\n' % (one.quorum_port,
+                                            one.election_port))
+        with mock.patch.object(e, 'config_text', return_value=text):
+            one.start().wait_serving()
         one.corral('create', '/written')
         assert 'data_relocated' not in one.log_text()
 
