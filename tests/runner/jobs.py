@@ -369,8 +369,11 @@ class Table:
         test('recipes-campaign-apache',
              campaign + 'partitions --kind apache --parallel 2',
              long_only=True, alone=True)
+        test('continuity', 'test_continuity.py ' + directory +
+             self.size(' --sample', ''), cases='')
 
         # The remaining jobs test the tests.
+        test('continuity-checker', 'test_continuity_check.py', targets=[])
         test('recipes-bugs', 'recipes.py --bugs --runs 60', long_only=True)
         for library in 'kazoo', 'curator':
             test('recipes-%s-bugs' % library,
