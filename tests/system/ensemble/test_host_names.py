@@ -402,10 +402,6 @@ def test_an_upgraded_member_with_a_localhost_line_has_not_moved() -> None:
     with GrownMachines() as e:
         e.grow()
         one = e.servers[0]
-        Path(one.config_path).write_text(e.config_text(one))
-        check = e.command(one)
-        check.insert(-1, '--check-config')
-        assert NAME % 3 in capture(check, 0).stdout
         one.stop()
         os.remove(os.path.join(one.data_dir, 'known-addresses'))
         text = e.config_text(one) + (

@@ -321,6 +321,15 @@ def empty_a_member_without_server_lines(original: Site) -> None:
     check_serves(*original.start().servers)
 
 
+def check_the_config_of_a_running_member(original: Site) -> None:
+    """The stored address is in use, but not because the data is a copy."""
+    one = original.start().wait_serving().servers[0]
+    config = Path(one.config_path)
+    config.write_text(re.sub(r'server\.\d=.*\n', '', config.read_text()))
+    checked = capture([CORRALD, '--check-config', one.config_path], status=0)
+    assert 'server.3=' in checked.stdout, checked
+
+
 def clone_to_other_ports_after_a_windows_edit(original: Site) -> None:
     """Only known-addresses can reveal a copy on the same host."""
     known = Path(original.servers[0].data_dir, 'known-addresses')
@@ -416,6 +425,7 @@ TESTS = (
     case(clone_data_of_release_0_5_0, 'read_only'),
     case(clone_to_a_standalone_server, 'read_only'),
     case(empty_a_member_without_server_lines, 'read_only'),
+    case(check_the_config_of_a_running_member, 'read_only'),
     case(clone_to_other_ports_after_a_windows_edit, 'dynamic'),
     case(switch_to_aliases, 'read_only'),
     case(clone_with_a_leftover_line, 'dynamic'),
