@@ -73,6 +73,7 @@ Test(store_open, files_created_by_root_belong_to_the_directory_owner)
                                         "/log.1.100000001"};
 
     if (geteuid() != 0) {
+        stop(); /* Criterion does not clean up after a skipped test. */
         cr_skip_test("only root gives files away");
     }
     cr_assert_eq(chown(bench.dir, 1234, 1234), 0);
