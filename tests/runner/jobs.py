@@ -23,6 +23,10 @@ UNIT_TESTS_WITH_CLOCKS = {
     'unit-client', 'unit-http', 'unit-recipes', 'unit-server-net',
     'unit-server-net-threads', 'unit-server-peer',
 }
+# These large programs have no timeouts, so they can run in the background.
+COMPUTING_UNIT_TESTS = {
+    'unit-history', 'unit-replica', 'unit-scenarios', 'unit-zab', 'unit-znode',
+}
 
 THREAD_TESTS = [
     'threads-disk', 'threads-watchdog', 'threads-sasl', 'threads-handover',
@@ -189,7 +193,7 @@ class Table:
             name = prefix + os.path.basename(program)
             self.program(name, program, retry=name in UNIT_TESTS_WITH_CLOCKS,
                          cases='' if '-fuzz-' in name else 'criterion',
-                         **fields)
+                         background=name in COMPUTING_UNIT_TESTS, **fields)
 
     def client_programs(self, prefix: str, **fields: Any) -> None:
         for name in 'threads-client', 'threads-client-states':
