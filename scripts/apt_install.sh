@@ -28,7 +28,10 @@ if [ -d /run/systemd/system ]; then
     echo 'disable *' >$preset
 fi
 
-# If the installation fails, update the package lists and retry, because they
-# may never have been fetched.
-apt-get install -y --no-install-recommends "$@" ||
-    { apt-get update && apt-get install -y --no-install-recommends "$@"; }
+# If the installation fails, remove the two usual causes and retry: an earlier
+# installation was interrupted, or the package lists have never been fetched.
+apt-get install -y --no-install-recommends "$@" || {
+    dpkg --configure -a || true # apt-get adds any missing dependencies.
+    apt-get update
+    apt-get install -y --no-install-recommends "$@"
+}
