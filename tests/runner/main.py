@@ -205,13 +205,12 @@ def run(jobs: List[Job], options: argparse.Namespace, table: Table,
             os.path.join(LOGS, name + FIRST_ATTEMPT))]
         pool.on_pass = functools.partial(progress.record, seed=table.seed)
     # Jobs have their own process groups, so the pool has to stop them.
-    for number in signal.SIGTERM, signal.SIGHUP:
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         if signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, signal.default_int_handler)
-    try:
-        with leftovers.removed():
-            pool.run()
-    except KeyboardInterrupt:
+            signal.signal(number, lambda *_: pool.interrupt())
+    with leftovers.removed():
+        pool.run()
+    if pool.interrupted:
         print('interrupted')
     record_timings(table, {name: timing for name, timing in pool.passed.items()
                            if name not in earlier})

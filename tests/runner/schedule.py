@@ -102,6 +102,12 @@ class Pool:
         self.skipped: List[str] = []
         self.retried: List[str] = []
         self.on_pass: Callable[[Job], None] = lambda job: None
+        self.interrupted = False
+
+    def interrupt(self) -> None:
+        """Makes run() stop the jobs. Only sets a flag, because an exception
+        from a second signal would abort the cleanup after the first."""
+        self.interrupted = True
 
     def start_jobs(self) -> None:
         done: Set[str] = {*self.passed, *self.skipped}
@@ -143,32 +149,32 @@ class Pool:
             verdict, job.name, *result.timing[:2], detail),
             *('        ' + line for line in excerpt), sep='\n', flush=True)
 
-    def wait_for_a_job(self) -> None:
-        while True:
-            for execution in self.running:
-                result = execution.poll()
-                if result is not None:
-                    self.running.remove(execution)
-                    self.record(execution, result)
-                    return
-            time.sleep(POLL_SECONDS)
+    def poll_jobs(self) -> bool:
+        """Records a finished job, or waits briefly and returns false."""
+        for execution in self.running:
+            result = execution.poll()
+            if result is not None:
+                self.running.remove(execution)
+                self.record(execution, result)
+                return True
+        time.sleep(POLL_SECONDS)
+        return False
 
     def stop_jobs(self) -> None:
         for execution in self.running:
             execution.job = dataclasses.replace(execution.job, retry=False)
             execution.stop(signal.SIGTERM)
         while self.running:
-            self.wait_for_a_job()
+            self.poll_jobs()
 
     def run(self) -> None:
-        """Runs every job whose prerequisites pass. After an exception, such
-        as KeyboardInterrupt, the running jobs are stopped and count as failed.
-        """
+        """Runs every job whose prerequisites pass. After interrupt() or an
+        exception, the running jobs are stopped and count as failed."""
         try:
             self.start_jobs()
-            while self.running:
-                self.wait_for_a_job()
-                self.start_jobs()
+            while self.running and not self.interrupted:
+                if self.poll_jobs():
+                    self.start_jobs()
         finally:
             self.stop_jobs()
 

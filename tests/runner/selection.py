@@ -139,6 +139,9 @@ def select(table: Table, names: Sequence[str], full: bool = False,
             found = found + resolve(table, name)
     if skip_default:
         found = [job for job in found if not is_default(job)]
+        if not found and not targets:
+            raise SelectionError('--skip-default excludes all of the selected '
+                                 'jobs; omit the option to run them')
     needed = {name for job in found for name in job.needs}
     found = [job for job in table.jobs if job.name in needed] + found
 

@@ -431,6 +431,16 @@ class PoolTest(unittest.TestCase):
             pool.run()
         self.assertEqual((pool.failed, pool.retried), (['job'], []))
 
+    def test_a_second_signal_does_not_abort_the_cleanup(self) -> None:
+        for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+            self.addCleanup(signal.signal, number,
+                            signal.signal(number, signal.SIG_DFL))
+        job = shell_job('job', 'trap "kill -INT $PPID; exit" TERM; '
+                        'sleep 600 & kill $PPID; wait')
+        with mock.patch.object(main, 'LOGS', self.logs):
+            self.assertEqual(main.run([job], main.parse_arguments([]),
+                                      jobs.Table(7, False), None, []), 1)
+
 
 class ResumeTest(unittest.TestCase):
     def setUp(self) -> None:
