@@ -169,17 +169,26 @@ static int open_log(struct store *store)
     return err != 0 ? err : file_sync_dir(&store->fs, store->fs.data_dir);
 }
 
+/* Opens the reserve files, and deletes them if their disks are full. */
+static int open_reserves(struct store *store)
+{
+    struct store_fs *fs = &store->fs;
+    uint64_t size = store->options.reserve_size;
+    int err = reserve_open(&store->reserves[0], fs, fs->data_dir, size);
+
+    if (err == 0 && store->dirs_count == 2) {
+        err = reserve_open(&store->reserves[1], fs, fs->log_dir, size);
+    }
+    return err;
+}
+
 /* Prepares a verified store for writing: opens the reserve files, updates the
  * state files, completes a format conversion, and opens the log. */
 static int prepare_for_writing(struct store *store)
 {
     struct store_fs *fs = &store->fs;
-    uint64_t reserve_size = store->options.reserve_size;
-    int err = reserve_open(&store->reserves[0], fs, fs->data_dir, reserve_size);
+    int err = open_reserves(store);
 
-    if (err == 0 && store->dirs_count == 2) {
-        err = reserve_open(&store->reserves[1], fs, fs->log_dir, reserve_size);
-    }
     /* Delete any checkpoint files in the current format (runs) that an
      * interrupted downgrade left next to the LevelDB files. They would become
      * valid again once the format is upgraded. */
@@ -344,6 +353,9 @@ static int open_or_quarantine(struct store *store)
          (store->options.finish_quarantine &&
           (store->state.flags & STATE_QUARANTINING) != 0))) {
         close_log_and_checkpoint(store);
+        /* Free space for the quarantine. The files are opened again below,
+         * which reports any error. */
+        (void)open_reserves(store);
         err = store_quarantine(store);
         err = err != 0 ? err : verify_and_open_data(store);
     }

@@ -268,7 +268,8 @@ static int begin_empty_generation(struct store *store)
     next.format = state->format > next.format ? state->format : next.format;
     next.sequence = state->sequence;
     next.epoch_accepted = state->epoch_accepted;
-    next.server_id = store->options.server_id;
+    next.server_id = store->options.server_id != 0 ? store->options.server_id
+                                                   : state->server_id;
     memcpy(next.cluster_id, state->cluster_id, sizeof(next.cluster_id));
     /* Keep the data ID, because the server's epoch promises are preserved. */
     next.data_id = state->data_id;

@@ -11,11 +11,11 @@
 #define WRITE_CALLS (SIMFS_ANY_CALL & ~(SIMFS_READ | SIMFS_LIST | SIMFS_LOOKUP))
 enum { SEEDS_PER_CALL = 20, RESTORED_EPOCH = 9 };
 
-static const struct store_options options = {.data_dir = SIMFS_ROOT "/data",
-                                             .log_dir = LOG_DIR,
-                                             .segment_size = 4096,
-                                             .sync = true,
-                                             .quarantine = true};
+static struct store_options options = {.data_dir = SIMFS_ROOT "/data",
+                                       .log_dir = LOG_DIR,
+                                       .segment_size = 4096,
+                                       .sync = true,
+                                       .quarantine = true};
 static struct simfs *fs;
 static struct store *store;
 static char error[STORE_ERROR_SIZE];
@@ -133,4 +133,25 @@ Test(store_restore, a_full_disk_during_the_quarantine_keeps_the_data)
         simfs_leave();
         simfs_destroy(fs);
     }
+}
+
+Test(store_restore, a_quarantine_on_a_full_disk_uses_the_reserve)
+{
+    options.reserve_size = 65536;
+    options.server_id = 1;
+    fs = simfs_create(1, false);
+    simfs_enter(fs, UINT64_C(1000000000));
+    (void)restart();
+    cr_assert_eq(reserve_replenish(&store->reserves[0]), 0);
+    cr_assert(store->reserves[0].held);
+    simfs_write_back(fs);
+    create_shortened_log();
+    simfs_fill(fs, 0);
+    options.server_id = 0; /* A standalone zoo.cfg must not erase the ID. */
+    cr_assert(restart()->recovering);
+    cr_assert_eq(store_server_id(store), 1);
+    cr_assert_eq(try_restore(), 0, "%s", error);
+    cut_power();
+    simfs_leave();
+    simfs_destroy(fs);
 }
