@@ -96,7 +96,7 @@ def draw_round(seed, number, ids, able):
     faults = []
     for i in range(rng.choice([1, 1, 2, 2, 3, 4, 5])):
         kind = rng.choices(kinds, weights)[0]
-        if i == 0 and number < len(kinds):  # Try every kind early in a run.
+        if i == 0 and number <= len(kinds):  # Try every kind early in a run.
             kind = kinds[(seed + number) % len(kinds)]
         target = rng.choice(['leader', 'follower', 'leader'] + ids * 2)
         seconds = min(0.2 * 2 ** rng.uniform(0, 6), LONG.get(kind, 5))
