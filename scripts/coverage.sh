@@ -4,7 +4,8 @@
 set -eu
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root/build-tests/coverage"
+# Threads can make branch counters negative, which gcovr cannot parse.
 gcovr --root "$root" --object-directory . --exclude '.*/tests/.*' \
-    --exclude '.*pb-c.*' >report.txt
+    --exclude '.*pb-c.*' --gcov-ignore-parse-errors >report.txt
 cat report.txt
 grep '^TOTAL' report.txt
