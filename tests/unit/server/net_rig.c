@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -196,6 +197,18 @@ bool admin_needs_argument(const char *word, struct slice rest)
 }
 
 /* ---- the rig ---- */
+
+void rig_require_descriptors(unsigned count)
+{
+    struct rlimit files;
+
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
+    if (files.rlim_max < count) {
+        cr_skip_test("the hard limit on file descriptors is too low");
+    }
+    files.rlim_cur = count;
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+}
 
 struct loop *rig_new(void)
 {

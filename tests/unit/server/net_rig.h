@@ -40,6 +40,8 @@ struct loop *rig_create(void); /* listens on a free port, serves */
 void rig_destroy(struct loop *loop);
 /* The same in two steps, to change the config in between. */
 struct loop *rig_new(void);
+/* Raises the soft limit, which is usually 1,024, or skips the test. */
+void rig_require_descriptors(unsigned count);
 int rig_listen(struct loop *loop);
 
 void rig_turn(struct loop *loop); /* one wake-up that does not wait */

@@ -407,15 +407,8 @@ Test(server_net, frames_for_thousands_of_connections_arrive_in_order)
     int *fds = MEM_ARRAY(int, CONNS);
     uint64_t *ids = MEM_ARRAY(uint64_t, CONNS);
     char reply[8 * ROUNDS];
-    struct rlimit files;
 
-    /* The usual soft limit of an ordinary user is 1,024 descriptors. */
-    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
-    if (files.rlim_max < 3 * CONNS) {
-        cr_skip_test("the hard limit on file descriptors is too low");
-    }
-    files.rlim_cur = 3 * CONNS;
-    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+    rig_require_descriptors(3 * CONNS);
     loop->config.handshake_timeout_ms = 0; /* a busy machine takes long */
     cr_assert_eq(rig_listen(loop), 0);
     for (int i = 0; i < CONNS; i++) {
