@@ -173,11 +173,15 @@ static int open_log(struct store *store)
 static int open_reserves(struct store *store)
 {
     struct store_fs *fs = &store->fs;
-    uint64_t size = store->options.reserve_size;
-    int err = reserve_open(&store->reserves[0], fs, fs->data_dir, size);
+    int err = 0;
 
-    if (err == 0 && store->dirs_count == 2) {
-        err = reserve_open(&store->reserves[1], fs, fs->log_dir, size);
+    for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
+        /* A second call must not forget that the disk was full. */
+        if (!store->reserves[i].released) {
+            err = reserve_open(&store->reserves[i], fs,
+                               i == 0 ? fs->data_dir : fs->log_dir,
+                               store->options.reserve_size);
+        }
     }
     return err;
 }

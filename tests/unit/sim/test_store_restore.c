@@ -149,6 +149,7 @@ Test(store_restore, a_quarantine_on_a_full_disk_uses_the_reserve)
     simfs_fill(fs, 0);
     options.server_id = 0; /* A standalone zoo.cfg must not erase the ID. */
     cr_assert(restart()->recovering);
+    cr_assert(store->reserves[0].released);
     cr_assert_eq(store_server_id(store), 1);
     cr_assert_eq(try_restore(), 0, "%s", error);
     cut_power();
