@@ -54,6 +54,6 @@ def fractions() -> Dict[str, float]:
 
 
 def passes(name: str, seconds_per_pass: int, minutes: int) -> float:
-    """Returns the number of passes, which is 1 if the job is no campaign."""
+    """Returns the number of passes, or 1 if the job is not a campaign."""
     seconds = fractions().get(name, 0) * minutes * 60
     return 1 + seconds / max(seconds_per_pass, 1)

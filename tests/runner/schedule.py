@@ -19,7 +19,7 @@ FOREGROUND_SHARE = 0.75
 # The bounds of a foreground job's weight, in cores. The lower bound allows for
 # bursts. The upper bound lets one computing job run on each core.
 MIN_WEIGHT, MAX_WEIGHT = 0.25, FOREGROUND_SHARE
-# The fraction of the CPU time that a run with enough background jobs uses.
+# The expected CPU utilization when enough background jobs are available.
 UTILIZATION = 0.9
 POLL_SECONDS = 0.05
 # The suffix of the log of a failed attempt that was retried.
