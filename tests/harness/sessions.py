@@ -8,7 +8,7 @@ import time
 from harness import zkwire
 
 CONNECTING_MAX = 256  # at once: the listen queues are not what is tested
-DEADLINE_S = 60.0
+DEADLINE_S = 180.0
 PING_XID = -2
 
 

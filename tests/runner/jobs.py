@@ -188,12 +188,15 @@ class Table:
             fields.setdefault('cases', 'script')
         self.add(name, PYTHON + ' ' + command, build, env, **fields)
 
-    def unit_programs(self, prefix: str, **fields: Any) -> None:
+    def unit_programs(self, prefix: str, env: Dict[str, str] = {},
+                      **fields: Any) -> None:
         for program in sources.unit_programs():
             name = prefix + os.path.basename(program)
+            background = name in COMPUTING_UNIT_TESTS
             self.program(name, program, retry=name in UNIT_TESTS_WITH_CLOCKS,
                          cases='' if '-fuzz-' in name else 'criterion',
-                         background=name in COMPUTING_UNIT_TESTS, **fields)
+                         env={'CRITERION_JOBS': '1'} if background else env,
+                         background=background, **fields)
 
     def client_programs(self, prefix: str, **fields: Any) -> None:
         for name in 'threads-client', 'threads-client-states':
