@@ -91,6 +91,8 @@ else
 client_sources += client-lib/sasl_disabled.c
 endif
 corralinclude_HEADERS += client-lib/corral/codes.h \
+	client-lib/corral/barriers.h client-lib/corral/groups.h \
+	client-lib/corral/locks.h client-lib/corral/queues.h \
 	client-lib/corral/corral.h client-lib/corral/follow.h \
 	client-lib/corral/history.h client-lib/corral/loop.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h

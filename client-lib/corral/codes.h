@@ -53,4 +53,8 @@ enum corral_code {
 #undef X
 };
 
+/* Receives a result code. The done callback of an asynchronous function is
+ * called exactly once. */
+typedef void corral_code_fn(void *arg, int code);
+
 #endif

@@ -306,8 +306,8 @@ def test_the_main_recipes_link_to_a_complete_example() -> None:
 def headers():
     found = sorted(glob.glob(installed('include', 'corral', '*.h')))
     assert [os.path.basename(h) for h in found] == [
-        'codes.h', 'corral.h', 'follow.h', 'history.h', 'loop.h', 'recipes.h',
-        'revert.h']
+        'barriers.h', 'codes.h', 'corral.h', 'follow.h', 'groups.h',
+        'history.h', 'locks.h', 'loop.h', 'queues.h', 'recipes.h', 'revert.h']
     return found
 
 

@@ -237,10 +237,12 @@ STATUS = {NO_AUTH: (6, 'permission denied'), QUOTA: (9, 'quota|disk'),
 
 
 def test_every_recipe_in_the_header_is_tested() -> None:
-    with open(os.path.join(SOURCE, 'client-lib/corral/recipes.h')) as header:
-        declared = set(re.findall(
-            r'CORRAL_(?:API|SIZED)[^;(]*\bcorral_([a-z]+)\w*\(',
-            header.read()))
+    declared: set[str] = set()
+    for name in 'recipes', 'locks', 'queues', 'barriers', 'groups':
+        with open(f'{SOURCE}/client-lib/corral/{name}.h') as header:
+            declared.update(re.findall(
+                r'CORRAL_(?:API|SIZED)[^;(]*\bcorral_([a-z]+)\w*\(',
+                header.read()))
     equal(declared, {word for row in RECIPES.values()
                      for word in row.functions.split('|')})
 
