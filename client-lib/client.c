@@ -224,6 +224,21 @@ int64_t client_last_reply_ms(const struct corral *client)
     return client->conn.session.replied_ms;
 }
 
+bool client_renews_session(const struct corral *client)
+{
+    return client->options.renew_session != 0;
+}
+
+uint64_t client_expirations(const struct corral *client)
+{
+    return atomic_load(&client->expirations);
+}
+
+bool client_is_connected(const struct corral *client)
+{
+    return client_phase(client) == CONN_UP;
+}
+
 struct recipe_slot *client_recipe_slot(struct corral *client)
 {
     return &client->recipes;

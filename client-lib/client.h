@@ -59,6 +59,7 @@ struct post {
 struct corral_listener {
     struct list link;
     corral_event_fn *fn;
+    client_notice_fn *noticed; /* may be NULL */
     void *arg;
     /* The number of events whose delivery had begun when this listener was
      * added. The listener receives only later events. */
@@ -171,6 +172,10 @@ struct corral {
      * before the first reply and while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
+    _Atomic uint64_t expirations; /* see client_expirations() */
+    _Atomic bool interrupted;     /* corral_interrupt() is in effect */
+    _Atomic int interrupters;     /* the running calls of corral_interrupt() */
+    _Atomic bool interrupt_pending; /* the waits have not been notified yet */
     /* True if the client's thread appears to be blocked:
      * waiter_timed_wait_and_release() timed out, and the thread has not run a
      * posted function since then. */
@@ -277,8 +282,13 @@ void client_change_state(struct corral *client, enum corral_state state);
 void client_set_state(struct corral *client, enum corral_state state);
 void client_notify_state(struct corral *client);
 /* Tells the watches that have asked for gap events that they may have missed
- * events. Must be called on the client's thread. */
-void client_notify_gap(struct corral *client);
+ * events, or all watches if `all` is true. Must be called on the client's
+ * thread. */
+void client_notify_gap(struct corral *client, bool all);
+/* Passes a notice to the internal listeners, on the client's thread. */
+void client_send_notice(struct corral *client, enum client_notice notice);
+/* Fails the blocking waits if corral_interrupt() has just been called. */
+void client_handle_interrupt(struct corral *client);
 /* Closes a client that has a dedicated thread and waits for that thread to
  * exit. New calls fail with CLOSING. Must be called from another thread. The
  * caller must then call client_destroy(). */

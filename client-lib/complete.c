@@ -115,6 +115,16 @@ static void complete_watch_request(struct corral *client,
 void client_complete_request(struct corral *client, struct pending *pending,
                              const struct corral_result *result)
 {
+    static const struct corral_result loss = {.code = CORRAL_CONNECTION_LOSS};
+
+    /* A server can reject requests before it closes an expired session's
+     * connection. SESSION_EXPIRED would tell the caller that the client is
+     * unusable. */
+    if (result->code == CORRAL_SESSION_EXPIRED &&
+        client_renews_session(client)) {
+        reason_set(REASON_EXPIRED);
+        result = &loss;
+    }
     client_count_completed(client, pending);
     if (pending->extra != NULL) {
         complete_watch_request(client, pending, result);

@@ -1,5 +1,6 @@
 /* Creates, configures and frees clients. */
 #include <errno.h>
+#include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <sys/timerfd.h>
@@ -233,6 +234,11 @@ int client_create(const struct corral_options *options, enum driver driver,
 
 void client_destroy(struct corral *client)
 {
+    /* An interrupted thread can close the client before corral_interrupt() has
+     * returned. */
+    while (atomic_load(&client->interrupters) > 0) {
+        (void)sched_yield();
+    }
     if (!client->closed) {
         client_finish_shutdown(client);
     }

@@ -95,6 +95,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
     for (int rounds = 0; rounds < ROUNDS_MAX && !settled; rounds++) {
         int64_t now_ms = clock_boot_ms();
 
+        client_handle_interrupt(client);
         input_complete_withheld(client);
         client_run_posted_functions(client, now_ms);
         conn_tick(client, now_ms);
@@ -132,6 +133,10 @@ void drive_wait(struct corral *client)
     }
     if (poll(fds, 3, wants.timeout_ms) < 0) {
         fds[1].revents = 0;
+    }
+    /* corral_interrupt() cannot lock the client to record its wakeup. */
+    if (fds[0].revents != 0) {
+        drive_wake_fd_readable(client);
     }
     drive_step(client, (fds[1].revents & ~POLLOUT) != 0,
                (fds[1].revents & ~POLLIN) != 0);

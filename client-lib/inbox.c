@@ -229,6 +229,7 @@ bool client_prepare_to_sleep(struct corral *client)
     (void)pthread_mutex_lock(&client->lock);
     nothing = client->inbox.count == 0 && list_empty(&client->posts) &&
               client->new_hosts == NULL && !client->wake.step_again &&
+              !atomic_load(&client->interrupt_pending) &&
               (client->close.ending == ENDING_NONE || client->closing);
     if (nothing) {
         client->wake.awake = false;

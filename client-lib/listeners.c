@@ -24,6 +24,8 @@ static void set_reason_for_state(const struct corral *client,
 {
     if (state == CORRAL_STATE_AUTH_FAILED) {
         client_copy_failure_to_reason(client);
+    } else if (client->conn.renewal.pending) {
+        reason_set(REASON_EXPIRED);
     } else {
         reason_set(state == CORRAL_STATE_LOST ? REASON_NO_SERVER : "");
     }
@@ -31,9 +33,11 @@ static void set_reason_for_state(const struct corral *client,
 
 /* Calls each listener that was added before this event. A listener may remove
  * itself or others, so the iterator is stored in the client, where
- * corral_unlisten() can advance it. */
+ * corral_unlisten() can advance it. If notice is not NULL, passes the notice
+ * instead of the event. */
 static void notify_listeners(struct corral *client,
-                             const struct corral_event *event)
+                             const struct corral_event *event,
+                             const enum client_notice *notice)
 {
     (void)pthread_mutex_lock(&client->lock);
     client->listeners.events++;
@@ -48,8 +52,13 @@ static void notify_listeners(struct corral *client,
         }
         client->listeners.running = listener;
         (void)pthread_mutex_unlock(&client->lock);
-        set_reason_for_state(client, event->state);
-        listener->fn(listener->arg, event);
+        if (notice == NULL) {
+            set_reason_for_state(client, event->state);
+            listener->fn(listener->arg, event);
+        } else if (listener->noticed != NULL) {
+            reason_set("");
+            listener->noticed(listener->arg, *notice);
+        }
         (void)pthread_mutex_lock(&client->lock);
         client->listeners.running = NULL;
         (void)pthread_cond_broadcast(&client->changed);
@@ -58,12 +67,17 @@ static void notify_listeners(struct corral *client,
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-void client_notify_gap(struct corral *client)
+void client_send_notice(struct corral *client, enum client_notice notice)
+{
+    notify_listeners(client, NULL, &notice);
+}
+
+void client_notify_gap(struct corral *client, bool all)
 {
     if (!client->closing) {
         reason_set("");
         watches_notify_gap(client->conn.session.watches, corral_state(client),
-                           client->chroot_len);
+                           client->chroot_len, all);
     }
 }
 
@@ -80,7 +94,7 @@ void client_notify_state(struct corral *client)
         set_reason_for_state(client, event.state);
         client->options.listener(client->options.listener_arg, &event);
     }
-    notify_listeners(client, &event);
+    notify_listeners(client, &event, NULL);
     watches_notify_session(client->conn.session.watches, &event);
 }
 
@@ -93,6 +107,13 @@ void client_change_state(struct corral *client, enum corral_state state)
 struct corral_listener *corral_listen(struct corral *client,
                                       corral_event_fn *fn, void *arg)
 {
+    return client_listen(client, fn, NULL, arg);
+}
+
+struct corral_listener *client_listen(struct corral *client,
+                                      corral_event_fn *fn,
+                                      client_notice_fn *noticed, void *arg)
+{
     struct corral_listener *listener;
 
     if (client_check_usable(client) != CORRAL_OK) {
@@ -104,6 +125,7 @@ struct corral_listener *corral_listen(struct corral *client,
     }
     listener = MEM_NEW(struct corral_listener);
     listener->fn = fn;
+    listener->noticed = noticed;
     listener->arg = arg;
     (void)pthread_mutex_lock(&client->lock);
     listener->since = client->listeners.events;

@@ -69,6 +69,7 @@ client_sources = \
 	client-lib/quota_text.c client-lib/quota_text.h \
 	client-lib/reason.c client-lib/reason.h client-lib/report.h \
 	client-lib/released.c \
+	client-lib/interrupt.c client-lib/session/renewal.c \
 	client-lib/session/resume.c client-lib/session/resume.h \
 	client-lib/session/resume_tracker.c client-lib/session/resume_tracker.h \
 	client-lib/auth/sasl.h \

@@ -10,6 +10,8 @@
 #define REASON_SIZE 160
 #define REASON_NO_SERVER \
     "no server confirmed the session for two thirds of its timeout"
+/* The cause of a failure while an expired session is being replaced. */
+#define REASON_EXPIRED "the session expired, and the client is replacing it"
 /* The message for a write that was rejected for lack of space. It names two
  * causes, because servers return the same error code for an exceeded quota and
  * for a full disk. */

@@ -28,4 +28,34 @@ int64_t client_last_reply_ms(const struct corral *client);
 bool client_watches_children(const struct corral *client, const char *path,
                              corral_event_fn *ignored);
 
+/* Returns true if the client replaces expired sessions. Thread-safe. */
+bool client_renews_session(const struct corral *client);
+
+/* Returns the number of expired sessions that the client has abandoned. When
+ * this number changes, all ephemeral znodes of the client are gone, and their
+ * names may belong to other sessions. Thread-safe. */
+uint64_t client_expirations(const struct corral *client);
+
+/* Returns true if a request that is submitted now belongs to an established
+ * connection. Must be called on the client's thread. */
+bool client_is_connected(const struct corral *client);
+
+/* Returns true while corral_interrupt() is in effect. Thread-safe. */
+bool client_interrupted(const struct corral *client);
+
+/* The events that only the library's internal listeners receive. */
+enum client_notice {
+    /* The session has expired and will be replaced. The listeners have already
+     * received LOST, and client_expirations() has been incremented. Requests
+     * fail with CONNECTION_LOSS until the new session exists. */
+    NOTICE_EXPIRED,
+    NOTICE_INTERRUPTED /* corral_interrupt() has been called */
+};
+typedef void client_notice_fn(void *arg, enum client_notice notice);
+
+/* Like corral_listen(), but also passes the notices to noticed. */
+struct corral_listener *client_listen(struct corral *client,
+                                      corral_event_fn *fn,
+                                      client_notice_fn *noticed, void *arg);
+
 #endif

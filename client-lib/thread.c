@@ -8,7 +8,7 @@
 #include "client-lib/sized.h"
 #include "io/tls/tls.h"
 
-SIZED_ASSERT_NO_PADDING(struct corral_options, no_early_moves);
+SIZED_ASSERT_NO_PADDING(struct corral_options, renew_session);
 
 static void *client_thread_main(void *arg)
 {

@@ -33,6 +33,9 @@ static int wait_until_connected(struct corral *client, int timeout_ms)
             state == CORRAL_STATE_READ_ONLY) {
             return code;
         }
+        if (client_interrupted(client)) {
+            return CORRAL_INTERRUPTED;
+        }
         if (timeout_ms == CORRAL_WAIT_FOREVER) {
             (void)pthread_cond_wait(&client->changed, &client->lock);
         } else if (pthread_cond_timedwait(&client->changed, &client->lock,

@@ -420,7 +420,7 @@ void watches_notify_session(struct watches *watches,
 
 /* Adds the path's watchers that receive gap events to round, and marks the
  * duplicates among them. */
-static void add_gap_watchers(const struct watched_path *at,
+static void add_gap_watchers(const struct watched_path *at, bool all,
                              struct notification_list *round)
 {
     size_t first = round->count;
@@ -428,7 +428,7 @@ static void add_gap_watchers(const struct watched_path *at,
     LIST_EACH (&at->watchers, link, after) {
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
-        if (watcher->reports_gaps) {
+        if (all || watcher->reports_gaps) {
             add_notification(round, watcher);
         }
     }
@@ -439,7 +439,7 @@ static void add_gap_watchers(const struct watched_path *at,
 }
 
 void watches_notify_gap(struct watches *watches, enum corral_state state,
-                        size_t chroot_len)
+                        size_t chroot_len, bool all)
 {
     struct corral_event event = {
         .type = CORRAL_EVENT_GAP, .state = state, .zxid = -1};
@@ -448,7 +448,8 @@ void watches_notify_gap(struct watches *watches, enum corral_state state,
 
     for (struct map_link *entry = map_first(&watches->paths); entry != NULL;
          entry = map_next(&watches->paths, entry)) {
-        add_gap_watchers(MAP_ENTRY(entry, struct watched_path, link), &round);
+        add_gap_watchers(MAP_ENTRY(entry, struct watched_path, link), all,
+                         &round);
     }
     for (size_t i = 0; i < round.count; i++) {
         struct watcher *watcher = round.items[i].watcher;

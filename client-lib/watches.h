@@ -51,10 +51,11 @@ void watches_notify(struct watches *watches, struct slice path,
  * calling each fn and arg pair once. */
 void watches_notify_session(struct watches *watches,
                             const struct corral_event *event);
-/* Delivers CORRAL_EVENT_GAP to the watches for which it is enabled, calling
- * each fn and arg pair once per path. The watches remain set. */
+/* Delivers CORRAL_EVENT_GAP to the watches for which it is enabled, or to all
+ * watches, calling each fn and arg pair once per path. The watches remain set.
+ */
 void watches_notify_gap(struct watches *watches, enum corral_state state,
-                        size_t chroot_len);
+                        size_t chroot_len, bool all);
 
 /* Returns true if a removeWatches request for kind (an enum corral_watch_kind
  * without the LOCAL flag) applies to the watches in table. */

@@ -45,7 +45,8 @@
     X(CORRAL_LOST, -1003, "lost ownership")                                    \
     X(CORRAL_REVOKED, -1004, "released at another client's request")           \
     X(CORRAL_HISTORY_UNKNOWN, -1005, "not covered by the retained history")    \
-    X(CORRAL_HISTORY_OFF, -1006, "history is disabled on the server")
+    X(CORRAL_HISTORY_OFF, -1006, "history is disabled on the server")          \
+    X(CORRAL_INTERRUPTED, -1007, "interrupted")
 
 enum corral_code {
 #define X(name, number, text) name = (number),

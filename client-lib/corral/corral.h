@@ -203,7 +203,8 @@ enum corral_event_type {
     CORRAL_EVENT_CHILD_WATCH_REMOVED = 6,
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7,
     /* The watch on path may have missed events. Only watches that ask for this
-     * event receive it. See enum corral_watch_mode. */
+     * event (see enum corral_watch_mode) receive it, except that every watch
+     * receives it after a session renewal. The watch remains set. */
     CORRAL_EVENT_GAP = 100
 };
 
@@ -327,6 +328,14 @@ struct corral_options {
     const struct corral_acl_list *default_acl;
     int64_t no_replay; /* if not 0, a disconnection fails pending requests */
     int64_t no_early_moves; /* if not 0, leave no failing server early */
+    /* If not 0, the client replaces an expired session, and reports LOST and
+     * then CONNECTED instead of EXPIRED. corral_session() returns a new ID, and
+     * earlier requests fail with CONNECTION_LOSS. Credentials, watches and
+     * recipe handles stay valid, but ephemeral znodes and held locks are gone.
+     *
+     * Renewal removes a protection: the next plain write of a former lock
+     * holder succeeds. Write with corral_guarded_multi() instead. */
+    int64_t renew_session;
 };
 
 /* Creates a client and starts connecting in the background. *client is set
@@ -353,6 +362,16 @@ CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
  * options.read_only is set. Negative values except WAIT_FOREVER act like 0.
  * Errors: OPERATION_TIMEOUT, SESSION_EXPIRED, AUTH_FAILED, WOULD_DEADLOCK. */
 CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
+
+/* Makes the client's current and future blocking waits for a connection, lock,
+ * item, barrier, membership, cache or change feed fail with INTERRUPTED. All
+ * other calls keep working, so the program can release its locks and items.
+ * Any thread or signal handler may call this function until corral_close() is
+ * called. Accepts NULL. */
+CORRAL_API void corral_interrupt(struct corral *client);
+
+/* Allows blocking waits again, after the interrupted calls have returned. */
+CORRAL_API void corral_interrupt_clear(struct corral *client);
 
 /* Closes the session and frees the client. Accepts NULL. Outstanding requests
  * fail with CORRAL_CLOSING, and no callbacks run after that. Waits for the

@@ -468,7 +468,7 @@ void corral_member_leave(struct corral_member *member)
         /* If the wait times out, the deletion continues in the background. */
         thread_cancel_disable();
         if (corral_state(member->recipe.client) != CORRAL_STATE_LOST) {
-            (void)settled_wait(&member->left, LEAVE_MS, CORRAL_LOST);
+            (void)settled_wait_for_cleanup(&member->left, LEAVE_MS);
         }
         thread_cancel_restore();
     }

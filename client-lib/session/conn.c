@@ -720,6 +720,11 @@ bool conn_close_can_complete(const struct corral *client, int64_t now_ms)
 {
     const struct conn *conn = &client->conn;
 
+    /* During a renewal, there is no session to close before the handshake. */
+    if (conn->renewal.pending && !conn->session.seen_writable &&
+        conn->phase != CONN_HANDSHAKE) {
+        return true;
+    }
     return conn->phase == CONN_OVER || now_ms >= client->close_until_ms ||
            (client->close.ending == ENDING_LEAVE &&
             request_queue_empty(&conn->outbox.sent));

@@ -209,12 +209,21 @@ struct session {
         history_listeners; /* change feed listeners (see history/history.h) */
 };
 
+/* The replacement of expired sessions. */
+struct renewal {
+    /* True from an expiration until the application learns of a new session. */
+    bool pending;
+    int doublings;    /* the exponent of the backoff */
+    int64_t began_ms; /* when the latest renewal began */
+};
+
 struct conn {
     _Atomic(enum conn_phase) phase; /* readable from any thread */
     struct secure *secure;          /* TLS settings; NULL without TLS */
     struct sasl_user *user;         /* SASL credentials; NULL without SASL */
     struct session session;
     struct resumption resumption;
+    struct renewal renewal;
     struct search search;
     struct monitor *monitor;
     struct outbox outbox;
@@ -356,6 +365,12 @@ void handshake_on_resume_answer(struct corral *client,
                                 enum resume_notice notice);
 /* Handles a frame received after sending closeSession for a stale session. */
 void handshake_on_stale_close_reply(struct corral *client, struct slice frame);
+
+/* ---- renewal.c ----------------------------------------------------------- */
+
+/* Abandons the session, which a server has reported as expired, and schedules
+ * the creation of a new session. */
+void renewal_begin(struct corral *client);
 
 /* ---- credentials.c ------------------------------------------------------- */
 

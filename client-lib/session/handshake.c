@@ -209,10 +209,12 @@ static void establish_connection(struct corral *client)
     struct search *search = &conn->search;
     struct link *link = &conn->link;
     int64_t now_ms = clock_boot_ms();
+    bool renewed = conn->renewal.pending;
     bool gap =
         conn->session.watches_refused || !resume_replays_all_events(conn);
 
     conn->phase = CONN_UP;
+    conn->renewal.pending = false;
     conn->session.watches_refused = false;
     search->slow_handshake = false;
     search->silent_count = 0;
@@ -237,7 +239,7 @@ static void establish_connection(struct corral *client)
     /* The reads that the callbacks submit are sent after setWatches, so no
      * change can fall between those reads and the restored watches. */
     if (gap) {
-        client_notify_gap(client);
+        client_notify_gap(client, renewed);
     }
 }
 
@@ -332,7 +334,12 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
     if (response.timeout <= 0) {
         client_log(client, CORRAL_LOG_WARN, "the session has expired");
         guarded_remove_session(&client->guarded);
-        conn_terminate(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
+        if (client_renews_session(client)) {
+            renewal_begin(client);
+        } else {
+            conn_terminate(client, CORRAL_STATE_EXPIRED,
+                           CORRAL_SESSION_EXPIRED);
+        }
         return;
     }
     if (response.password.len != PASSWORD_SIZE || response.session_id == 0) {
@@ -347,6 +354,15 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
     store_session(client, &response, read_only);
     conn->link.read_only = read_only;
     session->seen_writable = session->seen_writable || !read_only;
+    if (conn->renewal.pending) {
+        /* Fail every request that was submitted while corral_session() still
+         * returned the expired session. */
+        client_set_failure(client, "connection lost", REASON_EXPIRED);
+        conn_fail_submitted(client);
+        if (conn->phase != CONN_HANDSHAKE) {
+            return; /* A new host list has closed the connection. */
+        }
+    }
     if (conn->user != NULL) {
         login_begin(client);
     } else {

@@ -491,7 +491,7 @@ static void on_set_watches_reply(struct corral *client, int32_t code)
                    "cannot restore the watches after reconnecting: %s",
                    corral_code_text(code));
         client->conn.session.watches_refused = true;
-        client_notify_gap(client);
+        client_notify_gap(client, false);
     }
 }
 

@@ -32,7 +32,8 @@ class Options(ctypes.Structure):
                 ('log_level', ctypes.c_int), ('tls', ctypes.c_int),
                 ('tls_ca_to_helper', Handle * 11), ('default_acl', Handle),
                 ('no_replay', ctypes.c_int64),
-                ('no_early_moves', ctypes.c_int64)]
+                ('no_early_moves', ctypes.c_int64),
+                ('renew_session', ctypes.c_int64)]
 
 
 class Stat(ctypes.Structure):

@@ -241,6 +241,19 @@ static void on_session_event(void *arg, const struct corral_event *event)
     recipe_unref(recipe);
 }
 
+static void on_notice(void *arg, enum client_notice notice)
+{
+    struct recipe *recipe = recipe_ref(arg);
+    void (*handle)(void *recipe) = notice == NOTICE_EXPIRED
+                                       ? recipe->type->expired
+                                       : recipe->type->interrupted;
+
+    if (!recipe->ended && handle != NULL) {
+        handle(recipe);
+    }
+    recipe_unref(recipe);
+}
+
 void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type)
 {
@@ -252,7 +265,8 @@ void recipe_init(struct recipe *recipe, struct corral *client,
     pthread_mutex_init(&recipe->mutex, NULL);
     list_init(&recipe->calls);
     atomic_init(&recipe->refs, 1);
-    recipe->listener = corral_listen(client, on_session_event, recipe);
+    recipe->listener =
+        client_listen(client, on_session_event, on_notice, recipe);
 }
 
 void recipe_lock(struct recipe *recipe)

@@ -17,6 +17,7 @@
 #include "base/list.h"
 #include "client-lib/caller.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipe_support.h"
 #include "client-lib/result.h"
 #include "client-lib/timer.h"
 
@@ -126,6 +127,13 @@ struct recipe {
 struct recipe_type {
     /* Handles a change of the client's state. May be NULL. */
     void (*state)(void *recipe, enum corral_state state);
+    /* Handles NOTICE_EXPIRED. Must forget the recipe's ephemeral znodes without
+     * deleting them. May be NULL. */
+    void (*expired)(void *recipe);
+    /* Handles NOTICE_INTERRUPTED. Must fail the blocking waits with
+     * CORRAL_INTERRUPTED. A wait must also check client_interrupted() when it
+     * starts on the client's thread. May be NULL. */
+    void (*interrupted)(void *recipe);
     /* Shuts the recipe down when it is destroyed. Must start removing its
      * znodes and watches in the background (recipe_node_remove(),
      * recipe_unwatch()), and fail its pending calls with CORRAL_CLOSING. */
@@ -289,9 +297,10 @@ int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
 
 struct recipe_watch;
 
-/* Reads path now and again after each change, and passes each result to answer
- * asynchronously. Transient errors such as CONNECTION_LOSS are retried. The
- * path is copied, and the new watch replaces any previous watch in *slot.
+/* Reads path now and again after each change or session renewal, and passes
+ * each result to answer asynchronously. Transient errors such as
+ * CONNECTION_LOSS are retried. The path is copied, and the new watch replaces
+ * any previous watch in *slot.
  *
  * A deletion is reported as NO_NODE, and a creation as OK without a stat, in
  * both cases without another request. Either of these events, or any error,

@@ -140,6 +140,12 @@ static void on_watch_event(void *arg, const struct corral_event *event)
     if (watch->slot == NULL || watch->fired) {
         return;
     }
+    if (event->type == CORRAL_EVENT_GAP) {
+        if (!watch->skips_renewal) {
+            read_again(watch);
+        }
+        return;
+    }
     watch->fired = true;
     watch->event_type = event->type;
     watch->event_zxid = event->zxid;

@@ -12,6 +12,7 @@ struct settled_waiter {
     struct settled *settled;
     int64_t due_ms; /* when the wait times out, or INT64_MAX */
     int lost_code;  /* the result if the state is LOST, or OK to keep waiting */
+    bool interruptible;
     struct timer timeout;
     struct corral_listener *listener;
     corral_code_fn *done;
@@ -64,8 +65,17 @@ static void on_session_event(void *arg, const struct corral_event *event)
 {
     struct settled_waiter *waiter = arg;
 
-    if (event->state == CORRAL_STATE_LOST) {
+    if (event->state == CORRAL_STATE_LOST && waiter->lost_code != CORRAL_OK) {
         complete_waiter(waiter, waiter->lost_code, &no_server);
+    }
+}
+
+static void on_notice(void *arg, enum client_notice notice)
+{
+    struct settled_waiter *waiter = arg;
+
+    if (notice == NOTICE_INTERRUPTED && waiter->interruptible) {
+        complete_waiter(waiter, CORRAL_INTERRUPTED, &(struct reason){0});
     }
 }
 
@@ -77,18 +87,25 @@ static void start_timer(struct settled_waiter *waiter, int64_t due_ms,
                        due_ms);
 }
 
-/* Makes the wait fail once the state is LOST or the timeout expires. */
+/* Makes the wait fail once the state is LOST, the client is interrupted or the
+ * timeout expires. */
 static void enable_failure(void *arg)
 {
     struct settled_waiter *waiter = arg;
     struct corral *client = waiter->settled->recipe->client;
 
-    if (waiter->lost_code != CORRAL_OK) {
-        if (corral_state(client) == CORRAL_STATE_LOST) {
-            complete_waiter(waiter, waiter->lost_code, &no_server);
-            return;
-        }
-        waiter->listener = corral_listen(client, on_session_event, waiter);
+    if (waiter->interruptible && client_interrupted(client)) {
+        on_notice(waiter, NOTICE_INTERRUPTED);
+        return;
+    }
+    if (waiter->lost_code != CORRAL_OK &&
+        corral_state(client) == CORRAL_STATE_LOST) {
+        complete_waiter(waiter, waiter->lost_code, &no_server);
+        return;
+    }
+    if (waiter->interruptible || waiter->lost_code != CORRAL_OK) {
+        waiter->listener =
+            client_listen(client, on_session_event, on_notice, waiter);
     }
     if (waiter->due_ms != INT64_MAX) {
         start_timer(waiter, waiter->due_ms, on_wait_timeout);
@@ -113,13 +130,14 @@ static void add_waiter(void *arg)
 }
 
 static int start_wait(struct settled *settled, int wait_ms, int lost_code,
-                      corral_code_fn *done, void *arg)
+                      bool interruptible, corral_code_fn *done, void *arg)
 {
     struct settled_waiter *waiter = MEM_NEW(struct settled_waiter);
 
     waiter->settled = settled;
     waiter->due_ms = wait_ms < 0 ? INT64_MAX : clock_boot_ms() + wait_ms;
     waiter->lost_code = lost_code;
+    waiter->interruptible = interruptible;
     waiter->done = done;
     waiter->arg = arg;
     recipe_post_call(settled->recipe, add_waiter, waiter);
@@ -129,13 +147,23 @@ static int start_wait(struct settled *settled, int wait_ms, int lost_code,
 int settled_wait_async(struct settled *settled, int wait_ms,
                        corral_code_fn *done, void *arg)
 {
-    return start_wait(settled, wait_ms, CORRAL_OK, done, arg);
+    return start_wait(settled, wait_ms, CORRAL_OK, false, done, arg);
 }
 
 int settled_wait(struct settled *settled, int wait_ms, int lost_code)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, start_wait(settled, wait_ms, lost_code,
+    WAIT_FOR(NULL,
+             start_wait(settled, wait_ms,
+                        client_renews_session(client) ? CORRAL_OK : lost_code,
+                        true, waiter_complete_with_code, waiting));
+}
+
+int settled_wait_for_cleanup(struct settled *settled, int wait_ms)
+{
+    struct corral *client = settled->recipe->client;
+
+    WAIT_FOR(NULL, start_wait(settled, wait_ms, CORRAL_LOST, false,
                               waiter_complete_with_code, waiting));
 }

@@ -29,7 +29,12 @@ int settled_wait_async(struct settled *settled, int wait_ms,
 
 /* Like settled_wait_async(), but blocks and returns the result. Returns
  * lost_code if the client's state is or becomes LOST while there is no
- * result. */
+ * result, unless the client renews its session. Returns INTERRUPTED if
+ * corral_interrupt() is in effect while there is no result. */
 int settled_wait(struct settled *settled, int wait_ms, int lost_code);
+
+/* Like settled_wait(), for a short wait during cleanup. Ignores
+ * corral_interrupt(), and always returns CORRAL_LOST in the LOST state. */
+int settled_wait_for_cleanup(struct settled *settled, int wait_ms);
 
 #endif
