@@ -19,6 +19,7 @@
 #include "client-lib/drive.h"
 #include "client-lib/guard/guarded.h"
 #include "client-lib/net/waker.h"
+#include "client-lib/pinned.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipe_support.h"
 #include "client-lib/session/conn.h"
@@ -325,10 +326,6 @@ struct completion {
  * watch's release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
-enum pinning { PIN_NONE, PIN_RETRIED, PIN_FINAL };
-/* Selects whether the requests that this thread submits are pinned to their
- * connection (pinned.h). */
-void client_pin_requests(enum pinning pin);
 /* Creates the record of a watch to set or remove. Returns NULL for
  * WATCH_ACTION_SET if watch is NULL. */
 struct watch_action *watch_action_create(enum watch_action_kind kind, int what,

@@ -10,6 +10,11 @@
 
 #include <corral/corral.h>
 
+enum pinning { PIN_NONE, PIN_RETRIED, PIN_FINAL };
+/* Selects whether the requests that this thread submits are pinned to their
+ * connection. */
+void client_pin_requests(enum pinning pin);
+
 int client_pinned_delete(struct corral *client, const char *path,
                          int32_t version, corral_done_fn *done, void *arg);
 int client_pinned_set(struct corral *client, const char *path, const void *data,

@@ -295,6 +295,12 @@ int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
                      const char *path, const struct corral_watch *watch,
                      corral_done_fn *done, void *arg);
 
+/* Sends a sync and then a read, because a lagging server may not show the
+ * effect of an interrupted write yet. done receives the first error or the
+ * result of the read. */
+int recipe_send_synced_read(struct corral *client, enum recipe_watch_kind kind,
+                            const char *path, corral_done_fn *done, void *arg);
+
 struct recipe_watch;
 
 /* Reads path now and again after each change or session renewal, and passes

@@ -1,6 +1,8 @@
 /* Implements watched reads, which retry until a server replies and read the
  * znode again after each change. Also contains the functions that the recipes
  * with recursive watches share. */
+#include <string.h>
+
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/recipe_support.h"
@@ -233,6 +235,45 @@ int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
             return corral_children(client, path, watch, done, arg);
     }
     return CORRAL_BAD_ARGUMENTS;
+}
+
+struct synced_read {
+    struct corral *client;
+    enum recipe_watch_kind kind;
+    corral_done_fn *done;
+    void *arg;
+    char path[];
+};
+
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct synced_read *read = arg;
+    int code = result->code;
+
+    if (code == CORRAL_OK) {
+        code = recipe_send_read(read->client, read->kind, read->path, NULL,
+                                read->done, read->arg);
+    }
+    if (code != CORRAL_OK) {
+        read->done(read->arg, &(struct corral_result){.code = code});
+    }
+    mem_free(read);
+}
+
+int recipe_send_synced_read(struct corral *client, enum recipe_watch_kind kind,
+                            const char *path, corral_done_fn *done, void *arg)
+{
+    size_t size = strlen(path) + 1;
+    struct synced_read *read = mem_alloc(sizeof(*read) + size);
+    int code;
+
+    *read = (struct synced_read){client, kind, done, arg};
+    memcpy(read->path, path, size);
+    code = corral_sync(client, path, on_synced, read);
+    if (code != CORRAL_OK) {
+        mem_free(read);
+    }
+    return code;
 }
 
 static int send_read(void *arg, corral_done_fn *done, void *done_arg)

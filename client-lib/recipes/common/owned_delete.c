@@ -5,24 +5,18 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/context.h"
 #include "client-lib/recipes/common/retry.h"
 
-enum owned_step {
-    /* Sync first, because a lagging server may still show a znode that has been
-     * deleted. */
-    OWNED_SYNC,
-    OWNED_VERIFY,
-    OWNED_DELETE
-};
+enum owned_step { OWNED_VERIFY, OWNED_DELETE };
 
 struct owned {
     struct corral *client;
     char *path, *id;
     int64_t czxid; /* the znode's czxid, or 0 if unknown */
     enum owned_step step;
-    bool sent; /* a request is awaiting its reply */
+    struct retry_writer writer;
+    uint64_t expirations; /* client_expirations() when the deletion began */
     bool harmless;
     int refusals;
     struct list link; /* the entry in recipe_context.removals */
@@ -32,35 +26,19 @@ struct owned {
 };
 
 /* Sends the request that belongs to the current step. */
-static int send_step_request(const struct owned *owned, corral_done_fn *done,
-                             void *done_arg)
-{
-    switch (owned->step) {
-        case OWNED_SYNC:
-            return corral_sync(owned->client, owned->path, done, done_arg);
-        case OWNED_VERIFY:
-            return (owned->id == NULL ? corral_exists : corral_get)(
-                owned->client, owned->path, NULL, done, done_arg);
-        case OWNED_DELETE:
-            return client_pinned_delete(owned->client, owned->path, -1, done,
-                                        done_arg);
-    }
-    return CORRAL_BAD_ARGUMENTS;
-}
-
 static int send_request(void *arg, corral_done_fn *done, void *done_arg)
 {
-    struct owned *owned = arg;
-    int code;
+    const struct owned *owned = arg;
 
-    /* The last reply was lost. Verify the owner again, because the znode may
-     * have been deleted and then re-created by another session. */
-    if (owned->sent) {
-        owned->step = OWNED_SYNC;
+    if (owned->expirations != client_expirations(owned->client)) {
+        return CORRAL_SESSION_EXPIRED;
     }
-    code = send_step_request(owned, done, done_arg);
-    owned->sent = code == CORRAL_OK;
-    return code;
+    if (owned->step == OWNED_DELETE) {
+        return corral_delete(owned->client, owned->path, -1, done, done_arg);
+    }
+    return recipe_send_synced_read(
+        owned->client, owned->id == NULL ? RECIPE_EXISTS : RECIPE_GET,
+        owned->path, done, done_arg);
 }
 
 static bool is_own_node(const struct owned *owned,
@@ -94,11 +72,34 @@ static void finish_removal(struct owned *owned, int code)
 
 static void on_reply(void *arg, const struct corral_result *result);
 
+static void on_deleted(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result);
+
 static void start_step(void *arg)
 {
     struct owned *owned = arg;
 
-    retry_start_detached(owned->client, send_request, on_reply, owned);
+    if (owned->step == OWNED_DELETE) {
+        retry_write(&owned->writer, WRITE_VERIFIED, send_request, on_deleted,
+                    owned);
+    } else {
+        retry_start_detached(owned->client, send_request, on_reply, owned);
+    }
+}
+
+/* Verifies the owner again after an interruption, because the znode may have
+ * been deleted and then re-created by another session. */
+static void on_deleted(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
+{
+    struct owned *owned = arg;
+
+    if (outcome == WRITE_INTERRUPTED) {
+        owned->step = OWNED_VERIFY;
+        start_step(owned);
+    } else {
+        on_reply(owned, result);
+    }
 }
 
 /* Reports NO_AUTH to the caller, and schedules another attempt in the
@@ -108,7 +109,7 @@ static void retry_denied_removal(struct owned *owned)
     corral_code_fn *done = owned->done;
 
     owned->done = NULL;
-    owned->step = OWNED_SYNC;
+    owned->step = OWNED_VERIFY;
     corral_post(owned->client, recipe_denied_backoff_ms(++owned->refusals),
                 start_step, owned);
     if (done != NULL) {
@@ -120,7 +121,6 @@ static void on_reply(void *arg, const struct corral_result *result)
 {
     struct owned *owned = arg;
 
-    owned->sent = false;
     if (owned->canceled) {
         finish_removal(owned, CORRAL_OK);
         return;
@@ -133,9 +133,7 @@ static void on_reply(void *arg, const struct corral_result *result)
         finish_removal(owned, result->code);
         return;
     }
-    if (owned->step == OWNED_SYNC) {
-        owned->step = OWNED_VERIFY;
-    } else if (is_own_node(owned, result)) {
+    if (is_own_node(owned, result)) {
         owned->czxid = result->stat->czxid;
         owned->step = OWNED_DELETE;
     } else {
@@ -150,11 +148,12 @@ void owned_node_remove(struct corral *client, const struct owned_node *node,
 {
     struct owned *owned = MEM_NEW(struct owned);
 
-    owned->client = client;
+    owned->client = owned->writer.client = client;
+    owned->expirations = client_expirations(client);
     owned->path = mem_copy_text(node->path);
     owned->id = node->id == NULL ? NULL : mem_copy_text(node->id);
     owned->czxid = node->czxid;
-    owned->step = sure ? OWNED_DELETE : OWNED_SYNC;
+    owned->step = sure && !node->lost ? OWNED_DELETE : OWNED_VERIFY;
     owned->done = done;
     owned->arg = arg;
     owned->harmless = node->harmless;

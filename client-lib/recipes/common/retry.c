@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/pinned.h"
 #include "client-lib/wait.h"
 
 /* A request that is being retried. At any time, exactly one reply, posted
@@ -26,29 +27,20 @@ struct retry {
     int tries;
     int refused; /* the error with which the client rejected the request */
     struct reason *reason; /* the reason for that error */
+    uint64_t expirations;  /* client_expirations() when the request began */
+
+    /* The remaining fields describe a write. writer is NULL for a read, and is
+     * valid only until the request is stopped. */
+    struct retry_writer *writer;
+    retry_write_fn *write_answer;
+    enum write_policy policy;
+    bool reply_lost; /* a failed attempt may have been applied */
 };
 
 static void send_attempt(void *arg);
 
-void retry_start(struct retry **slot, struct recipe *recipe,
-                 retry_send_fn *send_fn, corral_done_fn *answer, void *arg)
-{
-    struct retry *retry = MEM_NEW(struct retry);
-
-    CHECK(*slot == NULL);
-    *slot = retry;
-    retry->client = recipe->client;
-    retry->recipe = recipe_ref(recipe);
-    retry->slot = slot;
-    retry->send = send_fn;
-    retry->answer = answer;
-    retry->arg = arg;
-    send_attempt(retry);
-}
-
-static struct retry *create_detached_retry(struct corral *client,
-                                           retry_send_fn *send_fn,
-                                           corral_done_fn *answer, void *arg)
+static struct retry *create_retry(struct corral *client, retry_send_fn *send_fn,
+                                  corral_done_fn *answer, void *arg)
 {
     struct retry *retry = MEM_NEW(struct retry);
 
@@ -57,21 +49,55 @@ static struct retry *create_detached_retry(struct corral *client,
     retry->send = send_fn;
     retry->answer = answer;
     retry->arg = arg;
+    retry->expirations = client_expirations(client);
     return retry;
+}
+
+static void set_owner(struct retry *retry, struct retry **slot,
+                      struct recipe *recipe)
+{
+    CHECK(*slot == NULL);
+    *slot = retry;
+    retry->slot = slot;
+    retry->recipe = recipe == NULL ? NULL : recipe_ref(recipe);
+}
+
+void retry_start(struct retry **slot, struct recipe *recipe,
+                 retry_send_fn *send_fn, corral_done_fn *answer, void *arg)
+{
+    struct retry *retry = create_retry(recipe->client, send_fn, answer, arg);
+
+    set_owner(retry, slot, recipe);
+    send_attempt(retry);
 }
 
 void retry_start_detached(struct corral *client, retry_send_fn *send_fn,
                           corral_done_fn *answer, void *arg)
 {
-    send_attempt(create_detached_retry(client, send_fn, answer, arg));
+    send_attempt(create_retry(client, send_fn, answer, arg));
 }
 
 void retry_until_session_lost(struct corral *client, retry_send_fn *send_fn,
                               corral_done_fn *answer, void *arg)
 {
-    struct retry *retry = create_detached_retry(client, send_fn, answer, arg);
+    struct retry *retry = create_retry(client, send_fn, answer, arg);
 
     retry->in_session = true;
+    send_attempt(retry);
+}
+
+void retry_write(struct retry_writer *writer, enum write_policy policy,
+                 retry_send_fn *send_fn, retry_write_fn *answer, void *arg)
+{
+    struct retry *retry = create_retry(writer->client, send_fn, NULL, arg);
+
+    set_owner(retry, &writer->pending, writer->recipe);
+    retry->in_session = writer->until_lost;
+    retry->writer = writer;
+    retry->write_answer = answer;
+    retry->policy = policy;
+    retry->tries = writer->interruptions;
+    writer->in_doubt = false;
     send_attempt(retry);
 }
 
@@ -94,25 +120,79 @@ static bool is_request_too_large(const struct retry *retry, int code)
            retry->tries + 1 >= RETRY_OVERSIZE_LIMIT;
 }
 
-static void on_reply(void *arg, const struct corral_result *result)
+static bool session_was_replaced(const struct retry *retry)
 {
-    struct retry *retry = arg;
+    return retry->expirations != client_expirations(retry->client);
+}
+
+static bool must_give_up(const struct retry *retry)
+{
+    return retry->in_session && (corral_time_left_ms(retry->client) <= 0 ||
+                                 session_was_replaced(retry));
+}
+
+/* Calls the callback unless the request has been stopped, and frees retry. */
+static void finish(struct retry *retry, bool interrupted,
+                   const struct corral_result *result)
+{
     struct recipe *recipe = retry->recipe;
 
-    if (retry->slot != NULL && recipe_may_retry(result->code) &&
-        !is_request_too_large(retry, result->code) &&
-        (!retry->in_session || corral_time_left_ms(retry->client) > 0)) {
-        corral_post(retry->client, recipe_backoff_ms(retry->tries++),
-                    send_attempt, retry);
-        return;
-    }
     if (retry->slot != NULL) {
+        enum write_outcome final =
+            retry->reply_lost ? WRITE_UNCERTAIN : WRITE_CERTAIN;
+
         *retry->slot = NULL;
-        retry->answer(retry->arg, result);
+        if (retry->writer != NULL) {
+            retry->writer->interruptions =
+                interrupted ? retry->writer->interruptions + 1 : 0;
+            retry->write_answer(
+                retry->arg, interrupted ? WRITE_INTERRUPTED : final, result);
+        } else {
+            retry->answer(retry->arg, result);
+        }
     }
     mem_free(retry);
     if (recipe != NULL) {
         recipe_unref(recipe);
+    }
+}
+
+static void report_interruption(void *retry)
+{
+    bool gives_up = must_give_up(retry);
+
+    reason_set(gives_up ? REASON_NO_SERVER : "");
+    finish(retry, !gives_up,
+           &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
+}
+
+/* Returns true if a submitted write that failed with code may have been
+ * applied. */
+static bool leaves_doubt(int code)
+{
+    return code == CORRAL_CONNECTION_LOSS || code == CORRAL_OPERATION_TIMEOUT ||
+           code == CORRAL_SESSION_MOVED || code == CORRAL_CLOSING;
+}
+
+static void on_reply(void *arg, const struct corral_result *result)
+{
+    struct retry *retry = arg;
+    bool may_resend = true;
+
+    if (retry->slot != NULL && retry->writer != NULL) {
+        retry->reply_lost |=
+            retry->refused == CORRAL_OK && leaves_doubt(result->code);
+        retry->writer->in_doubt = retry->reply_lost;
+        may_resend = !session_was_replaced(retry) &&
+                     (retry->policy == WRITE_REPEATABLE ||
+                      (retry->policy == WRITE_ONCE && !retry->reply_lost));
+    }
+    if (retry->slot != NULL && recipe_may_retry(result->code) &&
+        !is_request_too_large(retry, result->code) && !must_give_up(retry)) {
+        corral_post(retry->client, recipe_backoff_ms(retry->tries++),
+                    may_resend ? send_attempt : report_interruption, retry);
+    } else {
+        finish(retry, false, result);
     }
 }
 
@@ -135,6 +215,22 @@ static void on_state_changed(void *arg, const struct corral_event *event)
     send_attempt(retry);
 }
 
+static int send_write(struct retry *retry)
+{
+    bool pinned = retry->policy == WRITE_VERIFIED;
+    int code = result_code_for_state(corral_state(retry->client));
+
+    if (pinned && code == CORRAL_OK && !client_is_connected(retry->client)) {
+        reason_set("");
+        return CORRAL_CONNECTION_LOSS;
+    }
+    client_pin_requests(pinned ? PIN_RETRIED : PIN_NONE);
+    code = retry->send(retry->arg, on_reply, retry);
+    client_pin_requests(PIN_NONE);
+    retry->writer->in_doubt |= code == CORRAL_OK;
+    return code;
+}
+
 static void send_attempt(void *arg)
 {
     struct retry *retry = arg;
@@ -147,6 +243,7 @@ static void send_attempt(void *arg)
     /* Hold the attempt back while the client is disconnected. A queued request
      * would wait beyond the LOST state, and cannot be withdrawn. */
     if (retry->in_session && state == CORRAL_STATE_CONNECTING &&
+        retry->policy != WRITE_VERIFIED &&
         client_will_report_lost(retry->client)) {
         retry->listener = corral_listen(retry->client, on_state_changed, retry);
         return;
@@ -156,6 +253,12 @@ static void send_attempt(void *arg)
     } else if (retry->in_session && state == CORRAL_STATE_LOST) {
         reason_set(REASON_NO_SERVER);
         retry->refused = CORRAL_CONNECTION_LOSS;
+    } else if (session_was_replaced(retry) &&
+               (retry->in_session || retry->writer != NULL)) {
+        reason_set(REASON_EXPIRED);
+        retry->refused = CORRAL_CONNECTION_LOSS;
+    } else if (retry->writer != NULL) {
+        retry->refused = send_write(retry);
     } else {
         retry->refused = retry->send(retry->arg, on_reply, retry);
     }
@@ -188,8 +291,7 @@ int path_call_start(const struct path_call *call, size_t size,
     if (code == CORRAL_OK) {
         size_t path_size = strlen(call->path) + 1;
         struct path_call *copy = mem_alloc(size + path_size);
-        struct retry *retry =
-            create_detached_retry(call->client, send_fn, answer, copy);
+        struct retry *retry = create_retry(call->client, send_fn, answer, copy);
 
         memcpy(copy, call, size);
         copy->path = memcpy((char *)copy + size, call->path, path_size);

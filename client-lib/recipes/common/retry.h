@@ -17,7 +17,7 @@ struct retry;
  * so it can send up-to-date data. */
 typedef int retry_send_fn(void *arg, corral_done_fn *done, void *done_arg);
 
-/* Sends a request, and retries it while recipe_may_retry() is true for its
+/* Sends a read, and retries it while recipe_may_retry() is true for its
  * result. answer is called once, asynchronously, with the final result. That
  * result is CONNECTION_LOSS only if the request appears to exceed the server's
  * size limit, which corral_reason() then explains.
@@ -62,5 +62,59 @@ int path_call_start(const struct path_call *call, size_t size,
 /* Stops the request in *slot, if there is one. The request is not resent and
  * its callback is not called, but the servers may still execute it. */
 void retry_stop(struct retry **slot);
+
+/* ---- writes -------------------------------------------------------------- */
+
+/* Determines what happens to a write after a transient error. No write is ever
+ * resent in a later session than the session in which it was started. */
+enum write_policy {
+    /* The write is resent. Use this policy if a unique name or a version
+     * exposes a repetition, or if a repetition is harmless. */
+    WRITE_REPEATABLE,
+    /* The write can move to another server with the session, which applies it
+     * exactly once, but is not resent after a lost reply. Use this policy if
+     * the recipe must search for the effect of the write, such as a sequential
+     * znode. */
+    WRITE_ONCE,
+    /* The write is sent only on the current connection. Use this policy if the
+     * write relies on a read, which must be from the same connection. */
+    WRITE_VERIFIED
+};
+
+enum write_outcome {
+    WRITE_CERTAIN, /* the result is final, and describes the only effect */
+    /* The result is final, but an unanswered attempt may have been applied. */
+    WRITE_UNCERTAIN,
+    /* The write will not be resent, because of the policy or because the
+     * session has expired. The recipe must verify its state again. The callback
+     * has already been delayed by a backoff. */
+    WRITE_INTERRUPTED
+};
+
+typedef void retry_write_fn(void *arg, enum write_outcome outcome,
+                            const struct corral_result *result);
+
+/* Tracks a sequence of writes, of which at most one is pending. The owner sets
+ * the first three fields, zeroes the others, and afterward only reads them. */
+struct retry_writer {
+    struct corral *client;
+    struct recipe *recipe; /* referenced by a pending write; may be NULL */
+    /* If true, the write gives up like retry_until_session_lost(), with the
+     * outcome WRITE_CERTAIN if nothing was applied or else WRITE_UNCERTAIN. */
+    bool until_lost;
+
+    struct retry *pending; /* pass its address to retry_stop() */
+    /* True if an attempt of the latest write was submitted and has no reply, so
+     * that it may have been applied. Remains valid after retry_stop(). */
+    bool in_doubt;
+    int interruptions; /* the number of consecutive interrupted writes */
+};
+
+/* Sends a write according to policy, and calls answer once, asynchronously.
+ * `send` must use the ordinary functions of corral.h. The writer must have no
+ * pending write, and must remain valid until answer or retry_stop() is called.
+ * As with retry_start(), an oversized request fails with CONNECTION_LOSS. */
+void retry_write(struct retry_writer *writer, enum write_policy policy,
+                 retry_send_fn *send, retry_write_fn *answer, void *arg);
 
 #endif
