@@ -76,6 +76,7 @@ corral_SOURCES = \
 	tools/corral/recipes/proxy.c \
 	tools/corral/recipes/recipes.c \
 	tools/corral/recipes/recipes.h \
+	tools/corral/recipes/group.c tools/corral/recipes/queue.c \
 	tools/corral/recipes/relay_options.c \
 	tools/corral/recipes/relay_options.h \
 	tools/corral/backup/replay.c \

@@ -27,6 +27,12 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args);
  * left. */
 void cli_barriers_leave_all(struct cli *cli);
 
+int cli_queue_put(struct cli *cli, const struct cli_args *args);
+int cli_queue_take(struct cli *cli, const struct cli_args *args);
+int cli_queue_count(struct cli *cli, const struct cli_args *args);
+int cli_group_join(struct cli *cli, const struct cli_args *args);
+int cli_group_list(struct cli *cli, const struct cli_args *args);
+int cli_group_watch(struct cli *cli, const struct cli_args *args);
 int cli_partition(struct cli *cli, const struct cli_args *args);
 
 /* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a termination

@@ -1,0 +1,311 @@
+/* Implements the commands that add, count and process queue items. */
+#include <limits.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "tools/corral/output.h"
+#include "tools/corral/recipes/recipes.h"
+#include "tools/corral/recipes/run.h"
+#include "tools/corral/text.h"
+
+/* Returns the code to report for a call that held no item. The exit status for
+ * CORRAL_LOST would suggest that the command had lost an item. */
+static int code_without_item(int code)
+{
+    return code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS : code;
+}
+
+static int open_queue(struct cli *cli, const char *path,
+                      struct corral_queue **queue)
+{
+    int status, code;
+    struct corral *client = cli_get_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    code = corral_queue_create(client, path, queue);
+    return cli_fail(cli, code, "queue", path);
+}
+
+int cli_queue_put(struct cli *cli, const struct cli_args *args)
+{
+    const char *path = args->words[0];
+    struct corral_queue *queue = NULL;
+    struct cli_data data;
+    int64_t priority = cli_opt_number(args, CLI_OPTION_PRIORITY, 100);
+    int status;
+
+    if (args->count < 2 && !cli_has_opt(args, 'f')) {
+        return cli_error(cli, CLI_USAGE,
+                         "queue put: missing DATA argument (or use --file)");
+    }
+    status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
+                           &data);
+    if (status != CLI_OK) {
+        return status;
+    }
+    status = open_queue(cli, path, &queue);
+    if (status == CLI_OK) {
+        status = cli_fail(cli,
+                          code_without_item(corral_queue_put_wait(
+                              queue, data.data, data.len, (int)priority)),
+                          "queue put", path);
+        corral_queue_destroy(queue);
+    }
+    mem_free(data.memory);
+    return cli_print_done(cli, status, path);
+}
+
+int cli_queue_count(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_queue *queue = NULL;
+    int count;
+    int status = open_queue(cli, args->words[0], &queue);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    count = corral_queue_count_wait(queue);
+    corral_queue_destroy(queue);
+    if (count < 0) {
+        return cli_fail(cli, count, "queue count", args->words[0]);
+    }
+    cli_print_number(cli, args->words[0], "count", count);
+    return CLI_OK;
+}
+
+static void post_item(void *arg, int code, struct corral_item *item)
+{
+    struct cli *cli = arg;
+
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_ITEM,
+                                                      .code = code,
+                                                      .pointer = item});
+}
+
+/* Makes one take call and returns its result, or INT_MIN after a signal. In
+ * that case, the caller cancels the call by destroying the queue. */
+static int take_item(struct cli *cli, struct corral_queue *queue, int wait_ms,
+                     struct corral_item **item)
+{
+    struct cli_event *mail;
+    int code = corral_queue_take(queue, wait_ms, post_item, cli);
+
+    while (code == CORRAL_OK) {
+        while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+            bool is_item = mail->type == CLI_EVENT_ITEM;
+
+            code = is_item ? mail->code : CORRAL_OK;
+            *item = is_item ? mail->pointer : NULL;
+            cli_event_free(mail);
+            if (is_item) {
+                return code;
+            }
+        }
+        if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
+            return INT_MIN;
+        }
+    }
+    return code;
+}
+
+/* Waits for the next queue item and returns an exit status. On failure or
+ * timeout, *item is NULL. Keeps waiting while the session is presumed lost,
+ * because a session survives an outage of the whole ensemble. */
+static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
+                               struct corral_queue *queue,
+                               struct corral_item **item)
+{
+    int64_t end = clock_monotonic_ms() + args->wait_ms;
+    int wait_ms = args->wait_ms;
+    int code;
+
+    *item = NULL;
+    while ((code = take_item(cli, queue, wait_ms, item)) == CORRAL_LOST) {
+        int64_t left = end - clock_monotonic_ms();
+
+        if (wait_ms >= 0 && left <= 0) {
+            break;
+        }
+        wait_ms = wait_ms < 0 ? wait_ms : (int)left;
+    }
+    if (code == INT_MIN) {
+        return cli_signal_exit_status(cli, cli->signal);
+    }
+    return code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
+               ? CLI_TIMED_OUT
+               : cli_fail(cli, code_without_item(code), "queue take",
+                          args->words[0]);
+}
+
+static bool is_item_held(const void *item)
+{
+    return corral_item_held(item);
+}
+
+/* Returns an in-memory file that contains the item's data, or -1 on failure.
+ * The caller must close the descriptor. */
+static int create_item_data_file(struct cli *cli,
+                                 const struct corral_item *item)
+{
+    size_t len;
+    const char *data = corral_item_data(item, &len);
+    int fd = memfd_create("corral-item", MFD_CLOEXEC);
+
+    while (fd >= 0 && len > 0) {
+        ssize_t n = write(fd, data, len);
+
+        if (n <= 0) {
+            (void)close(fd);
+            fd = -1;
+            break;
+        }
+        data += n;
+        len -= (size_t)n;
+    }
+    if (fd < 0 || lseek(fd, 0, SEEK_SET) != 0) {
+        (void)cli_error(
+            cli, CLI_FAILED,
+            "queue take: cannot write the item's data to a temporary file");
+    }
+    return fd;
+}
+
+static int run_with_item(struct cli *cli, const struct cli_args *args,
+                         const struct corral_item *item)
+{
+    char *env[] = {text_printf("CORRAL_ITEM=%s", corral_item_name(item)), NULL};
+    const struct cli_holding holding = {
+        .name = "queue item lock", .held = is_item_held, .arg = item};
+    const struct job_options options = {.command = args->command,
+                                        .extra_env = env,
+                                        .stdin_fd =
+                                            create_item_data_file(cli, item)};
+    int status;
+
+    if (options.stdin_fd < 0) {
+        mem_free(env[0]);
+        return CLI_FAILED;
+    }
+    status = cli_run_while_held(cli, &holding, &options);
+    (void)close(options.stdin_fd);
+    mem_free(env[0]);
+    return status;
+}
+
+static int print_item(struct cli *cli, const struct corral_item *item)
+{
+    size_t len;
+    const void *data = corral_item_data(item, &len);
+    struct slice bytes = slice_make(len == 0 ? "" : data, len);
+
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        cli_json_add_name(&json, "item", corral_item_name(item));
+        json_bytes(&json, "data", bytes);
+        cli_print_json(&json);
+    } else {
+        cli_print_data(cli, bytes);
+    }
+    if (fflush(stdout) != 0) {
+        return cli_error(
+            cli, CLI_FAILED,
+            "queue take: cannot write the item to standard output");
+    }
+    return CLI_OK;
+}
+
+/* Waits until the item has been finished or returned to the queue. Sets *open
+ * if the wait ended while the reply was still outstanding. */
+static int wait_for_item_release(struct cli *cli, const struct cli_args *args,
+                                 const char *what, bool *open)
+{
+    int code = cli_wait_done_or_expired(cli, cli->client);
+
+    if (code == CORRAL_OK) {
+        return CLI_OK;
+    }
+    *open = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
+    return code == INT_MIN ? cli_signal_exit_status(cli, cli->signal)
+                           : cli_fail(cli, code, what, args->words[0]);
+}
+
+/* Prints the item or runs the command on it, and takes ownership of the item.
+ * Removes the item from the queue on success, and otherwise returns it to the
+ * queue. */
+static int process_item(struct cli *cli, const struct cli_args *args,
+                        struct corral_item *item, bool *open)
+{
+    int status = args->command == NULL ? print_item(cli, item)
+                                       : run_with_item(cli, args, item);
+
+    if (status == CLI_LOST) {
+        /* Do not wait for the item to be returned to the queue. The library
+         * returns it once a server is reachable again. */
+        (void)corral_item_return(item, NULL, NULL);
+        return status;
+    }
+    if (status != CLI_OK) {
+        (void)corral_item_return(item, cli_post_done_event, cli);
+        (void)wait_for_item_release(
+            cli, args, "queue take: cannot return the item to the queue", open);
+        return status;
+    }
+    (void)corral_item_finish(item, cli_post_done_event, cli);
+    return wait_for_item_release(
+        cli, args, "queue take: cannot remove the item from the queue", open);
+}
+
+/* Returns any items that are still in the mailbox to the queue. Must be called
+ * after the queue is destroyed, when no more items can arrive. */
+static void return_unprocessed_items(struct cli *cli)
+{
+    struct cli_event *mail;
+
+    while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+        if (mail->type == CLI_EVENT_ITEM && mail->pointer != NULL) {
+            (void)corral_item_return(mail->pointer, NULL, NULL);
+        }
+        cli_event_free(mail);
+    }
+}
+
+int cli_queue_take(struct cli *cli, const struct cli_args *args)
+{
+    struct corral_queue *queue = NULL;
+    struct corral_item *item;
+    bool open = false;
+    int status = open_queue(cli, args->words[0], &queue);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli_signals_intercept(cli);
+    cli_discard_events(cli);
+    do {
+        status = wait_for_queue_item(cli, args, queue, &item);
+        if (item != NULL) {
+            status = process_item(cli, args, item, &open);
+        }
+    } while (status == CLI_OK && cli_has_opt(args, CLI_OPTION_REPEAT) &&
+             !cli_is_interrupted(cli));
+    corral_queue_destroy(queue);
+    return_unprocessed_items(cli);
+    if (open) {
+        /* A request is still outstanding. Close the client so that its result
+         * cannot reach the shell's next command. */
+        cli_close_session(cli);
+    }
+    if (status == CLI_TIMED_OUT) {
+        status = cli_error_about(cli, CLI_TIMED_OUT,
+                                 "timed out waiting for a queue item",
+                                 args->words[0]);
+    }
+    cli_signals_end_command(cli);
+    return status;
+}
