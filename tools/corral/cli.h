@@ -116,7 +116,7 @@ struct cli {
      * ignored because they are for other servers. Otherwise NULL. */
     const char *unused_config;
     char *error_prefix; /* Owned "FILE:LINE: " for error messages, or NULL. */
-    bool read_only, no_early_moves, json, quiet;
+    bool read_only, no_early_moves, renew_session, json, quiet;
     /* --json is on the command line but may not have been parsed yet. */
     bool json_ahead;
     bool color;    /* True if stdout is colored. */

@@ -110,6 +110,7 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     options.timeout_ms = cli->timeout_ms;
     options.read_only = cli->read_only;
     options.no_early_moves = cli->no_early_moves;
+    options.renew_session = cli->renew_session;
     options.request_size_max = CLI_REQUEST_SIZE_MAX;
     options.listener = is_side_session(cli) ? NULL : post_session_state;
     options.listener_arg = cli;

@@ -29,6 +29,7 @@ enum {
     GLOBAL_NO_COLOR,
     GLOBAL_NO_EARLY_MOVES,
     GLOBAL_OPERATOR,
+    GLOBAL_RENEW_SESSION,
     GLOBAL_SOCKET
 };
 
@@ -49,6 +50,9 @@ const struct cli_option cli_global_options[] = {
     {GLOBAL_NO_EARLY_MOVES, "no-early-moves",
      .help = "wait for a silent or unhealthy server until the connection times "
              "out, instead of moving to a healthy server early"},
+    {GLOBAL_RENEW_SESSION, "renew-session",
+     .help = "keep waiting, watching or working in a new session after the "
+             "session expires; a held lock is still lost"},
     {GLOBAL_AUTH, "auth", "SCHEME:CRED",
      .help = "authenticate with these credentials, such as "
              "digest:USER:PASSWORD; can be repeated"},
@@ -279,6 +283,14 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
             return CLI_OK;
         case GLOBAL_READ_ONLY:
             cli->read_only = true;
+            return CLI_OK;
+        case GLOBAL_RENEW_SESSION:
+            if (cli->shell && !cli->renew_session) {
+                return cli_error(cli, CLI_USAGE,
+                                 "--renew-session applies to the whole shell "
+                                 "(start the shell with this option)");
+            }
+            cli->renew_session = true;
             return CLI_OK;
         case GLOBAL_NO_EARLY_MOVES:
             cli->no_early_moves = true;
