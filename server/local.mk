@@ -26,6 +26,7 @@ server_libserver_a_SOURCES = \
 	server/disk_internal.h server/loop_effects.c \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
 	server/deferred_timer.c server/deferred_timer.h \
+	server/deleter.c server/deleter.h \
 	server/process/ephemeral.c server/process/ephemeral.h \
 	server/log/event_log.c server/log/event_log.h \
 	server/history_thread.c server/history_thread.h \

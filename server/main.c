@@ -22,6 +22,8 @@
 #include "server/archive.h"
 #include "server/boot.h"
 #include "server/config/config.h"
+#include "server/config/descriptors.h"
+#include "server/deleter.h"
 #include "server/import/import.h"
 #include "server/join/join.h"
 #include "server/log/audit.h"
@@ -237,6 +239,15 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
     }
 }
 
+/* Without forceSync, the log has no syncs that a deletion could delay. */
+static void start_deleter(const struct config *config)
+{
+    if (config->force_sync) {
+        (void)deleter_start(config->data_dir, config->log_dir,
+                            descriptors_get_limits(config).deleted_files);
+    }
+}
+
 /* Runs the event loop, recreating it whenever the server joins another
  * ensemble, and returns the exit status. */
 static int run_server(struct service *service)
@@ -253,6 +264,7 @@ static int run_server(struct service *service)
                                  err == 0 ? "success" : "failure");
         again = err == 0;
         if (err == 0) {
+            start_deleter(&service->config);
             err = loop_run(loop, announce_ready, service);
             again = loop_should_restart(loop);
             loop_destroy(loop);

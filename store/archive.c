@@ -265,7 +265,7 @@ int archive_next_segment(struct archive *archive)
         err = install_archive_file(archive, job);
     }
     if (err != 0) {
-        (void)unlink(job->part);
+        (void)file_delete(job->part);
     }
     if (err != 0 || job->corrupt) {
         (void)snprintf(archive->error, sizeof(archive->error), "%s",
@@ -324,7 +324,7 @@ int archive_expire(struct archive *archive, int64_t before_s)
 
         store_fs_join_path(path, archive->dir, name);
         if (is_archive_file_name(name) &&
-            file_mtime_ms(path) / 1000 < before_s && unlink(path) == 0) {
+            file_mtime_ms(path) / 1000 < before_s && file_delete(path) == 0) {
             count++;
         }
     }

@@ -72,7 +72,7 @@ static void remove_files(const char *dir, bool (*accepts)(const char *name))
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (accepts(name)) {
             store_fs_join_path(path, dir, name);
-            (void)(has_file_type(path, S_IFREG) && unlink(path));
+            (void)(has_file_type(path, S_IFREG) && file_delete(path));
         }
     }
     (void)rmdir(dir);
@@ -146,7 +146,7 @@ bool chapters_remove_segment(const char *path, uint32_t generation)
     if (fd >= 0) {
         (void)close(fd); /* Ignore errors because nothing was written. */
     }
-    return ours && unlink(path) == 0;
+    return ours && file_delete(path) == 0;
 }
 
 /* Returns the first zxid of the segment in which the chapter's log begins. */

@@ -144,9 +144,10 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
         return err;
     }
     /* The removal must succeed, because the next temporary run uses the same
-     * name and would otherwise overwrite this run. */
-    err = file_unlink(writer->fs, writer->path);
-    if (err != 0) {
+     * name and would otherwise overwrite this run. Do not use file_delete(),
+     * because the file stays in use and must not be counted as free space. */
+    if (unlink(writer->path) != 0 && errno != ENOENT) {
+        err = store_fs_report_errno(writer->fs, "remove", writer->path);
         (void)close(fd); /* Nothing was written, so ignore errors. */
         return err;
     }
@@ -168,7 +169,7 @@ void run_write_discard(struct run_writer *writer)
     if (writer->fs != NULL && writer->fd >= 0) {
         (void)close(writer->fd); /* The file is being discarded. */
         /* If this fails, the next start deletes the file. */
-        (void)unlink(writer->path);
+        (void)file_delete(writer->path);
     }
     buf_deinit(&writer->block);
     *writer = (struct run_writer){.fd = -1};

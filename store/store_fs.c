@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +16,13 @@
 #include "base/err.h"
 #include "base/portable.h"
 #include "store/owner.h"
+
+static const struct file_deleter *_Atomic current_deleter;
+
+void file_set_deleter(const struct file_deleter *deleter)
+{
+    atomic_store(&current_deleter, deleter);
+}
 
 static void record_first_error(struct store_fs *fs, int err, const char *text)
 {
@@ -86,6 +94,11 @@ void store_fs_join_path(char *path, const char *dir, const char *name)
 
 bool store_fs_reclaim_space(struct store_fs *fs)
 {
+    const struct file_deleter *deleter = atomic_load(&current_deleter);
+
+    if (deleter != NULL && deleter->free_pending()) {
+        return true;
+    }
     return fs->reclaim_space != NULL &&
            fs->reclaim_space(fs->reclaim_space_arg);
 }
@@ -331,9 +344,16 @@ int file_copy(struct store_fs *fs, const char *from, const char *to,
     return err;
 }
 
+int file_delete(const char *path)
+{
+    const struct file_deleter *deleter = atomic_load(&current_deleter);
+
+    return deleter != NULL ? deleter->delete_file(path) : unlink(path);
+}
+
 int file_unlink(struct store_fs *fs, const char *path)
 {
-    if (unlink(path) != 0 && errno != ENOENT) {
+    if (file_delete(path) != 0 && errno != ENOENT) {
         return store_fs_report_errno(fs, "remove", path);
     }
     return 0;
@@ -387,7 +407,7 @@ void file_remove_dir(const char *path)
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0) {
             store_fs_join_path(file, path, name);
             /* If this fails, rmdir() leaves the directory in place. */
-            (void)unlink(file);
+            (void)file_delete(file);
         }
     }
     (void)rmdir(path);
@@ -451,13 +471,16 @@ int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size)
  * network file systems that report a size of zero blocks. */
 uint64_t file_free_bytes(const char *dir)
 {
+    const struct file_deleter *deleter = atomic_load(&current_deleter);
+    /* Read this first, so that space that is being freed is never missed. */
+    uint64_t pending = deleter != NULL ? deleter->pending_bytes(dir) : 0;
     struct statvfs st;
 
     if (statvfs(dir, &st) != 0 || st.f_blocks == 0) {
         /* Assume that there is space. If there is none, a write will fail. */
         return UINT64_MAX;
     }
-    return (uint64_t)st.f_bavail * st.f_frsize;
+    return (uint64_t)st.f_bavail * st.f_frsize + pending;
 }
 
 uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)

@@ -40,6 +40,20 @@ struct store_fs {
     struct store_fs_counters counts;
 };
 
+/* A service that frees the blocks of deleted files in the background. The
+ * functions may be called from any thread. */
+struct file_deleter {
+    int (*delete_file)(const char *path); /* Works like unlink(). */
+    /* Returns the space that is yet to be freed on the file system of dir. */
+    uint64_t (*pending_bytes)(const char *dir);
+    /* Frees all of that space now. Returns true if any file has been freed
+     * since the calling thread's previous call. */
+    bool (*free_pending)(void);
+};
+
+/* Sets the deleter for the whole process. By default, there is none. */
+void file_set_deleter(const struct file_deleter *deleter);
+
 /* Records the error message "OPERATION FILE: REASON", taking the reason from
  * errno. Returns ERR_IO. */
 int store_fs_report_errno(struct store_fs *fs, const char *operation,
@@ -55,8 +69,9 @@ int store_fs_report_corruption(struct store_fs *fs, const char *file,
  * callback. */
 void store_fs_report_note(struct store_fs *fs, const char *file,
                           uint64_t offset, const char *what);
-/* Tries to free disk space by calling the reclaim_space callback. Returns true
- * if the caller should retry its operation. */
+/* Tries to free disk space by completing pending deletions, or else by calling
+ * the reclaim_space callback. Returns true if the caller should retry its
+ * operation. */
 bool store_fs_reclaim_space(struct store_fs *fs);
 void store_fs_add_to_counter(uint64_t *counter, uint64_t more);
 
@@ -99,7 +114,10 @@ void file_drop_cache(int fd);
  * true. */
 int file_copy(struct store_fs *fs, const char *from, const char *to,
               uint64_t size_max, bool sync);
-/* Deletes a file. A missing file is not an error. */
+/* Works like unlink(), but lets the deleter free the blocks later. Use this
+ * function for every file that may be large. */
+int file_delete(const char *path);
+/* Calls file_delete() and records errors. A missing file is not an error. */
 int file_unlink(struct store_fs *fs, const char *path);
 /* Deletes a directory and the files in it. Errors are ignored. */
 void file_remove_dir(const char *path);
@@ -124,7 +142,7 @@ bool file_listing_is_complete(void);
  * whenever an incomplete listing could be mistaken for missing files. */
 int file_check_listing(struct store_fs *fs, const char *path);
 /* Returns the free space of the file system that contains dir, or UINT64_MAX if
- * it is unknown. */
+ * it is unknown. The space of pending deletions is included. */
 uint64_t file_free_bytes(const char *dir);
 /* Returns the total size of the files in a directory, excluding subdirectories.
  * Skips names that begin with prefix_skipped, unless it is NULL. */

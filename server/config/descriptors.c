@@ -13,6 +13,9 @@ enum {
     STORE = 224,
     PEERS = 384, /* links to the other servers of an ensemble */
     THREAD = 4,  /* descriptors per client thread */
+    /* The deleter gets a share of the descriptors beyond this low limit. */
+    LOW_LIMIT = 1024,
+    DELETED_FILES_MAX = 128,
     HTTP_MAX = 1000,
     METRICS_MAX = 100,
     SESSIONS_MAX = 2000,
@@ -37,6 +40,9 @@ struct descriptors descriptors_get_limits(const struct config *config)
     size_t left;
 
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+    left = limit.rlim_cur > LOW_LIMIT ? limit.rlim_cur - LOW_LIMIT : 0;
+    shares.deleted_files = clamp_descriptor_count(left / 32, DELETED_FILES_MAX);
+    reserved += shares.deleted_files;
     left = limit.rlim_cur > reserved * 2 ? limit.rlim_cur - reserved
                                          : limit.rlim_cur / 2;
     if (config->admin.enabled) {

@@ -16,6 +16,7 @@ struct descriptors {
     size_t clients; /* client connections, including those of the HTTP API */
     size_t http, metrics; /* connections to the admin and metrics listeners */
     size_t http_sessions; /* sessions of the HTTP API */
+    size_t deleted_files; /* files that the deleter thread keeps open */
 };
 
 /* Computes each limit from the process's current RLIMIT_NOFILE. */

@@ -213,6 +213,15 @@ static bool tracked(int fd)
     return fd >= 0 && fd < FDS_MAX && fds[fd].on && !fds[fd].is_dir;
 }
 
+/* Returns true if a power failure cannot bring the file back. unlink() has
+ * already counted the blocks of such a file as free. */
+static bool is_deleted(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 0;
+}
+
 /* Consumes free space. Returns false and sets errno to ENOSPC if there is not
  * enough. */
 static bool take_space(uint64_t bytes)
@@ -423,7 +432,7 @@ int ftruncate(int fd, off_t size)
 {
     int done;
 
-    if (!tracked(fd)) {
+    if (!tracked(fd) || is_deleted(fd)) {
         return (int)syscall(SYS_ftruncate, fd, size);
     }
     (void)pthread_mutex_lock(&lock);
@@ -509,7 +518,7 @@ static int sync_common(int fd, long call)
 {
     struct record head = {.magic = MAGIC};
 
-    if (fd < 0 || fd >= FDS_MAX || !fds[fd].on) {
+    if (fd < 0 || fd >= FDS_MAX || !fds[fd].on || is_deleted(fd)) {
         return (int)syscall(call, fd);
     }
     be_slow();

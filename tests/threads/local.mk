@@ -15,6 +15,14 @@ tests_threads_watchdog_CFLAGS = $(corral_code_cflags) -Wall -Wextra \
 tests_threads_watchdog_LDADD = server/libserver.a $(store_libs) $(threads_libs) \
 	-lpthread
 
+check_PROGRAMS += tests/threads-deleter
+TESTS += tests/threads-deleter
+tests_threads_deleter_SOURCES = tests/threads/test_deleter.c
+tests_threads_deleter_CFLAGS = $(corral_code_cflags) -Wall -Wextra \
+	$(CORRAL_WERROR)
+tests_threads_deleter_LDADD = server/libserver.a $(store_libs) $(threads_libs) \
+	-lpthread
+
 check_PROGRAMS += tests/threads-sasl
 TESTS += tests/threads-sasl
 tests_threads_sasl_SOURCES = tests/threads/test_sasl.c

@@ -12,7 +12,7 @@ import tempfile
 from pathlib import Path
 from typing import Any, Dict, List
 
-from harness import history_wire as h, named_tests
+from harness import history_wire as h, named_tests, processes
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -120,6 +120,40 @@ def test_write_burst_drops_only_the_oldest_history() -> None:
         assert re.search(r'event=history_dropped chapter=\S+/history/1 '
                          r'first=0x0 last=0x\w+ reason=', server.log_text())
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
+
+
+def deleted_segment_sizes(server: CorralServer) -> List[int]:
+    sizes = []
+    for path in glob.glob('/proc/%d/fd/*' % server.pid):
+        with contextlib.suppress(FileNotFoundError):
+            if re.search(r'/log\.\d.* \(deleted\)', os.readlink(path)):
+                sizes.append(os.path.getsize(path))
+    return sizes
+
+
+def test_segments_are_freed_gradually_unless_they_are_being_read() -> None:
+    with CorralServer('historyBytes=16M\npreAllocSize=8192\n') as server, \
+            h.Wire(server.address) as wire:
+        kind, blocks, size = processes.capture(
+            ['stat', '-fc', '%T %a %S', server.data_dir]).stdout.rsplit(' ', 2)
+        if kind not in ('ext2/ext3', 'xfs') or \
+                int(blocks) * int(size) < 2048 * MB:
+            raise named_tests.Skip('this requires 2 GiB on ext4 or XFS')
+        wire.must('create', path='/a')
+        overwrite(wire, '/a', 7)
+        segment, = glob.glob(server.data_dir + '/log.[0-9]*')
+        with open(segment, 'rb') as backup:
+            contents = backup.read(7 * MB)
+            wait_for(lambda: overwrite(wire, '/a', 1) and
+                     os.fstat(backup.fileno()).st_nlink == 0, 'a deletion', 60)
+            wait_for(lambda: wire.must('setData', path='/a',
+                                       data=bytes(MB // 4)) and
+                     {2 * MB, 4 * MB, 6 * MB} &
+                     set(deleted_segment_sizes(server)), 'a truncation', 60)
+            wait_for(lambda: not deleted_segment_sizes(server),
+                     'the deleted files to be closed', 60)
+            assert os.pread(backup.fileno(), 7 * MB, 0) == contents
+        equal(server.stop(), 0)
 
 
 def test_temporarily_oversized_tree_does_not_erase_the_history() -> None:

@@ -56,6 +56,8 @@ Test(descriptors,
     cr_expect_gt(share(&config, 1024, &all).clients, 780);
     config.admin.enabled = true;
     cr_expect_eq(share(&config, 20000, &all).http, 1000);
+    cr_expect_eq(share(&config, 20000, &all).deleted_files, 128);
+    cr_expect_leq(all, 20000 - 224 - 128);
     config.conns_max = 7;
     cr_expect_eq(share(&config, 20000, &all).clients, 7);
 }
