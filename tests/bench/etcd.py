@@ -1,6 +1,7 @@
 """Builds etcd, and runs it with its default settings. etcd_load.go is the
 load generator."""
 
+import base64
 import contextlib
 import functools
 import http.client
@@ -90,7 +91,7 @@ class Cluster(Ensemble):
         def peer_url(peer: Member) -> str:
             return 'http://%s:%d' % (peer.host, peer.quorum_port)
 
-        return [program(), '--name', str(member.id),
+        return [program(), *member.args, '--name', str(member.id),
                 '--data-dir', os.path.join(member.directory, 'etcd'),
                 '--listen-client-urls', 'http://' + member.hosts,
                 '--advertise-client-urls', 'http://' + member.hosts,
@@ -112,8 +113,20 @@ class Cluster(Ensemble):
 
 
 class Etcd(services.Service):
-    def __init__(self, count: int) -> None:
-        super().__init__(Cluster(servers=count))
+    def __init__(self, count: int, *args: str) -> None:
+        super().__init__(Cluster(servers=count, args=args))
+
+    def try_put(self, server: Member, key: str, value: bytes) -> bool:
+        """Uses a short timeout, because etcd takes seven seconds to fail a
+        write that it has forwarded to a dead leader."""
+        with contextlib.suppress(OSError, http.client.HTTPException), \
+                contextlib.closing(http.client.HTTPConnection(
+                    *server.address, timeout=1)) as connection:
+            connection.request('POST', '/v3/kv/put', json.dumps({
+                'key': base64.b64encode(key.encode()).decode(),
+                'value': base64.b64encode(value).decode()}))
+            return connection.getresponse().status == 200
+        return False
 
     def command(self, hosts: str, arguments: str) -> List[str]:
         return [load_generator(), '-s', hosts, *arguments.split()]

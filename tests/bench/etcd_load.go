@@ -1,5 +1,5 @@
 // Generates load on etcd with etcd's Go client. The program accepts the options
-// of corral-bench that measurements.py uses, and prints the same JSON fields.
+// of corral-bench that the benchmarks use, and prints the same JSON fields.
 //
 // The workloads are get, set, mixed and populate. Reads are serializable: as in
 // ZooKeeper and Corral, a server answers them without contacting the leader.
@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	valueSize    = 100
 	readsPercent = 90
-	putsPerTxn   = 100
+	txnPutsMax   = 100
+	txnBytesMax  = 1000000
 )
 
 var (
@@ -35,6 +35,8 @@ var (
 	connections = flag.Int("c", 10, "number of connections")
 	depth       = flag.Int("d", 1, "outstanding requests per connection")
 	keys        = flag.Int("k", 1000, "number of keys")
+	valueSize   = flag.Int("b", 100, "size of each value")
+	root        = flag.String("path", "/corral-bench", "prefix of the keys")
 	rate        = flag.Float64("r", 0, "requests per second, or 0 for no limit")
 	seconds     = flag.Float64("t", 5, "duration")
 	_           = flag.Bool("filled", false, "ignored; run populate first")
@@ -52,7 +54,7 @@ func must(err error) {
 }
 
 func key(number int) string {
-	return fmt.Sprintf("/corral-bench/d%03d/k%07d", number/10000, number)
+	return fmt.Sprintf("%s/d%03d/k%07d", *root, number/10000, number)
 }
 
 func record(since time.Time) {
@@ -92,6 +94,7 @@ func request(client *clientv3.Client, workload string, since time.Time) {
 }
 
 func populate(clients []*clientv3.Client, running *sync.WaitGroup) {
+	putsPerTxn := min(txnPutsMax, txnBytesMax/len(value))
 	for i, client := range clients {
 		running.Add(1)
 		go func(first int, client *clientv3.Client) {
@@ -159,8 +162,11 @@ func report(workload string, elapsed time.Duration) {
 		"errors":     0,
 		"per_second": float64(operations) / elapsed.Seconds(),
 		"latency_us": map[string]int64{
-			"p50": latencies[len(latencies)/2].Microseconds(),
-			"p99": latencies[len(latencies)*99/100].Microseconds()}}))
+			"p50":  latencies[len(latencies)/2].Microseconds(),
+			"p90":  latencies[len(latencies)*9/10].Microseconds(),
+			"p99":  latencies[len(latencies)*99/100].Microseconds(),
+			"p999": latencies[len(latencies)*999/1000].Microseconds(),
+			"max":  latencies[len(latencies)-1].Microseconds()}}))
 }
 
 func main() {
@@ -173,7 +179,7 @@ func main() {
 	}
 	// Collect garbage rarely, to leave more CPU time to the servers.
 	debug.SetGCPercent(800)
-	data := make([]byte, valueSize)
+	data := make([]byte, *valueSize)
 	rand.New(rand.NewSource(1)).Read(data)
 	value = string(data)
 

@@ -2,14 +2,15 @@
 """Measures a release of Corral, ZooKeeper and etcd in one run, and regenerates
 docs/reference/performance.md and the table in README.md.
 
-    tests/bench/report.py --release TARBALL --commit COMMIT
+    tests/bench/report.py --release TARBALL --commit COMMIT [--against CORRALD]
     tests/bench/report.py --render
 
 TARBALL is the static build of a release, and COMMIT is the commit from which
 it was built. corrald, corral and corral-bench come from the tarball. Only the
-programs that link libcorral are built from this source tree.
+programs that link libcorral are built from this source tree. The sustained
+sections also measure CORRALD, the server of an earlier release.
 
-The run takes about 23 minutes, and needs an idle machine with Java, Maven, Go
+The run takes about 50 minutes, and needs an idle machine with Java, Maven, Go
 and kazoo. The first run also downloads ZooKeeper and compiles etcd, into
 build-tests/bench. The pages and results.json change only after all sections
 have succeeded. If a section fails, add --resume to measure only the missing
@@ -39,6 +40,8 @@ import measurements
 import page
 import sections
 import services
+import sustained
+import watchers
 from benchlib import Options
 from harness import SOURCE, processes
 from harness.programs import BUILD, CORRALD
@@ -84,6 +87,7 @@ def prepare(args: argparse.Namespace) -> Dict[str, str]:
     availability.java_writer()
     availability.etcd_writer()
     etcd.load_generator()
+    watchers.program()
     return {'Corral': '%s, commit %s, static binaries of `%s`' % (
                 output(CORRALD, '--version').split()[1], args.commit,
                 os.path.basename(args.release)),
@@ -122,7 +126,7 @@ def render(root: Path, results: Results) -> Dict[Path, str]:
     charts: sections.Charts = {}
     blocks = {name: section.render(results[name], charts)
               for name, section in SECTIONS.items() if name in results}
-    if len(blocks) == len(SECTIONS):
+    if sections.is_complete(results):
         blocks['headline'] = sections.headline(results, run['versions'])
     blocks['environment'] = page.table([
         ('Item', 'Description'), ('Date', run['date']),
@@ -154,6 +158,7 @@ def measure(args: argparse.Namespace, progress: Path) -> List[str]:
     """Runs the sections, and saves the results in the progress file after each
     section. Returns the names of the sections that failed."""
     run = {'versions': prepare(args), 'machine': describe_machine(),
+           'against': args.against and sustained.version_of(args.against),
            'is_trial': args.trial}
     results: Results = {
         'run': {'date': datetime.date.today().isoformat(), **run}}
@@ -193,7 +198,7 @@ def copy_pages(root: Path) -> None:
 
 def parse_arguments() -> argparse.Namespace:
     parser = Options('%s\nSections: %s' % (__doc__, ', '.join(SECTIONS)),
-                     only=list(SECTIONS), verbose=False)
+                     only=list(SECTIONS), against=None, verbose=False)
     parser.add('release', None, 'the static tarball to measure')
     parser.add('commit', None, 'the commit from which the tarball was built')
     parser.add('resume', False, 'continue an incomplete run')

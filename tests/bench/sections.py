@@ -9,6 +9,7 @@ import measurements
 import page
 import plot
 import services
+import sustained
 from availability import FROZEN, KILLED, ROLLING
 from measurements import Bench, Samples
 from page import median, number
@@ -128,6 +129,10 @@ def render_latency(samples: Samples, charts: Charts) -> str:
     return '\n\n'.join(parts + jit_notes(samples))
 
 
+def render_sustained(samples: Samples, charts: Charts) -> str:
+    return sustained.table(samples)
+
+
 def render_memory(samples: Samples, charts: Charts) -> str:
     return product_table(samples, 'empty_mb', 'filled_mb', 'restarted_mb',
                          'restart_s')
@@ -161,6 +166,8 @@ def render_recipes(samples: Samples, charts: Charts) -> str:
 SECTIONS: Dict[str, Section] = {
     'throughput': Section(measurements.throughput, render_throughput),
     'latency': Section(measurements.latency, render_latency),
+    'sustained': Section(sustained.writes, render_sustained),
+    'watchers': Section(sustained.watcher_failover, render_sustained),
     'memory': Section(measurements.memory, render_memory),
     'sessions': Section(measurements.sessions, render_sessions),
     'failover': Section(availability.failover, render_availability),
@@ -169,6 +176,13 @@ SECTIONS: Dict[str, Section] = {
     'lock-recovery': Section(coordination.lock_recovery, render_lock_recovery),
     'recipes': Section(coordination.recipe_rates, render_recipes),
 }
+
+
+def is_complete(results: Dict[str, Any]) -> bool:
+    """Returns true if a run has every section that existed at the time. Runs
+    without the field "against" predate the sustained sections."""
+    later = () if 'against' in results['run'] else ('sustained', 'watchers')
+    return {*results, *later} == {'run', *SECTIONS}
 
 
 def headline(results: Dict[str, Samples], versions: Dict[str, str]) -> str:

@@ -17,6 +17,7 @@ import benchlib
 import holders
 import rig
 from harness import SOURCE, processes, zkwire
+from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 
 # Downloads and compiled helper programs are kept in this directory.
@@ -125,6 +126,21 @@ class Service:
         """Sends SIGTERM, as systemd and `zkServer.sh stop` do."""
         server.stop()
 
+    def try_put(self, server: Member, key: str, value: bytes) -> bool:
+        with contextlib.suppress(OSError, AssertionError), \
+                zkwire.open_session(server.address) as conn:
+            reply = conn.ask('setData', path=key, data=value)
+            if reply is None or reply.err != 0:
+                conn.must('create', path=key, data=value)
+            return True
+        return False
+
+    def put(self, key: str, value: bytes) -> None:
+        """Writes a key through a running server, and retries on failure."""
+        servers = itertools.cycle(filter(Member.alive, self.ensemble.servers))
+        wait_for(lambda: self.try_put(next(servers), key, value),
+                 'a successful write', IDLE_DEADLINE_S)
+
     def command(self, hosts: str, arguments: str) -> List[str]:
         return benchlib.bench_command(hosts, '-w 0 --keep ' + arguments,
                                       self.pids)
@@ -213,11 +229,11 @@ class Corral(Service):
 
 
 class ZooKeeper(Service):
-    def __init__(self, count: int) -> None:
+    def __init__(self, count: int, heap: str = ZOOKEEPER_HEAP) -> None:
         select_zookeeper()
         # Keep the compiler threads alive, so that jit_cpu_s() can read them.
         super().__init__(new_ensemble(
-            count, kind='apache', heap=ZOOKEEPER_HEAP,
+            count, kind='apache', heap=heap,
             # Java's default of 50 overflows when thousands of clients connect.
             config='clientPortListenBacklog=4096\n',
             args=['-XX:-UseDynamicNumberOfCompilerThreads']))
