@@ -14,8 +14,8 @@
 
 /* Writeback is started after each chunk of this size, while the next chunk is
  * being filled. Otherwise the log's syncs would have to wait for a large amount
- * of dirty data. */
-#define WRITEBACK_BYTES (UINT64_C(2) << 20)
+ * of dirty data. A sync can still be queued after two chunks. */
+#define WRITEBACK_BYTES (UINT64_C(256) << 10)
 
 int run_write_begin(struct run_writer *writer, struct store_fs *fs,
                     const char *dir, enum run_kind kind, uint64_t number,
