@@ -73,9 +73,13 @@ int main(int argc, char **argv)
     /* Block the signals before the client's thread is created. */
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    int code = corral_connect(argv[1], 10000, &client);
+    struct corral_options settings = {.hosts = argv[1], .renew_session = true};
+    int code = corral_open(&settings, &client);
+    if (code == CORRAL_OK)
+        code = corral_connect_wait(client, 10000);
     if (code) {
         fprintf(stderr, "%s: %s\n", argv[1], corral_code_text(code));
+        corral_close(client);
         return 1;
     }
     code = corral_cache_create(client, argv[2], on_cache_change, NULL, &cache);

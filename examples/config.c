@@ -5,9 +5,9 @@
  *     ./config 127.0.0.1:2181 /config/web
  *
  * Each read sets a one-shot watch, so a change between two reads is never
- * missed. The watch survives a reconnect, and then reports any change that
- * happened in the meantime. The program always sees the latest data, but may
- * skip intermediate versions. */
+ * missed. The watch survives a reconnect or an expired session, and then
+ * reports any change that happened in the meantime. The program always sees the
+ * latest data, but may skip intermediate versions. */
 #include <corral/corral.h>
 
 #include <signal.h>
@@ -34,7 +34,7 @@ static void handle_read_error(int code)
         read_config();
     } else if (code != CORRAL_CLOSING) {
         fprintf(stderr, "%s: %s\n", path, corral_code_text(code));
-        kill(getpid(), SIGTERM); /* wake main(), which then exits */
+        kill(getpid(), SIGUSR1); /* main() then exits with status 1 */
     }
 }
 
@@ -79,16 +79,21 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGUSR1);
     /* Block the signals before the client's thread is created. */
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    int code = corral_connect(hosts, 10000, &client);
+    struct corral_options settings = {.hosts = hosts, .renew_session = true};
+    int code = corral_open(&settings, &client);
+    if (code == CORRAL_OK)
+        code = corral_connect_wait(client, 10000);
     if (code) {
         fprintf(stderr, "%s: %s\n", hosts, corral_code_text(code));
+        corral_close(client);
         return 1;
     }
     read_config();
     sigwait(&signals, &number);
     corral_close(client);
-    return 0;
+    return number == SIGUSR1;
 }

@@ -4,8 +4,8 @@
  *     cc -o election election.c $(pkg-config --cflags --libs libcorral)
  *     ./election 127.0.0.1:2181 /leader alpha      # and beta, and gamma
  *
- * The program runs until you press Ctrl-C. The election uses only asynchronous
- * calls. */
+ * The leader writes its name to the znode PATH-heartbeat once per second. The
+ * program survives expired sessions, and runs until you press Ctrl-C. */
 #include <corral/recipes.h>
 
 #include <signal.h>
@@ -13,77 +13,94 @@
 #include <string.h>
 #include <unistd.h>
 
-static struct corral_claim *candidate; /* shared by main() and the callbacks */
+static struct corral *client;
+static volatile sig_atomic_t stopping;
 
-static void campaign(void);
-
-/* Handles the result of a campaign. Campaigns again if the position in the wait
- * queue was lost. Exits on a permanent error, such as an expired session or
- * missing permissions. */
-static void on_campaign_result(void *arg, int code)
+static void on_signal(int number)
 {
-    (void)arg;
-    if (code == CORRAL_OK) {
-        printf("leading\n");
-    } else if (code == CORRAL_LOST) {
-        campaign();
-    } else if (code != CORRAL_CLOSING && code != CORRAL_OPERATION_TIMEOUT) {
-        fprintf(stderr, "election: %s\n", corral_code_text(code));
-        kill(getpid(), SIGTERM); /* wake main(), which then exits */
-    }
+    (void)number;
+    stopping = 1;
+    corral_interrupt(client); /* safe in a signal handler */
 }
 
-/* Handles the loss of leadership. A real leader must stop its work immediately,
+static void handle_signals(void (*handler)(int))
+{
+    struct sigaction action = {.sa_handler = handler};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
+
+/* Reports the loss of leadership. A real leader must stop its work immediately,
  * because the servers may expire its session and let another process lead after
  * only one more third of the session timeout. */
 static void on_leadership_change(void *arg, int code)
 {
     (void)arg;
-    if (code != CORRAL_LOST)
-        return;
-    printf("no longer the leader\n");
-    campaign();
+    if (code == CORRAL_LOST)
+        printf("no longer the leader\n");
 }
 
-static void campaign(void)
+/* Writes the heartbeat only if this process still leads. A plain write would
+ * succeed even after the process had been paused and its session renewed. */
+static int write_heartbeat(struct corral_claim *leader, struct corral_op op)
 {
-    int code = corral_claim_acquire(candidate, CORRAL_WAIT_FOREVER,
-                                    on_campaign_result, NULL);
-    if (code)
-        on_campaign_result(NULL, code);
+    int code = corral_guarded_multi_wait(leader, NULL, &op, 1, NULL);
+    if (code == CORRAL_NO_NODE) {
+        op.type = CORRAL_OP_CREATE;
+        code = corral_guarded_multi_wait(leader, NULL, &op, 1, NULL);
+    }
+    return code == CORRAL_LOST || code == CORRAL_CONNECTION_LOSS ? CORRAL_OK
+                                                                 : code;
+}
+
+static int campaign(const char *path, const char *name)
+{
+    char heartbeat[1024];
+    snprintf(heartbeat, sizeof(heartbeat), "%s-heartbeat", path);
+    struct corral_op op = {.type = CORRAL_OP_SET,
+                           .path = heartbeat,
+                           .data = name,
+                           .len = strlen(name),
+                           .version = -1};
+    struct corral_claim_options options = {.kind = CORRAL_LEADER,
+                                           .data = name,
+                                           .data_len = strlen(name),
+                                           .changed = on_leadership_change};
+    struct corral_claim *leader;
+    int code = corral_claim_create(client, path, &options, &leader);
+    while (code == CORRAL_OK && !stopping) {
+        if (corral_claim_held(leader)) {
+            code = write_heartbeat(leader, op);
+            sleep(1);
+        } else {
+            code = corral_claim_acquire_wait(leader, CORRAL_WAIT_FOREVER);
+            if (code == CORRAL_OK)
+                printf("leading\n");
+        }
+    }
+    /* Resign, so that the next candidate takes over immediately. */
+    corral_claim_destroy(leader);
+    return code;
 }
 
 int main(int argc, char **argv)
 {
-    struct corral *client;
-    sigset_t signals;
-    int number;
     if (argc != 4) {
         fprintf(stderr, "usage: election HOSTS PATH NAME\n");
         return 2;
     }
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGINT);
-    sigaddset(&signals, SIGTERM);
-    /* Block the signals before the client's thread is created. */
-    pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    struct corral_claim_options options = {.kind = CORRAL_LEADER,
-                                           .data = argv[3],
-                                           .data_len = strlen(argv[3]),
-                                           .changed = on_leadership_change};
-    int code = corral_connect(argv[1], 10000, &client);
-    if (code == CORRAL_OK) {
-        code = corral_claim_create(client, argv[2], &options, &candidate);
-        if (code == CORRAL_OK) {
-            campaign();
-            sigwait(&signals, &number);
-            /* Resign, so that the next candidate takes over immediately. */
-            corral_claim_destroy(candidate);
-        }
-        corral_close(client);
-    }
-    if (code)
-        fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
-    return code ? 1 : 0;
+    struct corral_options options = {.hosts = argv[1], .renew_session = true};
+    int code = corral_open(&options, &client);
+    handle_signals(on_signal);
+    if (code == CORRAL_OK)
+        code = corral_connect_wait(client, 10000);
+    if (code == CORRAL_OK)
+        code = campaign(argv[2], argv[3]);
+    handle_signals(SIG_DFL); /* the handler must not use a closed client */
+    corral_close(client);
+    if (code == CORRAL_OK || code == CORRAL_INTERRUPTED)
+        return 0;
+    fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
+    return 1;
 }

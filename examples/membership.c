@@ -10,6 +10,7 @@
 #include <corral/recipes.h>
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,21 +27,24 @@ static void on_group_change(void *arg, enum corral_member_change change,
                len ? (const char *)data : "");
 }
 
-/* Prints changes to this process's own membership. CORRAL_LOST needs no action,
- * because the library rejoins automatically while the session is alive. */
-static void on_membership_change(void *arg, int code)
+static atomic_int failure;
+
+/* Makes the program exit after a permanent error, such as NO_AUTH. */
+static void on_failure(void *arg, int code)
 {
     (void)arg;
-    printf("membership: %s\n",
-           code == CORRAL_OK ? "joined" : corral_code_text(code));
+    failure = code;
+    kill(getpid(), SIGTERM);
 }
 
-/* The list of members is no longer updated, so the program exits. */
-static void on_watch_failed(void *arg, int code)
+/* Prints changes to this process's membership. After LOST or NODE_EXISTS, the
+ * library joins again as soon as it can, in a new session if necessary. */
+static void on_membership_change(void *arg, int code)
 {
-    (void)arg;
-    fprintf(stderr, "cannot watch the group: %s\n", corral_code_text(code));
-    kill(getpid(), SIGTERM);
+    printf("membership: %s\n",
+           code == CORRAL_OK ? "joined" : corral_code_text(code));
+    if (code != CORRAL_OK && code != CORRAL_LOST && code != CORRAL_NODE_EXISTS)
+        on_failure(arg, code);
 }
 
 static int join_and_watch(struct corral *client, char **argv,
@@ -56,22 +60,12 @@ static int join_and_watch(struct corral *client, char **argv,
         code = corral_member_wait(member, 30000);
     if (code == CORRAL_OK)
         code = corral_group_subscribe(client, argv[2], on_group_change,
-                                      on_watch_failed, NULL, &group);
+                                      on_failure, NULL, &group);
     if (code == CORRAL_OK)
         sigwait(signals, &number);
     corral_group_destroy(group);
     corral_member_leave(member);
-    return code;
-}
-
-/* Exits when the session expires. An expired session cannot be resumed, so this
- * program relies on its supervisor to restart it. */
-static void on_session_event(void *arg, const struct corral_event *event)
-{
-    (void)arg;
-    fprintf(stderr, "session: %s\n", corral_state_text(event->state));
-    if (event->state == CORRAL_STATE_EXPIRED)
-        kill(getpid(), SIGTERM); /* wake main(), which then exits */
+    return code ? code : failure;
 }
 
 int main(int argc, char **argv)
@@ -88,8 +82,7 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    struct corral_options options = {.hosts = argv[1],
-                                     .listener = on_session_event};
+    struct corral_options options = {.hosts = argv[1], .renew_session = true};
     int code = corral_open(&options, &client);
     if (code == CORRAL_OK) {
         code = corral_connect_wait(client, 10000);

@@ -11,7 +11,6 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <unistd.h>
 
 static void on_cache_change(void *arg, enum corral_cache_change change,
                             const char *path, const void *data, size_t len,
@@ -24,22 +23,13 @@ static void on_cache_change(void *arg, enum corral_cache_change change,
            data ? (const char *)data : "");
 }
 
-/* Wakes main() when the session expires, so that it opens a new client. Runs on
- * the client's thread. */
-static void on_state(void *arg, const struct corral_event *event)
-{
-    (void)arg;
-    if (event->state == CORRAL_STATE_EXPIRED)
-        kill(getpid(), SIGUSR1);
-}
-
 int main(int argc, char **argv)
 {
-    struct corral_options options = {.listener = on_state};
+    struct corral_options options = {.renew_session = true};
     struct corral *client = NULL;
     struct corral_cache *cache = NULL;
     sigset_t signals;
-    int code = CORRAL_OK, number = SIGUSR1;
+    int number;
     if (argc != 3) {
         fprintf(stderr, "usage: mirror HOSTS PATH\n");
         return 2;
@@ -48,29 +38,17 @@ int main(int argc, char **argv)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    sigaddset(&signals, SIGUSR1);
     /* Block the signals before the client's thread is created. */
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    while (code == CORRAL_OK && number == SIGUSR1) {
-        struct corral *old_client = client;
-        struct corral_cache *old = cache;
-        cache = NULL;
-        code = corral_open(&options, &client);
-        if (code == CORRAL_OK && old == NULL)
-            code = corral_cache_create(client, argv[2], on_cache_change, NULL,
-                                       &cache);
-        else if (code == CORRAL_OK)
-            code = corral_cache_create_from(client, old, on_cache_change, NULL,
-                                            &cache);
-        if (code != CORRAL_OK)
-            fprintf(stderr, "%s: %s\n", corral_code_text(code),
-                    corral_reason());
-        corral_cache_destroy(old);
-        corral_close(old_client);
-        if (code == CORRAL_OK)
-            sigwait(&signals, &number);
-    }
+    int code = corral_open(&options, &client);
+    if (code == CORRAL_OK)
+        code =
+            corral_cache_create(client, argv[2], on_cache_change, NULL, &cache);
+    if (code == CORRAL_OK)
+        sigwait(&signals, &number);
+    else
+        fprintf(stderr, "%s: %s\n", corral_code_text(code), corral_reason());
     corral_cache_destroy(cache);
     corral_close(client);
     return code != CORRAL_OK;

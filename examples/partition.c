@@ -17,6 +17,7 @@ enum { SHARES = 8 };
 
 /* True for each partition that this process has been asked to release. */
 static atomic_bool asked[SHARES];
+static atomic_int failure;
 
 static void on_partition_change(void *arg, enum corral_share_change change,
                                 int share)
@@ -28,12 +29,11 @@ static void on_partition_change(void *arg, enum corral_share_change change,
     printf("partition %d: %s\n", share, words[change]);
 }
 
-/* Exits after a permanent error, such as an expired session. A supervisor is
- * expected to restart the program. */
+/* Exits after a permanent error, such as NO_AUTH. */
 static void on_membership_ended(void *arg, int code)
 {
     (void)arg;
-    fprintf(stderr, "%s\n", corral_code_text(code));
+    failure = code;
     kill(getpid(), SIGTERM); /* wake main(), which then exits */
 }
 
@@ -73,15 +73,18 @@ int main(int argc, char **argv)
     /* Block the signals before the client's thread is created. */
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    int code = corral_connect(argv[1], 10000, &client);
-    if (code == CORRAL_OK) {
+    struct corral_options settings = {.hosts = argv[1], .renew_session = true};
+    int code = corral_open(&settings, &client);
+    if (code == CORRAL_OK)
+        code = corral_connect_wait(client, 10000);
+    if (code == CORRAL_OK)
         code = corral_partition_join(client, argv[2], &options, &partition);
-        if (code == CORRAL_OK) {
-            process_partitions(partition, &signals);
-            corral_partition_leave(partition);
-        }
-        corral_close(client);
+    if (code == CORRAL_OK) {
+        process_partitions(partition, &signals);
+        corral_partition_leave(partition);
+        code = failure;
     }
+    corral_close(client);
     if (code)
         fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
     return code ? 1 : 0;

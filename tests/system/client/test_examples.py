@@ -16,8 +16,9 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
 from harness.programs import BUILD, built_test
+from harness.proxy import Proxy
 from harness.seeds import SEED
-from harness.server_process import free_port
+from harness.server_process import ServerProcess, free_port
 
 EXAMPLES = os.path.join(BUILD, 'examples')
 RELEASED = built_test('released')
@@ -291,6 +292,50 @@ def shares_go_to_the_members(hosts, _):
         wait_for(lambda: sum(text.endswith('acquired')
                              for text in a.texts()) == 12, str(a))
         assert a.end(signal.SIGTERM) == 0 and not a.errors, str(a)
+
+
+def survive_expirations(server: ServerProcess) -> None:
+    """The long-running examples keep working in each new session."""
+    with contextlib.ExitStack() as stack:
+        proxy = stack.enter_context(contextlib.closing(Proxy(server.address)))
+        kz = stack.enter_context(Kazoo(server.hosts))
+        kz.create('/flags/x', b'on', makepath=True)
+        running = {
+            stack.enter_context(Program(name, proxy.hosts, *words)): pattern
+            for pattern, name, *words in (
+                (': VALUE$', 'config', '/flags/x'),
+                (' is VALUE$', 'cache', '/flags', 'x'),
+                ('x VALUE$', 'mirror', '/flags'),
+                ('^membership: joined', 'membership', '/group', 'a', '1'),
+                ('^leading', 'election', '/leader', 'a'),
+                ('^partition 7: acquired', 'partition', '/job'))}
+        for value, following in ('on', b'off'), ('off', b'on'), ('on', None):
+            for program, pattern in running.items():
+                program.when(pattern.replace('VALUE', value))
+            wait_for(lambda: kz.exists('/leader-heartbeat'), 'a heartbeat')
+            if following:
+                proxy.refuse()
+                wait_for(lambda: server.metrics()['zk_global_sessions'] == '1',
+                         'the sessions to expire')
+                for program in running:
+                    program.lines.clear()
+                kz.set('/flags/x', following)
+                kz.delete('/leader-heartbeat')
+                proxy.allow()
+        for program in running:
+            assert program.end(signal.SIGTERM) == 0, str(program)
+
+
+def test_examples_survive_expirations() -> None:
+    with CorralServer(SHORT) as server:
+        survive_expirations(server)
+
+
+def test_examples_survive_expirations_on_apache() -> None:
+    apache_server.require()
+    with apache_server.ApacheServer(
+            tick_ms=500, config=['maxSessionTimeout=4000']) as server:
+        survive_expirations(server)
 
 
 def no_server(_, __):
