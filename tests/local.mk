@@ -126,6 +126,7 @@ EXTRA_DIST += \
 	tests/chaos/powercut.py \
 	tests/chaos/recipe_campaign.py \
 	tests/chaos/recipes.py \
+	tests/chaos/recipes_renewal.py \
 	tests/chaos/recipes_check.py \
 	tests/chaos/recipes_faults.py \
 	tests/chaos/recipes_guard.py \

@@ -10,7 +10,8 @@ draws the same again, the histories are kept, and the exit status is 1.
 --bugs shows that the checks can fail: each deliberate bug of the worker is run
 until it is found. --guard runs the lock's workers under corral guard
 (recipes_guard.py). --mixed replaces some workers with kazoo or Curator
-clients (recipes_mixed.py)."""
+clients (recipes_mixed.py). --renew forces sessions to expire, and makes the
+workers renew them (recipes_renewal.py)."""
 
 import argparse
 import collections
@@ -28,6 +29,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import recipes_faults  # noqa: E402
 from recipes_guard import GuardedRun  # noqa: E402
 from recipes_mixed import MIXED_RECIPES, MixedRun  # noqa: E402
+from recipes_renewal import RenewingRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402
 from harness.java_clients import CURATOR_JARS  # noqa: E402
 from harness.programs import built_test  # noqa: E402
@@ -81,6 +83,7 @@ def parse():
     parser.add_argument('--bugs', action='store_true')
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument('--guard', action='store_true')
+    mode.add_argument('--renew', action='store_true')
     mode.add_argument('--mixed', choices=sorted(MIXED_RECIPES),
                       help='the library that some of the workers use')
     parser.add_argument('--keep', action='store_true',
@@ -106,6 +109,7 @@ class Totals:
         self.violations = self.outlived = self.freed = self.foreign = 0
         self.points = collections.defaultdict(set)
         self.slowest = 0.0
+        self.renewals = 0
 
     def add(self, run, seconds):
         self.runs += 1
@@ -115,6 +119,8 @@ class Totals:
         if isinstance(run, GuardedRun):
             self.outlived += run.outlived
             self.freed += run.freed
+        if isinstance(run, RenewingRun):
+            self.renewals += run.renewals
         if isinstance(run, MixedRun):
             self.foreign += sum(w.completed() for w in run.foreigners)
         self.slowest = max(self.slowest, seconds)
@@ -129,6 +135,8 @@ class Totals:
         extra = '%d jobs outlived a holder; guards freed %d locks before ' \
             'any time-out\n' % (self.outlived, self.freed) \
             if options.guard else ''
+        if options.renew:
+            extra = '%d sessions were renewed\n' % self.renewals
         if options.mixed:
             extra = '%s workers completed %d operations\n' % (options.mixed,
                                                               self.foreign)
@@ -147,9 +155,10 @@ def show(run, options):
     if len(run.findings) > FINDINGS_SHOWN:
         print('  and %d more' % (len(run.findings) - FINDINGS_SHOWN))
     print('the same again: recipes.py --recipe %s --kind %s --seed %d '
-          '--first %d --runs 1 --seconds %g%s%s%s' % (
+          '--first %d --runs 1 --seconds %g%s%s%s%s' % (
               options.recipe, options.kind, options.seed, run.number,
               options.seconds, ' --guard' if options.guard else '',
+              ' --renew' if options.renew else '',
               ' --mixed ' + options.mixed if options.mixed else '',
               ' --bug ' + options.bug if options.bug else ''), flush=True)
 
@@ -168,6 +177,7 @@ def one_run(rig, number, options, totals):
     names = options.recipes if options.recipe == 'all' else (options.recipe,)
     began = time.monotonic()
     run_type = GuardedRun if options.guard else \
+        RenewingRun if options.renew else \
         MixedRun if options.mixed else Run
     run = run_type(rig, names[number % len(names)], number,
                    number // len(names), options).go()
@@ -192,7 +202,7 @@ def runs(rig, options):
             show(run, options)
             keep_servers(rig, run)
     print(totals.line(options), flush=True)
-    return totals.violations
+    return totals.violations or (options.renew and not totals.renewals)
 
 
 def bugs(rig, options):

@@ -167,6 +167,7 @@ static bool one_session(struct worker *w)
     const struct corral_options options = {.hosts = w->hosts,
                                            .timeout_ms = w->timeout_ms,
                                            .log_level = CORRAL_LOG_ERROR,
+                                           .renew_session = w->renew,
                                            .no_replay =
                                                !has_bug(w, "") || w->even_seed};
     int code = corral_open(&options, &w->client);
@@ -244,6 +245,9 @@ static void set_option(struct worker *w, int option, const char *value)
         case 'n':
             w->no_revoke = true;
             break;
+        case 'e':
+            w->renew = true;
+            break;
         case 'y':
             w->layout = strcmp(value, "curator") == 0 ? CORRAL_LAYOUT_CURATOR
                                                       : CORRAL_LAYOUT_KAZOO;
@@ -261,7 +265,8 @@ int main(int argc, char **argv)
         {"id", 1, NULL, 'i'},        {"life", 1, NULL, 'l'},
         {"timeout", 1, NULL, 't'},   {"count", 1, NULL, 'c'},
         {"seed", 1, NULL, 's'},      {"layout", 1, NULL, 'y'},
-        {"no-revoke", 0, NULL, 'n'}, {NULL, 0, NULL, 0}};
+        {"no-revoke", 0, NULL, 'n'}, {"renew", 0, NULL, 'e'},
+        {NULL, 0, NULL, 0}};
     static struct worker w = {.bug = "", .timeout_ms = 1000, .count = 3};
     pthread_t listener;
     int option;
@@ -271,9 +276,10 @@ int main(int argc, char **argv)
         set_option(&w, option, optarg);
     }
     if (w.role == NULL || w.hosts == NULL || w.path == NULL) {
-        fprintf(stderr, "usage: client-worker --recipe R --hosts H --path P "
-                        "[--id N --life N --timeout MS --count N --seed N "
-                        "--layout kazoo|curator --no-revoke --bug NAME]\n");
+        fprintf(stderr,
+                "usage: client-worker --recipe R --hosts H --path P "
+                "[--id N --life N --timeout MS --count N --seed N "
+                "--layout kazoo|curator --no-revoke --renew --bug NAME]\n");
         return 2;
     }
     if (pthread_create(&listener, NULL, listen_input, &w) != 0) {

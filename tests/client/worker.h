@@ -29,6 +29,7 @@ struct worker {
     const char *hosts, *path;
     const char *bug; /* the deliberate one, or "" */
     bool no_revoke;  /* never asks a holder to release a lock */
+    bool renew;      /* sets options.renew_session */
     int id, life;
     int timeout_ms; /* of the session */
     int count;      /* leases, shares, size of a double barrier */
