@@ -18,6 +18,7 @@ tests_unit_client_SOURCES = \
 	tests/unit/client/test_resume_tracker.c \
 	tests/unit/client/test_session_gaps.c \
 	tests/unit/client/test_session_handshake.c \
+	tests/unit/client/test_session_renewal.c \
 	tests/unit/client/test_session_reply.c \
 	tests/unit/client/test_session_resume.c \
 	tests/unit/client/test_session_sasl.c \

@@ -122,6 +122,96 @@ static void hang_up_on(struct fake *fake, enum zk_op op)
     fake_welcome(fake, FAKE_TIMEOUT_MS);
 }
 
+struct tracked_write {
+    struct retry_writer writer;
+    enum write_outcome outcome;
+    struct call call;
+    int sent;
+};
+
+static int send_delete(void *arg, corral_done_fn *done, void *done_arg)
+{
+    struct tracked_write *write = arg;
+
+    write->sent++;
+    return corral_delete(write->writer.client, "/n", -1, done, done_arg);
+}
+
+static void keep_outcome(void *arg, enum write_outcome outcome,
+                         const struct corral_result *result)
+{
+    struct tracked_write *write = arg;
+
+    write->outcome = outcome;
+    call_done(&write->call, result);
+}
+
+static void start_write(struct fake *fake, struct tracked_write *write,
+                        enum write_policy policy)
+{
+    *write = (struct tracked_write){.writer.client = fake->client};
+    retry_write(&write->writer, policy, send_delete, keep_outcome, write);
+}
+
+static void expect_interruption(struct fake *fake, struct tracked_write *write)
+{
+    fake_until_called(fake, &write->call);
+    call_was(&write->call, CORRAL_CONNECTION_LOSS);
+    cr_assert_eq(write->outcome, WRITE_INTERRUPTED);
+}
+
+Test(recipe_retry, only_a_repeatable_write_is_resent)
+{
+    struct tracked_write once, verified, late, repeatable;
+    struct fake fake;
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    fake_negotiate(&fake);
+    start_write(&fake, &once, WRITE_ONCE);
+    start_write(&fake, &verified, WRITE_VERIFIED);
+    start_write(&fake, &repeatable, WRITE_REPEATABLE);
+    fake_expect(&fake, ZK_OP_DELETE);
+    fake_hang_up(&fake);
+    (void)fake_accept(&fake);
+    start_write(&fake, &late, WRITE_VERIFIED);
+    fake_welcome(&fake, FAKE_TIMEOUT_MS);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_DELETE).xid, ZK_NO_NODE);
+    fake_until_called(&fake, &repeatable.call);
+    call_was(&repeatable.call, CORRAL_NO_NODE);
+    cr_assert_eq(repeatable.outcome, WRITE_UNCERTAIN);
+    expect_interruption(&fake, &once);
+    expect_interruption(&fake, &verified);
+    expect_interruption(&fake, &late);
+    cr_assert(once.sent == 1 && once.writer.in_doubt);
+    cr_assert(verified.sent == 1 && verified.writer.in_doubt);
+    cr_assert(late.sent == 0 && !late.writer.in_doubt);
+    fake_finish(&fake);
+}
+
+Test(recipe_retry, write_is_not_resent_in_a_new_session)
+{
+    struct tracked_write write;
+    struct fake fake;
+
+    fake_init(&fake);
+    fake_open(&fake, (struct corral_options){.timeout_ms = FAKE_TIMEOUT_MS,
+                                             .renew_session = 1});
+    (void)fake_accept(&fake);
+    fake_welcome(&fake, FAKE_TIMEOUT_MS);
+    start_write(&fake, &write, WRITE_REPEATABLE);
+    fake_expect(&fake, ZK_OP_DELETE);
+    fake_hang_up(&fake);
+    (void)fake_accept(&fake);
+    fake_welcome(&fake, 0);
+    (void)fake_accept(&fake);
+    fake_welcome(&fake, FAKE_TIMEOUT_MS);
+    expect_interruption(&fake, &write);
+    fake_until(&fake, CORRAL_STATE_CONNECTED);
+    cr_assert_eq(corral_get(fake.client, "/n", NULL, NULL, NULL), CORRAL_OK);
+    fake_expect(&fake, ZK_OP_GET_DATA);
+    fake_finish(&fake);
+}
+
 struct verdict {
     struct corral *client;
     int code;
