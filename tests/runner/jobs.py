@@ -356,6 +356,9 @@ class Table:
         runs = self.size('', ' --runs {24}')
         test('recipes-corral', recipes + '--kind corral' + runs)
         test('recipes-apache', recipes + '--kind apache --first 500' + runs)
+        for kind in 'corral', 'apache':
+            test('recipes-renew-' + kind,
+                 recipes + '--renew --kind ' + kind)
         test('recipes-guard', recipes + '--guard --runs {4}')
         test('recipes-guard-apache',
              recipes + '--guard --kind apache --runs {4}', long_only=True)
@@ -408,6 +411,7 @@ class Table:
             env = {'LONG': 'yes'} if name in NEED_LONG else {}
             self.script('asan-' + name, path, 'asan', env, targets=targets,
                         long_only=path not in (SMOKE, HOSTILE))
+        self.renewal_campaign('asan')
         self.script('asan-differential', DIFFERENTIAL + ' --first 101' +
                     self.size(' --seeds 1 --requests 1000',
                               ' --seeds {1} --requests 5000'),
@@ -420,6 +424,13 @@ class Table:
             self.program(name.replace('threads', 'tsan'), 'tests/' + name,
                          build='tsan')
         self.client_programs('tsan-', build='tsan')
+        self.renewal_campaign('tsan')
+
+    def renewal_campaign(self, build: str) -> None:
+        self.script(build + '-recipes-renew',
+                    'tests/chaos/recipes.py --renew --runs 24 --directory ' +
+                    shlex.quote(OUT), build,
+                    targets=['corrald', 'tests/client-worker'])
 
     def fuzz(self) -> None:
         def add_target(name: str, program: str, **env: str) -> None:

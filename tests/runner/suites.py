@@ -56,6 +56,8 @@ SLOW = [
     'asan-unit-zab', 'asan-unit-znode',
     # The same faults run against Corral's servers in recipes-corral.
     'recipes-apache',
+    # recipes-renew-corral injects the same faults.
+    'recipes-renew-apache', 'asan-recipes-renew',
 ]
 
 # --long omits these jobs, because they repeat the scenarios of other jobs.

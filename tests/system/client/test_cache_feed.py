@@ -22,26 +22,26 @@ from harness.checks import ServerFailed, equal, wait_for
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.fenced import SUPER
-from harness.programs import BUILD
+from harness.programs import BUILD, built_test
 from harness.proxy import Proxy
 from harness.recipe_servers import picture
 from harness.seeds import SEED
 from harness.server_process import free_port
 
 CLOSED = [make_digest_acl('shop', 'secret', all=True)]
+MIRROR = BUILD + '/examples/mirror'
 
 
 class Mirror:
     """Runs the mirror example, which connects through a proxy."""
 
-    def __init__(self, proxy: Proxy, path: str) -> None:
+    def __init__(self, proxy: Proxy, path: str, program: str) -> None:
         self.proxy = proxy
         self.known = False
         self.told: List[List[str]] = []
         self.process = subprocess.Popen(
-            [BUILD + '/examples/mirror', proxy.hosts,
-             path], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-            text=True)
+            [program, proxy.hosts, path], stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL, text=True)
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self) -> None:
@@ -68,9 +68,10 @@ class Mirror:
 
 
 @contextlib.contextmanager
-def mirror(address: Tuple[str, int], path: str) -> Iterator[Mirror]:
+def mirror(address: Tuple[str, int], path: str,
+           program: str = MIRROR) -> Iterator[Mirror]:
     with contextlib.closing(Proxy(address)) as proxy:
-        made = Mirror(proxy, path)
+        made = Mirror(proxy, path, program)
         try:
             yield made
         finally:
@@ -95,7 +96,8 @@ def build_index(own: CorralServer) -> None:
     operator(own.hosts).result('follow', '--once', '/none')
 
 
-def bytes_after_breaks(config: str, nodes: int) -> List[int]:
+def bytes_after_breaks(config: str, nodes: int,
+                       program: str = MIRROR) -> List[int]:
     """Returns the number of bytes that a cache receives after a reconnection,
     and the number that it receives after a session expiration."""
     wanted = {'/t': ''}
@@ -107,7 +109,7 @@ def bytes_after_breaks(config: str, nodes: int) -> List[int]:
             for path, data in list(wanted.items())[first:first + 1000]:
                 request.create(path, data.encode())
             request.commit()
-        with mirror(own.address, '/t') as cache:
+        with mirror(own.address, '/t', program) as cache:
             cache.becomes(wanted, 'at first')
             for run in range(2):
                 with cache.away():
@@ -130,6 +132,12 @@ def bytes_after_breaks(config: str, nodes: int) -> List[int]:
 
 def test_a_reconnected_cache_reads_only_the_changes() -> None:
     assert max(bytes_after_breaks('', 100000 if LONG else 5000)) < 2000
+
+
+def test_a_cache_copied_to_a_new_client_reads_only_the_changes() -> None:
+    """The released example calls corral_cache_create_from()."""
+    program = built_test('released') + '/0.4.0/mirror'
+    assert max(bytes_after_breaks('', 500, program)) < 2000
 
 
 def test_a_reconnected_cache_reads_everything_without_history() -> None:
