@@ -332,6 +332,8 @@ struct corral_options {
      * then CONNECTED instead of EXPIRED. corral_session() returns a new ID, and
      * earlier requests fail with CONNECTION_LOSS. Credentials, watches and
      * recipe handles stay valid, but ephemeral znodes and held locks are gone.
+     * no_watch_reset still drops the watches, and an expired or invalid
+     * `resume` session is replaced too.
      *
      * Renewal removes a protection: the next plain write of a former lock
      * holder succeeds. Write with corral_guarded_multi() instead. */

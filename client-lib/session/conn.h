@@ -213,8 +213,9 @@ struct session {
 struct renewal {
     /* True from an expiration until the application learns of a new session. */
     bool pending;
-    int doublings;    /* the exponent of the backoff */
-    int64_t began_ms; /* when the latest renewal began */
+    bool inherits_zxid; /* last_zxid still comes from the expired session */
+    int doublings;      /* the exponent of the backoff */
+    int64_t began_ms;   /* when the latest renewal began */
 };
 
 struct conn {
@@ -371,6 +372,9 @@ void handshake_on_stale_close_reply(struct corral *client, struct slice frame);
 /* Abandons the session, which a server has reported as expired, and schedules
  * the creation of a new session. */
 void renewal_begin(struct corral *client);
+/* Handles the zxid of a reply. If the servers have lost data, lowers the last
+ * zxid, with which they would otherwise close the new session too. */
+void renewal_on_reply(struct conn *conn, uint64_t zxid);
 
 /* ---- credentials.c ------------------------------------------------------- */
 

@@ -522,6 +522,9 @@ static void on_frame(struct corral *client, struct slice frame)
     input_complete_withheld(client);
     notice =
         resume_observe(conn, &header, slice_after(frame, ZK_REPLY_HEADER_SIZE));
+    if (header.xid != ZK_XID_NOTIFICATION) {
+        renewal_on_reply(conn, header.zxid);
+    }
     if (notice == RESUME_MOVE_ADVISED) {
         link->advised_ms = link->heard_ms;
         monitor_on_advice(conn->monitor, link->heard_ms);

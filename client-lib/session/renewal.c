@@ -1,6 +1,6 @@
 /* Abandons an expired session, so that the next handshake creates a new one.
- * The credentials and watches are kept. The last zxid is kept too, so that the
- * client never reads older data and one-shot watches report missed changes. */
+ * The credentials and watches are kept. The last zxid is kept too, so that
+ * one-shot watches report missed changes. */
 #include "base/clock.h"
 #include "client-lib/client.h"
 
@@ -44,7 +44,7 @@ void renewal_begin(struct corral *client)
     conn_close_socket(client);
     forget_session(conn);
     conn->phase = CONN_IDLE;
-    conn->renewal.pending = true;
+    conn->renewal.pending = conn->renewal.inherits_zxid = true;
     conn->search.succeeded = true;
     conn->search.idle_until_ms = now_ms + choose_pause_ms(client, now_ms);
     atomic_store(&client->alive_since_ms, 0);
@@ -56,4 +56,14 @@ void renewal_begin(struct corral *client)
     }
     atomic_fetch_add(&client->expirations, 1);
     client_send_notice(client, NOTICE_EXPIRED);
+}
+
+void renewal_on_reply(struct conn *conn, uint64_t zxid)
+{
+    if (conn->renewal.inherits_zxid && (int64_t)zxid > 0) {
+        conn->renewal.inherits_zxid = false;
+        if (zxid < conn->session.last_zxid) {
+            conn->session.last_zxid = zxid;
+        }
+    }
 }

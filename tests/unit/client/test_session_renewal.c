@@ -106,6 +106,34 @@ Test(client_renewal, rejected_request_does_not_report_a_terminal_error)
     fake_finish(&fake);
 }
 
+static void reply_with_zxid(struct fake *fake, uint64_t zxid)
+{
+    struct call call = {0};
+
+    submit_write(fake, &call);
+    fake_reply(
+        fake, &(struct client_reply){.xid = fake_expect(fake, ZK_OP_DELETE).xid,
+                                     .op = ZK_OP_DELETE,
+                                     .zxid = zxid});
+    fake_until_called(fake, &call);
+    call_was(&call, CORRAL_OK);
+}
+
+Test(client_renewal, new_session_adopts_the_zxid_of_servers_that_lost_data)
+{
+    struct fake fake;
+
+    start(&fake);
+    reply_with_zxid(&fake, 900);
+    expire(&fake);
+    grant_session(&fake);
+    reply_with_zxid(&fake, 7);
+    fake_hang_up(&fake);
+    cr_assert_eq(fake_accept(&fake).request.last_zxid_seen, 7);
+    fake_welcome(&fake, FAKE_TIMEOUT_MS);
+    fake_finish(&fake);
+}
+
 Test(client_renewal, repeated_renewals_back_off_and_can_be_closed)
 {
     struct fake fake;
