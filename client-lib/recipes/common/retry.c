@@ -189,7 +189,11 @@ static void on_reply(void *arg, const struct corral_result *result)
     }
     if (retry->slot != NULL && recipe_may_retry(result->code) &&
         !is_request_too_large(retry, result->code) && !must_give_up(retry)) {
-        corral_post(retry->client, recipe_backoff_ms(retry->tries++),
+        /* A closed client discards delayed functions. */
+        bool closed = corral_state(retry->client) == CORRAL_STATE_CLOSED;
+
+        corral_post(retry->client,
+                    closed ? 0 : recipe_backoff_ms(retry->tries++),
                     may_resend ? send_attempt : report_interruption, retry);
     } else {
         finish(retry, false, result);
