@@ -115,7 +115,8 @@ struct cli {
     /* Path of the configuration file if its credentials or TLS settings were
      * ignored because they are for other servers. Otherwise NULL. */
     const char *unused_config;
-    char *error_prefix; /* Owned "FILE:LINE: " for error messages, or NULL. */
+    char *error_prefix;   /* Owned "FILE:LINE: " for error messages, or NULL. */
+    uint64_t expirations; /* the expirations of client that were reported */
     bool read_only, no_early_moves, renew_session, json, quiet;
     /* --json is on the command line but may not have been parsed yet. */
     bool json_ahead;

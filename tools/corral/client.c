@@ -339,6 +339,11 @@ struct corral *cli_get_client_nowait(struct cli *cli)
     close_if_session_ended(cli, &cli->client);
     if (cli->client == NULL) {
         cli->client = open_client(cli, cli->hosts);
+        cli->expirations = 0;
+    } else if (cli->expirations != client_expirations(cli->client)) {
+        cli->expirations = client_expirations(cli->client);
+        cli_notice(cli, "the session has expired; continuing in a new session "
+                        "without the earlier ephemeral znodes");
     }
     if (cli->client != NULL && cli->wants_helper) {
         ensure_helper_started(cli);

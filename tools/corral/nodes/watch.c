@@ -164,7 +164,7 @@ void cli_print_event(struct cli *cli, const struct cli_event *message)
 /* Implements cli_stream_events() and cli_stream_group_events(). group is the
  * path of the watched group, or NULL. */
 static int print_events_until_done(struct cli *cli, int64_t events,
-                                   const char *group)
+                                   bool counts_gaps, const char *group)
 {
     struct cli_event *message;
     int status = CLI_OK;
@@ -177,7 +177,8 @@ static int print_events_until_done(struct cli *cli, int64_t events,
              * interactive, so it is not printed here. */
             cli_print_event(cli, message);
             if (message->type == CLI_EVENT_WATCH &&
-                message->code != CORRAL_EVENT_GAP && events > 0) {
+                (counts_gaps || message->code != CORRAL_EVENT_GAP) &&
+                events > 0) {
                 events--;
                 go_on = events > 0;
             }
@@ -204,18 +205,19 @@ static int print_events_until_done(struct cli *cli, int64_t events,
 
 int cli_stream_events(struct cli *cli, int64_t events)
 {
-    return print_events_until_done(cli, events, NULL);
+    return print_events_until_done(cli, events, false, NULL);
 }
 
 int cli_stream_group_events(struct cli *cli, const char *path)
 {
-    return print_events_until_done(cli, 0, path);
+    return print_events_until_done(cli, 0, false, path);
 }
 
 int cli_wait_for_watch_event(struct cli *cli)
 {
     (void)fflush(stdout);
-    return cli->prompt ? CLI_OK : cli_stream_events(cli, 1);
+    /* Return after a gap too, so that a script reads the znode again. */
+    return cli->prompt ? CLI_OK : print_events_until_done(cli, 1, true, NULL);
 }
 
 static int run_watch(struct cli *cli, const struct cli_args *args)
