@@ -495,9 +495,13 @@ class Attempt:
         self.code = None  # of enter; None: nobody knows
         self.entered_at = self.leave_at = self.left_at = INFINITE
         self.gone_at = INFINITE  # or may be, with its session
+        self.session = None
+        # A member can be counted in a round, expire without learning that,
+        # and then wait for a later round in its new session.
+        self.may_have_expired = False
 
     def may_be_in(self):
-        return self.code != TIMED_OUT
+        return self.code != TIMED_OUT or self.may_have_expired
 
     def excused(self, at):
         return self.gone_at <= at
@@ -506,24 +510,34 @@ class Attempt:
 def read_attempts(rows):
     rounds = collections.defaultdict(dict)
     open_of = {}
+    connected_at = {row['s']: row['t'] for row in rows
+                    if row.get('state') == 'connected' and 's' in row}
+    lost_for_good = set()
     for row in rows:
         event = row['e']
         if event == 'enter':
             attempt = Attempt(key_of(row), row['t'])
             rounds[row['round']][key_of(row)] = attempt
             open_of[row['w']] = attempt
+            attempt.session = row.get('s')
         elif event == 'entered':
             attempt = rounds[row['round']][key_of(row)]
             attempt.code, attempt.entered_at = row['code'], row['t']
+            attempt.may_have_expired = attempt.session in lost_for_good
         elif event == 'leave':
             rounds[row['round']][key_of(row)].leave_at = row['t']
         elif event == 'left' and row['code'] == OK:
             rounds[row['round']][key_of(row)].left_at = row['t']
+        elif row.get('state') == 'lost' and \
+                connected_at.get(row.get('s'), 0) > row['t']:
+            continue  # A member still counts if its session survives.
         elif row['w'] in open_of and (
                 event in ('x-kill', 'x-pause', 'die') or
                 event == 'state' and row['state'] in ('lost', 'expired')):
             attempt = open_of[row['w']]
             attempt.gone_at = min(attempt.gone_at, row['t'])
+            if event == 'state' and 's' in row:
+                lost_for_good.add(row['s'])
     return rounds
 
 
@@ -552,7 +566,7 @@ def check_double(rows, count):
 def stays(number, one, came):
     """Who of those that came with it had not begun to leave when it was let
     out."""
-    if one.left_at == INFINITE:
+    if one.left_at == INFINITE or one.may_have_expired:
         return []
     return ['round %d: %s was let out at %d while %s was in' % (
         number, text_of(one.key), one.left_at, text_of(other.key))

@@ -158,7 +158,11 @@ static bool through(struct worker *w, struct corral_double_barrier *barrier,
     int code;
 
     say(w, "enter", "\"n\":%d,\"round\":%d", w->number, round);
-    code = corral_double_barrier_enter_wait(barrier, WAIT_MS + draw(w, 500));
+    /* Repeat the call after LOST, because the member may have been admitted. */
+    do {
+        code =
+            corral_double_barrier_enter_wait(barrier, WAIT_MS + draw(w, 500));
+    } while (code == CORRAL_LOST && !atomic_load(&w->stop));
     if (has_bug(w, "loss-enters") && code == CORRAL_OPERATION_TIMEOUT) {
         code = CORRAL_OK;
     }
