@@ -1,6 +1,6 @@
-"""One application that uses the corral command in the variable CORRAL. This
-program translates the command's output into reports, and exits if a
-long-running command exits."""
+"""One application that uses the corral command in the variable CORRAL, with
+the options in OPTIONS. This program translates the command's output into
+reports, and exits if a long-running command exits."""
 
 import fcntl
 import json
@@ -25,6 +25,7 @@ class Cli(app.Application):
         script."""
         self.commands.append(subprocess.Popen(
             ['setpriv', '--pdeathsig', 'KILL', os.environ['CORRAL'],
+             *os.environ['OPTIONS'].split(),
              '-s', self.hosts, '-t', '%ds' % self.timeout_s, *words,
              *(['--', 'sh', '-c', script] if script else [])],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
