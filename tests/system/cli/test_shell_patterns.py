@@ -15,6 +15,8 @@ from harness.corral_server import CorralServer
 from harness.programs import BUILD
 from harness.proxy import Proxy
 
+CONFIG = 'tickTime=200\nmaxSessionTimeout=3000\n4lw.commands.whitelist=*\n'
+
 
 def install_job(server: CorralServer, name: str) -> Path:
     """Creates a program that logs each call. Returns the path of the log."""
@@ -57,7 +59,7 @@ def test_a_command_runs_for_each_value_across_an_expiration() -> None:
         wait_for(lambda: log.read_text().split()[1::2] == list(values),
                  'calls with %s' % (values,))
 
-    with CorralServer('tickTime=200\nmaxSessionTimeout=3000\n') as server, \
+    with CorralServer(CONFIG) as server, \
             contextlib.closing(Proxy(server.address)) as proxy:
         log, cli = install_job(server, 'reload'), Cli(server.hosts)
         cli('create', '-p', '/app/color', 'red')

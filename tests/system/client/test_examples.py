@@ -327,7 +327,7 @@ def survive_expirations(server: ServerProcess) -> None:
 
 
 def test_examples_survive_expirations() -> None:
-    with CorralServer(SHORT) as server:
+    with CorralServer(SHORT + '4lw.commands.whitelist=*\n') as server:
         survive_expirations(server)
 
 
