@@ -54,7 +54,7 @@ struct counter {
     corral_number_fn *done;
     void *arg;
     enum counter_step step;
-    int tries;      /* the number of attempts at the current step */
+    struct retry_writer writer;
     int64_t number; /* the value that was read */
     size_t width;   /* bytes in Curator's format: 8, or 4 for SharedCount */
     int32_t version;
@@ -161,7 +161,6 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
                                .len = sum->len,
                                .version = counter->version}};
 
-    counter->tries++;
     switch (counter->step) {
         case STEP_READ:
         case STEP_VERIFY:
@@ -190,14 +189,20 @@ static void complete_counter_add(struct counter *counter, int code)
     mem_free(counter);
 }
 
-static void on_step_reply(void *arg, const struct corral_result *result);
+static void on_read(void *arg, const struct corral_result *result);
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result);
 
 static void start_step(struct counter *counter, enum counter_step step)
 {
     counter->step = step;
-    counter->tries = 0;
-    retry_until_session_lost(counter->call.client, send_step, on_step_reply,
-                             counter);
+    if (step == STEP_READ || step == STEP_VERIFY) {
+        retry_until_session_lost(counter->call.client, send_step, on_read,
+                                 counter);
+    } else {
+        retry_write(&counter->writer, WRITE_REPEATABLE, send_step, on_written,
+                    counter);
+    }
 }
 
 static void start_step_with_marker(struct counter *counter,
@@ -240,8 +245,9 @@ static bool write_was_not_applied(const struct counter *counter, int32_t before)
             memcmp(counter->bytes.at, ours->at, ours->len) != 0);
 }
 
-static void on_read(struct counter *counter, const struct corral_result *result)
+static void on_read(void *arg, const struct corral_result *result)
 {
+    struct counter *counter = arg;
     int32_t before = counter->version;
     int code = result->code;
     bool found = code == CORRAL_OK;
@@ -273,9 +279,9 @@ static void on_read(struct counter *counter, const struct corral_result *result)
     }
 }
 
-/* Handles the reply to the current step, and starts the next step or completes
- * the call. */
-static void on_step_reply(void *arg, const struct corral_result *result)
+/* Starts the next step after a write, or completes the call. */
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
 {
     struct counter *counter = arg;
     int code = result->code;
@@ -287,17 +293,13 @@ static void on_step_reply(void *arg, const struct corral_result *result)
     bool changed = code == CORRAL_BAD_VERSION || code == CORRAL_NO_NODE;
 
     switch (counter->step) {
-        case STEP_READ:
-        case STEP_VERIFY:
-            on_read(counter, result);
-            return;
         case STEP_PATH:
             changed = code == CORRAL_OK;
             break;
         case STEP_KEEP_LOCK_PATH:
             /* An ACL or a quota that forbids the child also prevents the
-             * cleanup, and the next read reports any other error. */
-            changed = true;
+             * cleanup, and the next read reports other permanent errors. */
+            changed = !recipe_may_retry(code);
             break;
         case STEP_SET_WITH_MARKER:
             /* Delete the marker in the background if it may exist. */
@@ -311,8 +313,8 @@ static void on_step_reply(void *arg, const struct corral_result *result)
             }
             code = done ? CORRAL_OK : code;
             break;
-        case STEP_PLAIN_SET:
-            if (changed && counter->tries > 1) {
+        default: /* STEP_PLAIN_SET */
+            if (changed && outcome == WRITE_UNCERTAIN) {
                 start_step(counter, STEP_VERIFY);
                 return;
             }
@@ -330,13 +332,13 @@ int corral_counter_add(struct corral *client, const char *path,
                        corral_number_fn *done, void *arg)
 {
     struct counter counter = {.call = {.client = client, .path = path},
+                              .writer = {.client = client, .until_lost = true},
                               .layout = layout,
                               .add = add,
                               .done = done,
                               .arg = arg};
 
-    return path_call_start(&counter.call, sizeof(counter), send_step,
-                           on_step_reply);
+    return path_call_start(&counter.call, sizeof(counter), send_step, on_read);
 }
 
 static void on_added(void *waiter, int code, int64_t value)
