@@ -10,7 +10,6 @@
  * repeats the write only if the two stats prove that it was not applied. */
 #include "base/mem.h"
 #include "client-lib/make_path.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
 
@@ -33,8 +32,8 @@ struct barrier_update {
     corral_code_fn *done;
     void *arg;
     enum update_step step;
-    bool sent;     /* the write was sent, and no reply has arrived */
-    bool observed; /* the ACL allowed the witness to be read */
+    struct retry_writer writer;
+    bool observed;             /* the ACL allowed the witness to be read */
     struct corral_stat before; /* the witness's stat, or zero if it is absent */
 };
 
@@ -56,10 +55,6 @@ static int send_update_step(void *arg, corral_done_fn *done, void *done_arg)
     char *parent = recipe_parent_path(path);
     int code;
 
-    if (update->sent) {
-        update->sent = false;
-        update->step = STEP_VERIFY;
-    }
     switch (update->step) {
         case STEP_PARENT:
             code = corral_make_path(client, parent, done, done_arg);
@@ -67,8 +62,7 @@ static int send_update_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_WRITE:
             code = update->raise
                        ? make_path_pinned(client, path, done, done_arg)
-                       : client_pinned_delete(client, path, -1, done, done_arg);
-            update->sent = code == CORRAL_OK;
+                       : corral_delete(client, path, -1, done, done_arg);
             break;
         case STEP_EXISTS:
             code = corral_exists(client, path, NULL, done, done_arg);
@@ -142,17 +136,17 @@ static int advance_update(struct barrier_update *update,
     }
 }
 
+static void start_update_step(struct barrier_update *update);
+
 static void on_update_reply(void *arg, const struct corral_result *result)
 {
     struct barrier_update *update = arg;
     int code = result->code;
 
-    update->sent = false;
     if (!recipe_may_retry(code) && !recipe_session_ended(code)) {
         code = advance_update(update, result);
         if (code == CORRAL_BUSY) {
-            retry_until_session_lost(update->call.client, send_update_step,
-                                     on_update_reply, update);
+            start_update_step(update);
             return;
         }
     }
@@ -162,13 +156,41 @@ static void on_update_reply(void *arg, const struct corral_result *result)
     mem_free(update);
 }
 
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
+{
+    struct barrier_update *update = arg;
+
+    if (outcome == WRITE_INTERRUPTED) {
+        update->step = update->writer.in_doubt ? STEP_VERIFY : STEP_OBSERVE;
+        start_update_step(update);
+    } else {
+        on_update_reply(update, result);
+    }
+}
+
+static void start_update_step(struct barrier_update *update)
+{
+    if (update->step == STEP_WRITE || update->step == STEP_PARENT) {
+        retry_write(&update->writer,
+                    update->step == STEP_WRITE ? WRITE_VERIFIED
+                                               : WRITE_REPEATABLE,
+                    send_update_step, on_written, update);
+    } else {
+        retry_until_session_lost(update->call.client, send_update_step,
+                                 on_update_reply, update);
+    }
+}
+
 static int start_update(struct corral *client, const char *path, bool raise,
                         corral_code_fn *done, void *arg)
 {
-    struct barrier_update update = {.call = {.client = client, .path = path},
-                                    .raise = raise,
-                                    .done = done,
-                                    .arg = arg};
+    struct barrier_update update = {
+        .call = {.client = client, .path = path},
+        .writer = {.client = client, .until_lost = true},
+        .raise = raise,
+        .done = done,
+        .arg = arg};
 
     return path_call_start(&update.call, sizeof(update), send_update_step,
                            on_update_reply);
