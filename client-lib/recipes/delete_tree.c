@@ -27,7 +27,6 @@
 #include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
@@ -46,13 +45,14 @@ struct deletion {
     struct corral *client;
     char *path;
     struct delete_tree_options options;
+    uint64_t expirations; /* client_expirations() when the call was made */
 
     struct walk walk;
     bool listing; /* the walk has not finished */
     bool syncing; /* the deletion is paused for a sync and an exists */
     bool stopped; /* no further requests may be sent */
     bool atomic;  /* the next request deletes the whole subtree */
-    bool atomic_reply_lost; /* such a request may have been applied */
+    struct retry_writer writer; /* sends that request */
     int passes, pauses;
     size_t listed; /* the number of znodes that this pass has listed */
     size_t deleted, total;
@@ -125,7 +125,7 @@ static void report_progress(struct deletion *job)
  * subtree. replaced is true if another znode now has the root's path. */
 static void stop_after_root_deleted(struct deletion *job, bool replaced)
 {
-    if (job->atomic && job->atomic_reply_lost) {
+    if (job->atomic && job->writer.in_doubt) {
         job->deleted = job->listed;
         report_progress(job);
     } else if (replaced && job->options.fails_if_replaced) {
@@ -193,6 +193,10 @@ static void on_synced(void *arg, const struct corral_result *result)
 
     if (recipe_may_retry(result->code) || recipe_session_ended(result->code)) {
         stop_with_error(job, result->code, job->path);
+        resume_deletion(job);
+    } else if (job->expirations != client_expirations(job->client)) {
+        reason_set(REASON_EXPIRED);
+        stop_with_error(job, CORRAL_CONNECTION_LOSS, job->path);
         resume_deletion(job);
     } else {
         retry_until_session_lost(job->client, send_exists, on_root_checked,
@@ -396,9 +400,6 @@ static void handle_atomic_delete_reply(struct deletion *job, int code)
     if (code == CORRAL_OK) {
         job->deleted = job->listed;
         stop_deletion(job);
-    } else if (recipe_may_retry(code)) {
-        job->atomic_reply_lost |= code == CORRAL_CONNECTION_LOSS;
-        pause_deletion(job, code, job->path);
     } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
         stop_after_root_deleted(job, code == CORRAL_BAD_VERSION);
     } else if (keeper_op_needs_fallback(code)) {
@@ -411,18 +412,33 @@ static void handle_atomic_delete_reply(struct deletion *job, int code)
     }
 }
 
-static void on_deleted_atomically(void *arg, const struct corral_result *result)
+static void on_deleted_atomically(void *arg, enum write_outcome outcome,
+                                  const struct corral_result *result)
 {
     struct deletion *job = arg;
 
+    (void)outcome;
     job->outstanding--;
     handle_atomic_delete_reply(job, result->code);
     report_progress(job);
     send_deletes(job);
 }
 
-static int send_delete(struct deletion *job, const char *path)
+/* The request is repeatable, because it checks the root's czxid. */
+static int send_atomic_delete(void *arg, corral_done_fn *done, void *done_arg)
 {
+    const struct deletion *job = arg;
+
+    return job->stopped
+               ? CORRAL_CLOSING
+               : client_remove_recursive(job->client, job->path,
+                                         job->root_czxid, done, done_arg);
+}
+
+static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct deletion *job = arg;
+    const char *path = last_path(job, job->unsent);
     const struct corral_stat root = {
         .czxid = job->root_czxid, .version = -1, .aversion = -1};
     const struct corral_op ops[] = {
@@ -433,9 +449,9 @@ static int send_delete(struct deletion *job, const char *path)
         {.type = CORRAL_OP_DELETE, .path = path, .version = -1}};
 
     return job->unconditional
-               ? client_pinned_delete(job->client, path, -1, on_deleted, job)
-               : client_pinned_multi(job->client, ops, ARRAY_SIZE(ops),
-                                     on_deleted, job);
+               ? corral_delete(job->client, path, -1, done, done_arg)
+               : corral_multi(job->client, ops, ARRAY_SIZE(ops), done,
+                              done_arg);
 }
 
 /* Sends the atomic delete, or as many individual deletes as the window allows.
@@ -443,15 +459,10 @@ static int send_delete(struct deletion *job, const char *path)
 static void send_deletes(struct deletion *job)
 {
     if (job->atomic && !job->syncing && !job->stopped) {
-        int code =
-            client_remove_recursive(job->client, job->path, job->root_czxid,
-                                    on_deleted_atomically, job);
-
-        if (code == CORRAL_OK) {
-            job->outstanding++;
-            return;
-        }
-        handle_atomic_delete_reply(job, code);
+        job->outstanding++;
+        retry_write(&job->writer, WRITE_REPEATABLE, send_atomic_delete,
+                    on_deleted_atomically, job);
+        return;
     }
     if (job->unsent > 0 && !job->root_rechecked && !job->syncing &&
         !job->stopped) {
@@ -461,7 +472,8 @@ static void send_deletes(struct deletion *job)
     while (job->unsent > 0 && job->outstanding < job->options.window &&
            !job->syncing && !job->stopped) {
         const char *path = last_path(job, job->unsent);
-        int code = send_delete(job, path);
+        int code = retry_write_pipelined(WRITE_VERIFIED, send_next_delete,
+                                         on_deleted, job);
 
         if (code == CORRAL_OK) {
             job->unsent -= strlen(path) + 1;
@@ -508,6 +520,8 @@ int delete_tree_start(struct corral *client, const char *path,
     }
     job = MEM_NEW(struct deletion);
     job->client = client;
+    job->writer = (struct retry_writer){.client = client, .until_lost = true};
+    job->expirations = client_expirations(client);
     job->path = mem_copy_text(path);
     job->options = *options;
     job->root_czxid = options->root_czxid;

@@ -101,6 +101,17 @@ void retry_write(struct retry_writer *writer, enum write_policy policy,
     send_attempt(retry);
 }
 
+int retry_write_pipelined(enum write_policy policy, retry_send_fn *send_fn,
+                          corral_done_fn *done, void *arg)
+{
+    int code;
+
+    client_pin_requests(policy == WRITE_VERIFIED ? PIN_RETRIED : PIN_NONE);
+    code = send_fn(arg, done, arg);
+    client_pin_requests(PIN_NONE);
+    return code;
+}
+
 void retry_stop(struct retry **slot)
 {
     if (*slot != NULL) {

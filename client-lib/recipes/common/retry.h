@@ -117,4 +117,11 @@ struct retry_writer {
 void retry_write(struct retry_writer *writer, enum write_policy policy,
                  retry_send_fn *send, retry_write_fn *answer, void *arg);
 
+/* Sends a single attempt of a write, for a recipe that pipelines many writes
+ * and needs their replies in order. Returns the result of `send`, and passes
+ * arg to both functions. After a transient error, the recipe must verify its
+ * state and check client_expirations() before it writes again. */
+int retry_write_pipelined(enum write_policy policy, retry_send_fn *send,
+                          corral_done_fn *done, void *arg);
+
 #endif
