@@ -6,6 +6,8 @@
 
 #include "base/mem.h"
 #include "client-lib/history/entries.h"
+#include "client-lib/reason.h"
+#include "client-lib/recipe_support.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/result.h"
 
@@ -312,7 +314,13 @@ static void request_next_znode(struct walk *walk)
     step->walk = walk;
     step->is_root = !walk->found;
     memcpy(step->path, path, size);
-    send_requests(step);
+    if (walk->expirations == client_expirations(walk->client)) {
+        send_requests(step);
+    } else {
+        reason_set(REASON_EXPIRED);
+        walk->failed(walk->arg, CORRAL_CONNECTION_LOSS, step->path, false);
+        walk_stop(walk);
+    }
     if (step->pending > 0) {
         walk->active++;
     } else {
@@ -324,6 +332,10 @@ void walk_resume(void *arg)
 {
     struct walk *walk = arg;
 
+    if (!walk->started) {
+        walk->started = true;
+        walk->expirations = client_expirations(walk->client);
+    }
     while (walk->queue_at < walk->queue.len && walk->active < walk->window &&
            (walk->paused == NULL || !walk->paused(walk->arg))) {
         request_next_znode(walk);

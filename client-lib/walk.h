@@ -48,7 +48,8 @@ struct walk {
     bool root_must_exist;
     void (*visit)(void *arg, const struct walk_node *node);
     /* Reports a failed request. listing is true if the request listed children.
-     * The traversal continues unless the callback calls walk_stop(). */
+     * The traversal continues unless the callback calls walk_stop() or the
+     * session has been replaced. */
     void (*failed)(void *arg, int code, const char *path, bool listing);
     /* Optional. While this returns true, no further znodes are requested. The
      * caller must call walk_resume() when the pause ends. */
@@ -59,11 +60,12 @@ struct walk {
     void (*done)(void *arg);
     void *arg;
 
-    struct buf queue; /* NUL-terminated paths */
-    size_t queue_at;  /* the offset of the next path */
-    size_t active;    /* znodes with outstanding requests */
-    bool found;       /* the first znode was read successfully */
-    bool stopped;
+    struct buf queue;     /* NUL-terminated paths */
+    size_t queue_at;      /* the offset of the next path */
+    size_t active;        /* znodes with outstanding requests */
+    uint64_t expirations; /* client_expirations() at the start */
+    bool found;           /* the first znode was read successfully */
+    bool started, stopped;
     bool lacks_get_znode;
 };
 

@@ -93,7 +93,8 @@ struct plan {
     struct corral *client;
     corral_plan_fn *done;
     void *arg;
-    bool sent; /* corral_plan_apply() has submitted a multi */
+    bool sent;            /* corral_plan_apply() has submitted a multi */
+    uint64_t expirations; /* client_expirations() at that time */
     size_t batches_applied;
     size_t next_acl; /* index of the separate SET_ACL step in progress */
     /* Makes the next plan_complete() suggest an export and an import. */

@@ -8,6 +8,7 @@
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "client-lib/pinned.h"
+#include "client-lib/recipe_support.h"
 #include "client-lib/wait.h"
 #include "proto/client.h"
 #include "proto/path.h"
@@ -439,12 +440,16 @@ static void set_next_acl(struct plan *plan)
         if (step->action != CORRAL_STEP_SET_ACL || step->done) {
             continue;
         }
-        /* The ACL in a finishing step may have masked password hashes. */
-        code = step->why == CORRAL_WHY_UNFINISHED
-                   ? CORRAL_UNIMPLEMENTED
-                   : client_pinned_set_acl(
-                         plan->client, step->path, &step->then->acl,
-                         step->now->stat.aversion, on_acl_set, plan);
+        if (step->why == CORRAL_WHY_UNFINISHED) {
+            /* The ACL in a finishing step may have masked password hashes. */
+            code = CORRAL_UNIMPLEMENTED;
+        } else if (plan->expirations != client_expirations(plan->client)) {
+            code = CORRAL_CONNECTION_LOSS;
+        } else {
+            code = client_pinned_set_acl(
+                plan->client, step->path, &step->then->acl,
+                step->now->stat.aversion, on_acl_set, plan);
+        }
         if (code == CORRAL_OK) {
             return;
         }
@@ -537,6 +542,7 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     plan->done = done;
     plan->arg = arg;
     plan->sent = true;
+    plan->expirations = client_expirations(client);
     code = submit_batch(plan, 0);
     if (code != CORRAL_OK) {
         plan->sent = false;
