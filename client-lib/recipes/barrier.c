@@ -230,8 +230,9 @@ struct await {
     int wait_ms;
     corral_code_fn *done;
     void *arg;
-    bool blocking; /* a thread is blocked, so give up if the state is LOST */
+    bool blocking; /* a thread is blocked in the call */
     bool started, finished;
+    bool deferred; /* the sync waits for the end of the LOST state */
     int64_t round; /* the czxid of the barrier's znode, or 0 if not read yet */
     struct recipe_watch *watch;
     struct recipe_timer timer;
@@ -293,9 +294,14 @@ static void on_synced(void *arg, const struct corral_result *result)
 }
 
 /* Syncs first, because a lagging server may still show the barrier as it was in
- * an earlier round. */
+ * an earlier round. Queues no request in the LOST state, because the requests
+ * of repeated waits would accumulate. */
 static void sync_and_watch(struct await *await)
 {
+    await->deferred = corral_state(await->recipe.client) == CORRAL_STATE_LOST;
+    if (await->deferred) {
+        return;
+    }
     if (corral_sync(await->recipe.client, await->path, on_synced, await) ==
         CORRAL_OK) {
         recipe_ref(&await->recipe);
@@ -304,10 +310,17 @@ static void sync_and_watch(struct await *await)
     }
 }
 
-/* Returns the error with which a state ends the wait, or OK. */
+/* Returns the error with which the wait must fail in this state, or OK. */
 static int error_for_state(const struct await *await, enum corral_state state)
 {
-    if (await->blocking && state == CORRAL_STATE_LOST) {
+    const struct corral *client = await->recipe.client;
+
+    if (await->blocking && client_interrupted(client)) {
+        reason_set("");
+        return CORRAL_INTERRUPTED;
+    }
+    if (await->blocking && state == CORRAL_STATE_LOST &&
+        (!client_renews_session(client) || await->wait_ms == 0)) {
         reason_set(REASON_NO_SERVER);
         return CORRAL_CONNECTION_LOSS;
     }
@@ -346,7 +359,14 @@ static void on_session_state(void *recipe, enum corral_state state)
      * checks the state itself. */
     if (code != CORRAL_OK && await->started) {
         complete_barrier_wait(await, code);
+    } else if (await->deferred) {
+        sync_and_watch(await);
     }
+}
+
+static void on_interrupted(void *await)
+{
+    on_session_state(await, corral_state(recipe_client(await)));
 }
 
 static void stop_wait(void *recipe)
@@ -369,8 +389,10 @@ static void free_barrier_wait(void *recipe)
 static int submit_wait(struct corral *client, const char *path, int wait_ms,
                        bool blocking, corral_code_fn *done, void *arg)
 {
-    static const struct recipe_type type = {
-        .state = on_session_state, .end = stop_wait, .free = free_barrier_wait};
+    static const struct recipe_type type = {.state = on_session_state,
+                                            .interrupted = on_interrupted,
+                                            .end = stop_wait,
+                                            .free = free_barrier_wait};
     int code = recipe_check_client_path(client, path);
 
     if (code == CORRAL_OK) {
