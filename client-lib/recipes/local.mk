@@ -2,6 +2,8 @@ recipes_sources = \
 	client-lib/recipes/barrier.c \
 	client-lib/recipes/barrier_list.c \
 	client-lib/recipes/barrier_list.h \
+	client-lib/recipes/barrier_steps.c \
+	client-lib/recipes/barrier_steps.h \
 	client-lib/recipes/cache/cache.c \
 	client-lib/recipes/cache/cache.h \
 	client-lib/recipes/cache/cache_feed.c \

@@ -1,0 +1,80 @@
+/* The state machine of a double barrier's member. These functions must be
+ * called on the client's thread. */
+#ifndef CORRAL_RECIPES_BARRIER_STEPS_H
+#define CORRAL_RECIPES_BARRIER_STEPS_H
+
+#include "client-lib/recipes/barrier_list.h"
+#include "client-lib/recipes/common/retry.h"
+
+enum barrier_phase {
+    PHASE_OUT,
+    PHASE_ARRIVING, /* entering, and the member's znode is not known to exist */
+    PHASE_JOINED,   /* entering, and the member's znode has been created */
+    PHASE_IN,
+    PHASE_LEAVING
+};
+
+enum barrier_step {
+    STEP_DONE,     /* complete the call */
+    STEP_WAIT,     /* wait for a watch, a timer or the removal of a znode */
+    STEP_READ,     /* read the version of the barrier's znode */
+    STEP_PARENT,   /* create the barrier's znode */
+    STEP_PROBE,    /* check whether `ready` exists */
+    STEP_LIST,     /* list the members */
+    STEP_JOIN,     /* create the member's znode if the version is unchanged */
+    STEP_WATCH,    /* watch the barrier's version and the `ready` znode */
+    STEP_ADMIT,    /* admit the members, now that all have arrived */
+    STEP_WITHDRAW, /* delete the member's znode after a timeout */
+    STEP_CONFIRM,  /* read from `ready` whether the round includes the member */
+    STEP_COMPARE,  /* read the czxid of the member's znode to decide that */
+    STEP_AWAIT_MEMBER, /* wait until another member has left */
+    STEP_LEAVE, /* delete the member's znode, and `ready` if nobody remains */
+    STEP_CLEAN  /* delete a `ready` that has outlived its members */
+};
+
+struct corral_double_barrier {
+    struct recipe recipe;
+    char *path, *ready;
+    int count;
+    bool at_least; /* the member may join a round as an extra member */
+    enum barrier_phase phase;
+    enum barrier_step step;
+    bool no_wait;  /* the call may send requests, but not wait for members */
+    bool expired;  /* the call's time limit has elapsed */
+    bool lost;     /* the membership was lost because the state became LOST */
+    bool removing; /* the znode of a failed call is still being deleted */
+    /* True if the step's request must not be resent if its reply is lost. */
+    bool sent_once;
+    corral_code_fn *done;
+    void *arg;
+    struct recipe_timer deadline, admit_delay;
+    struct retry *request; /* the current step's request */
+    struct recipe_watch *watch, *ready_watch;
+    char *node; /* the path of this member's znode, or NULL if it has none */
+    /* The data of the barrier's znode when this member arrived. The multi that
+     * admits the members writes this data back unchanged, only to increment the
+     * znode's version. */
+    void *data;
+    size_t len;
+    int32_t version; /* the version that the next write is conditional on */
+    /* The zxid that created this member's znode, or 0 if it is unknown. */
+    int64_t joined_zxid;
+    int64_t max_czxid;       /* the result of barrier_round_max_czxid() */
+    struct corral_stat stat; /* the barrier's stat after this member joined */
+    struct barrier_list list;
+};
+
+/* Starts the given step. STEP_DONE completes the pending call with code. */
+void barrier_start_step(struct corral_double_barrier *barrier,
+                        enum barrier_step step, int code);
+
+/* Forgets the member's znode without deleting it. */
+void barrier_clear_own_path(struct corral_double_barrier *barrier);
+
+/* Deletes the member's znode in the background. */
+void barrier_delete_own_node(struct corral_double_barrier *barrier);
+
+/* Handles the admit_delay timer of the barrier in arg. */
+void barrier_on_admit_delay(void *arg);
+
+#endif
