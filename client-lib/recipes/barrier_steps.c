@@ -36,7 +36,6 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/make_path.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/owned_delete.h"
 
 /* How long a member waits for a later arrival to admit the members, before it
@@ -74,8 +73,7 @@ static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
                                         .path = barrier->ready,
                                         .data = round,
                                         .len = strlen(round)};
-    code =
-        client_pinned_multi(barrier->recipe.client, ops, count + 2, done, arg);
+    code = corral_multi(barrier->recipe.client, ops, count + 2, done, arg);
     for (size_t i = 0; i < count; i++) {
         mem_free(paths[i]);
     }
@@ -101,17 +99,6 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
                               .path = barrier->path,
                               .version = barrier->version};
 
-    /* Only the version protects STEP_JOIN and STEP_CLEAN, and it restarts at 0
-     * if the servers delete the empty container during a disconnection. Instead
-     * of resending these requests, find out what has happened. */
-    if (barrier->sent_once) {
-        int code = corral_sync(client, barrier->path, NULL, NULL);
-
-        if (code != CORRAL_OK) {
-            return code;
-        }
-        barrier->step = STEP_LIST;
-    }
     switch (barrier->step) {
         case STEP_READ:
             return corral_get(client, barrier->path, NULL, done, done_arg);
@@ -122,8 +109,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
             return corral_exists(client, barrier->ready, NULL, done, done_arg);
         case STEP_JOIN:
         case STEP_CLEAN:
-            barrier->sent_once = true;
-            return client_pinned_multi(
+            return corral_multi(
                 client,
                 (struct corral_op[]){barrier->step == STEP_JOIN ? create : lift,
                                      check},
@@ -131,18 +117,20 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_ADMIT:
             return send_open_barrier_multi(barrier, done, done_arg);
         case STEP_WITHDRAW:
-            return client_pinned_multi(client,
-                                       (struct corral_op[]){removal, check}, 2,
-                                       done, done_arg);
+            return corral_multi(client, (struct corral_op[]){removal, check}, 2,
+                                done, done_arg);
         case STEP_CONFIRM:
             return corral_get(client, barrier->ready, NULL, done, done_arg);
         case STEP_COMPARE:
             return corral_exists(client, barrier->node, NULL, done, done_arg);
         case STEP_LEAVE:
-            return client_pinned_multi(
+            return corral_multi(
                 client, (struct corral_op[]){removal, lift},
                 barrier->list.has_ready && barrier->list.no_others ? 2 : 1,
                 done, done_arg);
+        case STEP_RECOVER:
+            return recipe_send_synced_read(client, RECIPE_CHILDREN,
+                                           barrier->path, done, done_arg);
         default: /* STEP_LIST */
             return corral_children(client, barrier->path, NULL, done, done_arg);
     }
@@ -272,6 +260,7 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
         case STEP_PROBE:
             return ok ? STEP_LIST : STEP_JOIN;
         case STEP_LIST:
+        case STEP_RECOVER:
             return step_after_listing(barrier, result, code);
         case STEP_JOIN:
             if (!ok) {
@@ -340,6 +329,43 @@ static void on_step_reply(void *arg, const struct corral_result *result)
         barrier_start_step(barrier, STEP_DONE, CORRAL_OPERATION_TIMEOUT);
     } else {
         barrier_start_step(barrier, step, code);
+    }
+}
+
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
+{
+    struct corral_double_barrier *barrier = arg;
+
+    if (outcome == WRITE_INTERRUPTED) {
+        barrier_start_step(barrier,
+                           barrier->writer.in_doubt ? STEP_RECOVER : STEP_LIST,
+                           CORRAL_OK);
+    } else {
+        on_step_reply(barrier, result);
+    }
+}
+
+static void start_request(struct corral_double_barrier *barrier)
+{
+    switch (barrier->step) {
+        case STEP_JOIN:
+        case STEP_CLEAN:
+            /* Only the version protects these writes, and it restarts at 0 if
+             * the servers delete the empty container during a disconnection. */
+            retry_write(&barrier->writer, WRITE_VERIFIED, send_step, on_written,
+                        barrier);
+            break;
+        case STEP_PARENT:
+        case STEP_ADMIT:
+        case STEP_WITHDRAW:
+        case STEP_LEAVE:
+            retry_write(&barrier->writer, WRITE_REPEATABLE, send_step,
+                        on_written, barrier);
+            break;
+        default:
+            retry_start(&barrier->request, &barrier->recipe, send_step,
+                        on_step_reply, barrier);
     }
 }
 
@@ -480,6 +506,7 @@ void barrier_start_step(struct corral_double_barrier *barrier,
     char id[RECIPE_ID_SIZE];
 
     retry_stop(&barrier->request);
+    retry_stop(&barrier->writer.pending);
     /* A joined member watches until it withdraws or a round starts. */
     if (barrier->phase != PHASE_JOINED || step == STEP_WITHDRAW ||
         step == STEP_CONFIRM || step == STEP_DONE) {
@@ -487,7 +514,6 @@ void barrier_start_step(struct corral_double_barrier *barrier,
         recipe_unwatch(&barrier->ready_watch);
     }
     barrier->step = step;
-    barrier->sent_once = false;
     switch (step) {
         case STEP_DONE:
             complete_call(barrier, code);
@@ -508,6 +534,5 @@ void barrier_start_step(struct corral_double_barrier *barrier,
         default:
             break;
     }
-    retry_start(&barrier->request, &barrier->recipe, send_step, on_step_reply,
-                barrier);
+    start_request(barrier);
 }

@@ -21,6 +21,7 @@ enum barrier_step {
     STEP_PARENT,   /* create the barrier's znode */
     STEP_PROBE,    /* check whether `ready` exists */
     STEP_LIST,     /* list the members */
+    STEP_RECOVER,  /* sync and list the members after a lost reply */
     STEP_JOIN,     /* create the member's znode if the version is unchanged */
     STEP_WATCH,    /* watch the barrier's version and the `ready` znode */
     STEP_ADMIT,    /* admit the members, now that all have arrived */
@@ -43,12 +44,11 @@ struct corral_double_barrier {
     bool expired;  /* the call's time limit has elapsed */
     bool lost;     /* the membership was lost because the state became LOST */
     bool removing; /* the znode of a failed call is still being deleted */
-    /* True if the step's request must not be resent if its reply is lost. */
-    bool sent_once;
     corral_code_fn *done;
     void *arg;
     struct recipe_timer deadline, admit_delay;
-    struct retry *request; /* the current step's request */
+    struct retry *request; /* the current step's read */
+    struct retry_writer writer;
     struct recipe_watch *watch, *ready_watch;
     char *node; /* the path of this member's znode, or NULL if it has none */
     /* The data of the barrier's znode when this member arrived. The multi that

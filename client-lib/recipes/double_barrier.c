@@ -95,6 +95,8 @@ static int create_barrier(struct corral *client, const char *path, int count,
     made->ready = recipe_join_path(path, "ready");
     made->count = count;
     made->at_least = at_least;
+    made->writer =
+        (struct retry_writer){.client = client, .recipe = &made->recipe};
     recipe_init(&made->recipe, client, &type);
     recipe_timer_init(&made->deadline, &made->recipe, on_deadline);
     recipe_timer_init(&made->admit_delay, &made->recipe,
