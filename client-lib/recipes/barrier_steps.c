@@ -5,10 +5,9 @@
  * with the multi that admits the members. The multi increments the version of
  * the path, checks that each member still exists, and creates the znode
  * `ready`. A member creates its znode, and deletes it after a timeout, in
- * multis that check the version. A newer version therefore proves that the
- * round has started, even if `ready` has already been deleted again. An
- * arriving member reads the number of members from the stat of the path, so
- * normally only the last member to arrive lists the members.
+ * multis that check the version. A member therefore cannot both withdraw and be
+ * admitted. An arriving member reads the number of members from the stat of the
+ * path, so normally only the last member to arrive lists the members.
  *
  * More members than required can join before the round starts. The data of
  * `ready` therefore selects exactly the required number. The other members
@@ -35,6 +34,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/slice.h"
 #include "client-lib/make_path.h"
 #include "client-lib/recipes/common/owned_delete.h"
 
@@ -226,8 +226,8 @@ step_after_listing(struct corral_double_barrier *barrier,
     return step;
 }
 
-static enum barrier_step step_after_read(struct corral_double_barrier *barrier,
-                                         const struct corral_result *result)
+static void store_barrier_node(struct corral_double_barrier *barrier,
+                               const struct corral_result *result)
 {
     mem_free(barrier->data);
     barrier->data = result->data == NULL
@@ -235,6 +235,13 @@ static enum barrier_step step_after_read(struct corral_double_barrier *barrier,
                         : recipe_copy_bytes(result->data, result->data_len);
     barrier->len = result->data_len;
     barrier->version = result->stat->version;
+    barrier->stat = *result->stat;
+}
+
+static enum barrier_step step_after_read(struct corral_double_barrier *barrier,
+                                         const struct corral_result *result)
+{
+    store_barrier_node(barrier, result);
     /* If all members of the round were gone, `ready` would be the only
      * child. */
     if (barrier->at_least && result->stat->children_count > 1) {
@@ -271,14 +278,17 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
             barrier->joined_zxid = result->zxid;
             return STEP_WATCH;
         case STEP_ADMIT:
-            /* NO_NODE means that a member has left. After the other errors, the
+            if (*code == CORRAL_BAD_VERSION) {
+                return STEP_WATCH;
+            }
+            /* NO_NODE means that a member has left, and NODE_EXISTS that the
              * round had already started. */
             return ok ? STEP_DONE : missing ? STEP_LIST : STEP_CONFIRM;
         case STEP_WITHDRAW:
-            /* BAD_VERSION means that the round started first. NO_NODE means
-             * that an earlier attempt succeeded. */
+            /* BAD_VERSION means that the round may have started first. NO_NODE
+             * means that an earlier attempt succeeded. */
             if (!ok && !missing) {
-                return STEP_CONFIRM;
+                return STEP_WATCH;
             }
             barrier_clear_own_path(barrier);
             *code = CORRAL_OPERATION_TIMEOUT;
@@ -392,7 +402,7 @@ void barrier_on_admit_delay(void *arg)
 {
     struct corral_double_barrier *barrier = arg;
 
-    if (barrier->step == STEP_WAIT) {
+    if (barrier->phase == PHASE_JOINED && barrier->step == STEP_WAIT) {
         barrier_start_step(barrier, STEP_LIST, CORRAL_OK);
     }
 }
@@ -412,16 +422,46 @@ static void on_ready_node_stat(void *arg, const struct corral_result *result)
     }
 }
 
+/* Returns true if the barrier's znode shows every effect of an admission since
+ * it was last read: the same data was written, the children changed no earlier,
+ * and enough children have existed for a full round and `ready`. The absence of
+ * `ready` proves nothing, because kazoo deletes it as soon as a member leaves.
+ */
+static bool shows_admission(const struct corral_double_barrier *barrier,
+                            const struct corral_result *result)
+{
+    const struct corral_stat *before = &barrier->stat, *now = result->stat;
+    /* cversion counts both the creations and the deletions of children. */
+    int64_t changes = (uint32_t)now->cversion - (uint32_t)before->cversion;
+    int64_t existed =
+        (changes + before->children_count + now->children_count) / 2;
+
+    return now->version != barrier->version && now->pzxid >= now->mzxid &&
+           existed > barrier->count &&
+           slice_equal(slice_make(barrier->data, barrier->len),
+                       slice_make(result->data, result->data_len));
+}
+
+static void stop_request(struct corral_double_barrier *barrier)
+{
+    retry_stop(&barrier->request);
+    retry_stop(&barrier->writer.pending);
+}
+
 static void on_barrier_node_read(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
 
     if (result->code != CORRAL_OK) {
         barrier_start_step(barrier, STEP_DONE, result->code);
-    } else if (result->stat->version != barrier->version) {
+    } else if (shows_admission(barrier, result)) {
         barrier_start_step(barrier, STEP_CONFIRM, CORRAL_OK);
     } else {
-        barrier->stat = *result->stat;
+        /* Send no write with the new version until `ready` is known to be
+         * absent, because a round may have started as well. */
+        stop_request(barrier);
+        barrier->step = STEP_WATCH;
+        store_barrier_node(barrier, result);
         recipe_watch(&barrier->ready_watch, barrier->recipe.client,
                      RECIPE_EXISTS, barrier->ready, on_ready_node_stat,
                      barrier);
@@ -505,8 +545,7 @@ void barrier_start_step(struct corral_double_barrier *barrier,
 {
     char id[RECIPE_ID_SIZE];
 
-    retry_stop(&barrier->request);
-    retry_stop(&barrier->writer.pending);
+    stop_request(barrier);
     /* A joined member watches until it withdraws or a round starts. */
     if (barrier->phase != PHASE_JOINED || step == STEP_WITHDRAW ||
         step == STEP_CONFIRM || step == STEP_DONE) {

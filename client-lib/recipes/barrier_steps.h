@@ -51,7 +51,7 @@ struct corral_double_barrier {
     struct retry_writer writer;
     struct recipe_watch *watch, *ready_watch;
     char *node; /* the path of this member's znode, or NULL if it has none */
-    /* The data of the barrier's znode when this member arrived. The multi that
+    /* The data of the barrier's znode when it was last read. The multi that
      * admits the members writes this data back unchanged, only to increment the
      * znode's version. */
     void *data;
@@ -60,7 +60,7 @@ struct corral_double_barrier {
     /* The zxid that created this member's znode, or 0 if it is unknown. */
     int64_t joined_zxid;
     int64_t max_czxid;       /* the result of barrier_round_max_czxid() */
-    struct corral_stat stat; /* the barrier's stat after this member joined */
+    struct corral_stat stat; /* the barrier's stat when it was last read */
     struct barrier_list list;
 };
 
