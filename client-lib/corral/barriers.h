@@ -31,7 +31,7 @@ CORRAL_API int corral_barrier_lift_wait(struct corral *client,
 /* Waits up to wait_ms until the barrier is lifted. The call succeeds even if
  * the barrier has been raised again by the time the client notices the lift.
  * The blocking form fails with CONNECTION_LOSS if the client's state is or
- * becomes LOST. */
+ * becomes LOST, unless the client renews its session and wait_ms is not 0. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
@@ -60,7 +60,15 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
 
 /* Enters the barrier, and waits up to wait_ms until `count` members arrive. The
  * call then succeeds for all of them. After OPERATION_TIMEOUT, this member has
- * not entered. Fails with INVALID_STATE if this member has already entered. */
+ * not entered. Fails with INVALID_STATE if this member has already entered.
+ *
+ * After LOST or INTERRUPTED, the member withdraws in the background unless a
+ * round has admitted it, so repeat the call or destroy the handle. An admitted
+ * member counts until it leaves, is destroyed or its session expires.
+ *
+ * With renew_session, the call fails with LOST only if no server is available
+ * to confirm a timeout. A member that lost its znode with the session waits
+ * until the running round is over, even with the _at_least form. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
@@ -69,7 +77,13 @@ corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
                                  int wait_ms);
 
 /* Leaves the barrier and waits until the other members have also left. Fails
- * with INVALID_STATE if this member has not entered. */
+ * with INVALID_STATE if this member has not entered. After LOST or INTERRUPTED,
+ * the member keeps leaving in the background. You can then repeat the call to
+ * wait for the other members, or enter the next round.
+ *
+ * With renew_session, the call waits through outages unless wait_ms is 0. If
+ * the session expired before the member began to leave, the call fails with
+ * LOST, and the member is no longer in the barrier. */
 CORRAL_API int
 corral_double_barrier_leave(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

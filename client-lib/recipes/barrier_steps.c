@@ -144,13 +144,74 @@ void barrier_clear_own_path(struct corral_double_barrier *barrier)
     barrier->node = NULL;
 }
 
-/* Gives up the member's znode after a round has started without the member. */
-static enum barrier_step arrive_again(struct corral_double_barrier *barrier)
+void barrier_mark_node_lost(struct corral_double_barrier *barrier)
+{
+    if (barrier->node != NULL) {
+        mem_free(barrier->lost_node);
+        barrier->lost_node = barrier->node;
+        barrier->node = NULL;
+    }
+}
+
+enum barrier_step barrier_arrive(struct corral_double_barrier *barrier)
 {
     recipe_timer_stop(&barrier->admit_delay);
     barrier->phase = PHASE_ARRIVING;
-    barrier_delete_own_node(barrier);
-    return STEP_WAIT;
+    if (barrier->removing ||
+        corral_state(barrier->recipe.client) == CORRAL_STATE_LOST) {
+        return STEP_WAIT;
+    }
+    return barrier->lost_node != NULL ? STEP_AWAIT_EXPIRY : STEP_READ;
+}
+
+/* Resumes an enter call that was waiting for the removal, because the member
+ * must not be counted twice. */
+static void on_own_node_removed(void *arg, int code)
+{
+    struct corral_double_barrier *barrier = arg;
+
+    (void)code;
+    barrier->removing = false;
+    if (barrier->phase == PHASE_ARRIVING) {
+        barrier_start_step(barrier, barrier_arrive(barrier), CORRAL_OK);
+    }
+    recipe_unref(&barrier->recipe);
+}
+
+static void delete_own_node(struct corral_double_barrier *barrier)
+{
+    struct owned_node node = {.path = barrier->node};
+
+    if (barrier->node != NULL) {
+        barrier->removing = true;
+        owned_node_remove(barrier->recipe.client, &node, true,
+                          on_own_node_removed, recipe_ref(&barrier->recipe));
+        barrier_clear_own_path(barrier);
+    }
+}
+
+/* Gives up the member's znode after a round has started without the member. */
+static enum barrier_step arrive_again(struct corral_double_barrier *barrier)
+{
+    delete_own_node(barrier);
+    return barrier_arrive(barrier);
+}
+
+/* Handles the deletion of a waiting member's znode, which can be the first sign
+ * that the session has expired. */
+static enum barrier_step
+step_after_deletion(struct corral_double_barrier *barrier)
+{
+    if (!client_renews_session(barrier->recipe.client)) {
+        return STEP_DONE;
+    }
+    barrier_mark_node_lost(barrier);
+    return barrier->timed_out ? STEP_DONE : barrier_arrive(barrier);
+}
+
+static bool may_join_running_round(const struct corral_double_barrier *barrier)
+{
+    return barrier->at_least && barrier->lost_node == NULL;
 }
 
 static enum barrier_step
@@ -163,25 +224,24 @@ step_after_listing_on_arrival(struct corral_double_barrier *barrier)
     }
     barrier_clear_own_path(barrier);
     if (!barrier->list.has_ready ||
-        (barrier->at_least && !barrier->list.no_others)) {
+        (may_join_running_round(barrier) && !barrier->list.no_others)) {
         return STEP_READ;
     }
     return barrier->list.no_others ? STEP_CLEAN : STEP_AWAIT_MEMBER;
 }
 
 static enum barrier_step
-step_after_counting(const struct corral_double_barrier *barrier, int *code)
+step_after_counting(struct corral_double_barrier *barrier, int *code)
 {
     if (barrier->list.has_ready) {
         return STEP_CONFIRM;
     }
     if (!barrier->list.has_node) {
-        /* The session is alive, so another client must have deleted this
-         * member's znode. */
         *code = recipe_set_lost_error(CORRAL_NO_NODE);
-        return STEP_DONE;
+        return step_after_deletion(barrier);
     }
-    if (barrier->list.others_count + 1 >= (size_t)barrier->count) {
+    if (barrier->calling &&
+        barrier->list.others_count + 1 >= (size_t)barrier->count) {
         return STEP_ADMIT;
     }
     return barrier->no_wait ? STEP_WITHDRAW : STEP_WAIT;
@@ -244,7 +304,7 @@ static enum barrier_step step_after_read(struct corral_double_barrier *barrier,
     store_barrier_node(barrier, result);
     /* If all members of the round were gone, `ready` would be the only
      * child. */
-    if (barrier->at_least && result->stat->children_count > 1) {
+    if (may_join_running_round(barrier) && result->stat->children_count > 1) {
         return STEP_JOIN;
     }
     return result->stat->children_count > 0 ? STEP_PROBE : STEP_JOIN;
@@ -292,7 +352,8 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
             }
             barrier_clear_own_path(barrier);
             *code = CORRAL_OPERATION_TIMEOUT;
-            return STEP_DONE;
+            /* The call may have been repeated during the withdrawal. */
+            return barrier->no_wait ? STEP_DONE : barrier_arrive(barrier);
         case STEP_CONFIRM:
             *code = CORRAL_OK;
             barrier->max_czxid =
@@ -304,8 +365,11 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
                        ? STEP_DONE
                        : STEP_COMPARE;
         case STEP_COMPARE:
-            *code = ok ? CORRAL_OK : recipe_set_lost_error(CORRAL_NO_NODE);
-            return ok && result->stat->czxid > barrier->max_czxid
+            if (!ok) {
+                *code = recipe_set_lost_error(CORRAL_NO_NODE);
+                return step_after_deletion(barrier);
+            }
+            return result->stat->czxid > barrier->max_czxid
                        ? arrive_again(barrier)
                        : STEP_DONE;
         case STEP_LEAVE:
@@ -335,7 +399,7 @@ static void on_step_reply(void *arg, const struct corral_result *result)
         code == CORRAL_BAD_VERSION || code == CORRAL_NODE_EXISTS) {
         step = next_step(barrier, result, &code);
     }
-    if (barrier->expired && barrier->node == NULL && step != STEP_DONE) {
+    if (barrier->timed_out && barrier->node == NULL && step != STEP_DONE) {
         barrier_start_step(barrier, STEP_DONE, CORRAL_OPERATION_TIMEOUT);
     } else {
         barrier_start_step(barrier, step, code);
@@ -452,7 +516,9 @@ static void on_barrier_node_read(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
 
-    if (result->code != CORRAL_OK) {
+    if (result->code == CORRAL_NO_NODE) {
+        barrier_start_step(barrier, step_after_deletion(barrier), result->code);
+    } else if (result->code != CORRAL_OK) {
         barrier_start_step(barrier, STEP_DONE, result->code);
     } else if (shows_admission(barrier, result)) {
         barrier_start_step(barrier, STEP_CONFIRM, CORRAL_OK);
@@ -495,49 +561,42 @@ static void watch_other_member(struct corral_double_barrier *barrier)
     mem_free(other);
 }
 
-/* Resumes an enter call that was waiting for the removal, because the member
- * must not be counted twice. */
-static void on_own_node_removed(void *arg, int code)
+/* On ZooKeeper, a znode can briefly outlive its session, and the member would
+ * then be counted twice. */
+static void on_lost_node_stat(void *arg, const struct corral_result *result)
 {
-    struct corral_double_barrier *barrier = arg;
-
-    (void)code;
-    barrier->removing = false;
-    if (barrier->phase == PHASE_ARRIVING) {
-        barrier_start_step(barrier, STEP_READ, CORRAL_OK);
-    }
-    recipe_unref(&barrier->recipe);
-}
-
-void barrier_delete_own_node(struct corral_double_barrier *barrier)
-{
-    struct owned_node node = {.path = barrier->node};
-
-    if (barrier->node != NULL) {
-        barrier->removing = true;
-        owned_node_remove(barrier->recipe.client, &node, true,
-                          on_own_node_removed, recipe_ref(&barrier->recipe));
-        barrier_clear_own_path(barrier);
+    if (result->code != CORRAL_OK) {
+        barrier_start_step(arg, STEP_READ, CORRAL_OK);
     }
 }
 
-static void complete_call(struct corral_double_barrier *barrier, int code)
+void barrier_complete_call(struct corral_double_barrier *barrier, int code)
 {
     corral_code_fn *done = barrier->done;
 
-    if (barrier->phase == PHASE_JOINED && code == CORRAL_OK) {
-        barrier->phase = PHASE_IN;
-    } else {
-        barrier->phase = PHASE_OUT;
-        barrier_delete_own_node(barrier);
-    }
-    barrier_list_clear(&barrier->list);
     recipe_timer_stop(&barrier->deadline);
-    recipe_timer_stop(&barrier->admit_delay);
+    barrier->calling = barrier->blocking = false;
     barrier->done = NULL;
     if (done != NULL) {
         done(barrier->arg, code);
     }
+}
+
+/* Reports the result of the steps, or keeps it for a repeated call. */
+static void finish_steps(struct corral_double_barrier *barrier, int code)
+{
+    bool was_in = barrier->phase == PHASE_IN || barrier->phase == PHASE_LEAVING;
+
+    if (barrier->phase == PHASE_JOINED && code == CORRAL_OK) {
+        barrier->phase = barrier->calling ? PHASE_IN : PHASE_ADMITTED;
+    } else {
+        barrier->phase = was_in && !barrier->calling ? PHASE_LEFT : PHASE_OUT;
+        barrier->leave_code = code;
+        delete_own_node(barrier);
+    }
+    barrier_list_clear(&barrier->list);
+    recipe_timer_stop(&barrier->admit_delay);
+    barrier_complete_call(barrier, code);
 }
 
 void barrier_start_step(struct corral_double_barrier *barrier,
@@ -555,7 +614,7 @@ void barrier_start_step(struct corral_double_barrier *barrier,
     barrier->step = step;
     switch (step) {
         case STEP_DONE:
-            complete_call(barrier, code);
+            finish_steps(barrier, code);
             return;
         case STEP_WAIT:
             return;
@@ -563,10 +622,16 @@ void barrier_start_step(struct corral_double_barrier *barrier,
             recipe_watch(&barrier->watch, barrier->recipe.client, RECIPE_GET,
                          barrier->path, on_barrier_node_read, barrier);
             return;
+        case STEP_AWAIT_EXPIRY:
+            recipe_watch(&barrier->watch, barrier->recipe.client, RECIPE_EXISTS,
+                         barrier->lost_node, on_lost_node_stat, barrier);
+            return;
         case STEP_AWAIT_MEMBER:
             watch_other_member(barrier);
             return;
         case STEP_JOIN:
+            mem_free(barrier->lost_node);
+            barrier->lost_node = NULL;
             recipe_generate_id(id);
             barrier->node = recipe_join_path(barrier->path, id);
             break;
