@@ -3,6 +3,8 @@
 #include <corral/corral.h>
 #include <criterion/criterion.h>
 
+#include "client-lib/recipe_support.h"
+
 typedef void reply_fn(void *arg, const struct corral_result *result);
 
 static struct request {
@@ -23,6 +25,15 @@ static int record_request(struct corral *client, const char *path,
     return CORRAL_OK;
 }
 
+static uint64_t expirations;
+
+static uint64_t get_expirations(const struct corral *client)
+{
+    (void)client;
+    return expirations;
+}
+
+#define client_expirations get_expirations
 #define corral_get record_request
 #define corral_exists record_request
 #define corral_children record_request
@@ -117,4 +128,24 @@ Test(tree_walk, stopping_the_walk_requests_no_further_pages)
     answer(
         (struct corral_result){.names = names, .names_count = 1, .number = 1});
     cr_expect(finished && visits == 1 && sent == answered);
+}
+
+static void count_loss(void *arg, int code, const char *path, bool listing)
+{
+    (void)arg;
+    (void)path;
+    (void)listing;
+    failures += code == CORRAL_CONNECTION_LOSS;
+}
+
+Test(tree_walk, walk_does_not_continue_in_a_new_session)
+{
+    const char *names[] = {"b", "c"};
+    struct walk walk = {0};
+
+    read_root(&walk);
+    walk.failed = count_loss;
+    expirations++;
+    answer((struct corral_result){.names = names, .names_count = 2});
+    cr_expect(finished && failures == 1 && sent == answered);
 }
