@@ -355,8 +355,9 @@ int64_t early_move_due_ms(const struct corral *client);
 
 /* Queues the ZooKeeper connect request on a newly connected socket. */
 void handshake_begin(struct corral *client, int64_t now_ms);
-/* Handles the server's reply to the connect request. */
-void handshake_handle_reply(struct corral *client, struct slice frame);
+/* Handles the server's reply to the connect request. Returns true if the
+ * session has expired and the caller must call renewal_begin(). */
+bool handshake_handle_reply(struct corral *client, struct slice frame);
 /* Resends the credentials and asks for a replay if necessary. Then marks the
  * connection as established, restores the watches, and notifies the
  * application. */

@@ -308,7 +308,7 @@ void handshake_on_resume_answer(struct corral *client,
     }
 }
 
-void handshake_handle_reply(struct corral *client, struct slice frame)
+bool handshake_handle_reply(struct corral *client, struct slice frame)
 {
     struct conn *conn = &client->conn;
     struct session *session = &conn->session;
@@ -317,11 +317,11 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
 
     if (client_connect_decode_reply(frame, &response, &read_only) != 0) {
         conn_disconnect(client, "malformed handshake reply");
-        return;
+        return false;
     }
     if (conn->link.stale_id != 0) {
         on_stale_session_resumed(client, response.timeout > 0 && !read_only);
-        return;
+        return false;
     }
     if (response.timeout <= 0 && session->seen_writable && !session->begun) {
         /* The session expired before SASL completed, so the application has
@@ -329,27 +329,25 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
         session->seen_writable = false;
         conn_disconnect(client,
                         "the newly created session has already expired");
-        return;
+        return false;
     }
     if (response.timeout <= 0) {
         client_log(client, CORRAL_LOG_WARN, "the session has expired");
         guarded_remove_session(&client->guarded);
         if (client_renews_session(client)) {
-            renewal_begin(client);
-        } else {
-            conn_terminate(client, CORRAL_STATE_EXPIRED,
-                           CORRAL_SESSION_EXPIRED);
+            return true;
         }
-        return;
+        conn_terminate(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
+        return false;
     }
     if (response.password.len != PASSWORD_SIZE || response.session_id == 0) {
         conn_disconnect(
             client, "invalid session ID or password in the handshake reply");
-        return;
+        return false;
     }
     if (read_only && !client->options.read_only) {
         conn_disconnect(client, "the server is read-only");
-        return;
+        return false;
     }
     store_session(client, &response, read_only);
     conn->link.read_only = read_only;
@@ -360,7 +358,7 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
         client_set_failure(client, "connection lost", REASON_EXPIRED);
         conn_fail_submitted(client);
         if (conn->phase != CONN_HANDSHAKE) {
-            return; /* A new host list has closed the connection. */
+            return false; /* A new host list has closed the connection. */
         }
     }
     if (conn->user != NULL) {
@@ -368,4 +366,5 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
     } else {
         handshake_finish(client);
     }
+    return false;
 }

@@ -503,7 +503,9 @@ static void on_frame(struct corral *client, struct slice frame)
     enum resume_notice notice;
 
     if (conn->phase == CONN_HANDSHAKE) {
-        handshake_handle_reply(client, frame);
+        if (handshake_handle_reply(client, frame)) {
+            renewal_begin(client);
+        }
         return;
     }
     if (link->closing_stale) {
