@@ -275,29 +275,27 @@ def check_running(process: Any) -> None:
     equal(process.stdout.readline(), b'running\n')
 
 
-def test_a_command_runs_until_its_session_expires() -> None:
+def test_a_command_survives_an_outage_only_with_renewal() -> None:
     with CorralServer('tickTime=500\n4lw.commands.whitelist=*\n') as server, \
             contextlib.ExitStack() as stack:
+        ordinary = start_command(stack, server.hosts, '/ordinary')
         finishing, expiring = (
-            [start_command(stack, server.hosts, path),
-             start_command(stack, server.hosts, path + '2', '--renew-session')]
+            start_command(stack, server.hosts, path, '--renew-session')
             for path in ('/finishing', '/expiring'))
         # This client has a longer timeout, so it is the last to become LOST.
         client = stack.enter_context(Client(server.hosts, timeout_ms=4000))
         server.stop()
         wait_for(lambda: call('state', client.handle) == STATE_LOST, 'LOST')
-        for process in finishing + expiring:
-            check_running(process)
-        for process in finishing:
-            process.stdin.close()
-        for process in expiring:
-            process.send_signal(signal.SIGSTOP)
+        equal(ordinary.wait(30), EXIT_LOST)
+        check_running(finishing)
+        check_running(expiring)
+        finishing.stdin.close()
+        expiring.send_signal(signal.SIGSTOP)
         server.start()
-        equal([process.wait(30) for process in finishing], [0, 0])
+        equal(finishing.wait(30), 0)
         wait_for(lambda: '/expiring' not in server.word('dump'), 'the expiry')
-        for process in expiring:
-            process.send_signal(signal.SIGCONT)
-        equal([process.wait(30) for process in expiring], [EXIT_LOST] * 2)
+        expiring.send_signal(signal.SIGCONT)
+        equal(expiring.wait(30), EXIT_LOST)
 
 
 if __name__ == '__main__':

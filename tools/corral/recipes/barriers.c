@@ -4,12 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
-#include "tools/corral/recipes/supervisor.h"
+#include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
 enum { OPTION_AT_LEAST = CLI_OPTION_LAST };
@@ -45,11 +44,14 @@ int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
     return cli_print_done(cli, cli_fail(cli, code, "barrier lift", path), path);
 }
 
-/* Reports any error in a result of cli_wait_done(), and returns the exit
- * status. */
-static int report_result(struct cli *cli, const struct cli_args *args,
-                         const char *what, int code)
+/* Waits for an asynchronous barrier operation, reports any error, and returns
+ * the exit status. code is the result of starting the operation. */
+static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
+                               const char *what, int code)
 {
+    if (code == CORRAL_OK) {
+        code = cli_wait_done(cli, args->words[0]);
+    }
     if (code == INT_MIN) {
         return cli_signal_exit_status(cli, cli->signal);
     }
@@ -59,17 +61,6 @@ static int report_result(struct cli *cli, const struct cli_args *args,
                                args->words[0]);
     }
     return cli_fail(cli, code, what, args->words[0]);
-}
-
-/* Waits for an asynchronous barrier operation, reports any error, and returns
- * the exit status. code is the result of starting the operation. */
-static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
-                               const char *what, int code)
-{
-    if (code == CORRAL_OK) {
-        code = cli_wait_done(cli, args->words[0]);
-    }
-    return report_result(cli, args, what, code);
 }
 
 /* Connects the client and takes over signal handling. On failure, returns NULL
@@ -108,6 +99,11 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
 
 /* ---- Double barriers ---- */
 
+static bool is_connected(const void *client)
+{
+    return corral_time_left_ms(client) > 0;
+}
+
 /* Identifies the session in which the member was admitted. */
 struct admission {
     struct cli *cli;
@@ -126,22 +122,20 @@ static void on_entered(void *arg, int code)
 static const char *cause_of_loss(const struct admission *admission)
 {
     const struct corral *client = admission->cli->client;
-    enum corral_state state = corral_state(client);
 
-    if (state == CORRAL_STATE_EXPIRED ||
-        client_expirations(client) != admission->expirations) {
+    if (client_expirations(client) != admission->expirations) {
         return "the session expired";
     }
-    return state == CORRAL_STATE_AUTH_FAILED ? "authentication failed" : NULL;
+    return corral_state(client) == CORRAL_STATE_AUTH_FAILED
+               ? "authentication failed"
+               : NULL;
 }
 
 /* Runs the command, and returns its exit status or CLI_LOST. The command keeps
  * running during an outage, because the other members may still wait for it. */
-static int run_command(struct cli *cli, const struct cli_args *args,
-                       const struct admission *admission)
+static int run_until_expired(struct cli *cli, const struct job_options *options,
+                             const struct admission *admission)
 {
-    const struct job_options options = {.command = args->command,
-                                        .stdin_fd = -1};
     struct supervisor supervisor;
     struct job job;
     int status;
@@ -152,7 +146,7 @@ static int run_command(struct cli *cli, const struct cli_args *args,
             "barrier membership lost before the command could start");
     }
     supervisor_begin(&supervisor, cli, SUPERVISE_MEMBER);
-    status = job_start(&supervisor, &options, &job);
+    status = job_start(&supervisor, options, &job);
     if (status == CLI_OK) {
         (void)supervisor_poll(&supervisor);
         while (!job_is_done(&supervisor, &job)) {
@@ -176,44 +170,24 @@ static int run_command(struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-/* Leaves the barrier, and returns the exit status. Repeats the call during an
- * outage, so that finished work is not reported as lost. */
-static int leave_after_command(struct cli *cli, const struct cli_args *args,
-                               struct corral_double_barrier *barrier,
-                               const struct admission *admission)
-{
-    int64_t end_ms = clock_monotonic_ms() + args->wait_ms;
-    int64_t left_ms = args->wait_ms;
-    int code;
-
-    do {
-        code = corral_double_barrier_leave(barrier, (int)left_ms,
-                                           cli_post_done_event, cli);
-        if (code == CORRAL_OK) {
-            code = cli_wait_done(cli, args->words[0]);
-        }
-        if (args->wait_ms >= 0) {
-            left_ms = end_ms - clock_monotonic_ms();
-        }
-    } while (code == CORRAL_LOST && cause_of_loss(admission) == NULL &&
-             (args->wait_ms < 0 || left_ms > 0));
-    if (code == CORRAL_SESSION_EXPIRED) {
-        return cli_error(cli, CLI_LOST,
-                         "barrier membership lost because the session expired");
-    }
-    return report_result(cli, args, "barrier leave", code);
-}
-
 /* Runs the command, if any, inside the entered barrier, and then leaves the
  * barrier together with the other participants. */
 static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
                               struct corral_double_barrier *barrier,
                               const struct admission *admission)
 {
-    int status =
-        args->command == NULL ? CLI_OK : run_command(cli, args, admission);
+    const struct cli_holding holding = {
+        .name = "barrier membership", .held = is_connected, .arg = cli->client};
+    const struct job_options options = {.command = args->command,
+                                        .stdin_fd = -1};
+    int status = CLI_OK;
     int left;
 
+    if (args->command != NULL) {
+        status = cli->renew_session
+                     ? run_until_expired(cli, &options, admission)
+                     : cli_run_while_held(cli, &holding, &options);
+    }
     if (status == CLI_LOST) {
         return status;
     }
@@ -222,7 +196,10 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
         return status == CLI_OK ? cli_signal_exit_status(cli, cli->signal)
                                 : status;
     }
-    left = leave_after_command(cli, args, barrier, admission);
+    left = wait_for_barrier_op(
+        cli, args, "barrier leave",
+        corral_double_barrier_leave(barrier, args->wait_ms, cli_post_done_event,
+                                    cli));
     return status == CLI_OK ? left : status;
 }
 

@@ -96,16 +96,16 @@ const struct cli_command cli_recipe_commands[] = {
      "Enter a double barrier and wait for COUNT clients.",
      cli_barrier_enter_options, 2, 2, cli_barrier_enter, CLI_RUNS,
      .example = "barrier enter /start 3 -- ./step",
-     .notes =
-         "COMMAND starts once COUNT clients have entered the barrier. "
-         "After COMMAND\n"
-         "exits, corral waits for all clients to leave. In the corral "
-         "shell, you can\n"
-         "omit COMMAND to stay in the barrier until you run 'barrier "
-         "leave'.\n"
-         "COMMAND keeps running while the servers are unreachable. If the "
-         "session has\n"
-         "expired, corral terminates COMMAND, even with --renew-session.\n"},
+     .notes = "COMMAND starts once COUNT clients have entered the barrier. "
+              "After COMMAND\n"
+              "exits, corral waits for all clients to leave. In the corral "
+              "shell, you can\n"
+              "omit COMMAND to stay in the barrier until you run 'barrier "
+              "leave'.\n"
+              "\nIf the servers are unreachable, corral terminates COMMAND "
+              "before the session can expire. With --renew-session, COMMAND "
+              "keeps running until a server reports the expiration, even if "
+              "the other clients have already left.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
