@@ -211,7 +211,8 @@ step_after_deletion(struct corral_double_barrier *barrier)
 
 static bool may_join_running_round(const struct corral_double_barrier *barrier)
 {
-    return barrier->at_least && barrier->lost_node == NULL;
+    return barrier->at_least && barrier->lost_node == NULL &&
+           !barrier->left_early;
 }
 
 static enum barrier_step
@@ -455,7 +456,10 @@ static void check_arrivals(struct corral_double_barrier *barrier)
             barrier, barrier->no_wait ? STEP_WITHDRAW : STEP_WAIT, CORRAL_OK);
     } else if (joined && barrier->stat.pzxid > barrier->joined_zxid &&
                !barrier->no_wait) {
-        recipe_timer_set(&barrier->admit_delay, ADMIT_DELAY_MS);
+        /* Frequent writes to the path must not postpone the admission. */
+        if (barrier->admit_delay.due_ms < 0) {
+            recipe_timer_set(&barrier->admit_delay, ADMIT_DELAY_MS);
+        }
         barrier_start_step(barrier, STEP_WAIT, CORRAL_OK);
     } else {
         barrier_start_step(barrier, STEP_LIST, CORRAL_OK);
@@ -632,6 +636,7 @@ void barrier_start_step(struct corral_double_barrier *barrier,
         case STEP_JOIN:
             mem_free(barrier->lost_node);
             barrier->lost_node = NULL;
+            barrier->left_early = false;
             recipe_generate_id(id);
             barrier->node = recipe_join_path(barrier->path, id);
             break;

@@ -60,6 +60,8 @@ struct corral_double_barrier {
      * The running round may have counted that znode, so the member must not
      * join a running round while this field is set. */
     char *lost_node;
+    bool left_early; /* the member abandoned a leave, so its round may still run
+                      */
     /* The data of the barrier's znode when it was last read. The multi that
      * admits the members writes this data back unchanged, only to increment the
      * znode's version. */

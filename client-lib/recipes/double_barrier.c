@@ -73,7 +73,12 @@ static void on_deadline(void *arg)
     } else if (recipe_session_is_lost(barrier->recipe.client)) {
         interrupt_call(barrier, CORRAL_LOST);
     } else if (barrier->step == STEP_WAIT) {
-        barrier_start_step(barrier, STEP_WITHDRAW, CORRAL_OK);
+        /* A disconnected member may have missed the creation of `ready`. */
+        barrier_start_step(barrier,
+                           client_is_connected(barrier->recipe.client)
+                               ? STEP_WITHDRAW
+                               : STEP_WATCH,
+                           CORRAL_OK);
     }
 }
 
@@ -245,6 +250,7 @@ static void start_call(const struct barrier_request *request)
 
     /* An enter call abandons a leave that continues in the background. */
     if (!request->leaves && barrier->phase == PHASE_LEAVING) {
+        barrier->left_early = true;
         barrier_start_step(barrier, STEP_DONE, CORRAL_OK);
     }
     barrier->calling = true;

@@ -99,7 +99,7 @@ def check_repeated_calls(s: Any, code: int, fail: Callable[[Client], None]
                          ) -> None:
     with clients(s, timeout_ms=4000) as (client, other, proxy):
         working, admitted, alone, leaving, moving_on = pairs = [
-            Pair(s, client, other) for _ in range(5)]
+            Pair(s, client, other, form) for form in [''] * 4 + ['_at_least']]
         for pair in working, leaving, moving_on:
             pair.both(ENTER)
         calls = [admitted.arrive(), alone.arrive()]
