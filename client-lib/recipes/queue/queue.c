@@ -12,7 +12,8 @@
 struct count_request {
     struct path_call call;
     char *path;
-    struct corral_listener *listener; /* NULL once done has been called */
+    struct corral_queue *queue;
+    struct list link; /* in queue->counts, until done has been called */
     corral_done_fn *done;
     void *arg;
 };
@@ -37,6 +38,23 @@ int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
     return client_pinned_multi(client, ops, count, done, arg);
 }
 
+static void report_count(struct count_request *request,
+                         const struct corral_result *count)
+{
+    if (!list_empty(&request->link)) {
+        list_remove(&request->link);
+        request->done(request->arg, count);
+    }
+}
+
+static void fail_pending_counts(struct corral_queue *queue, int code)
+{
+    while (!list_empty(&queue->counts)) {
+        report_count(LIST_ENTRY(queue->counts.next, struct count_request, link),
+                     &(struct corral_result){.code = code});
+    }
+}
+
 static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_queue *queue = recipe;
@@ -49,6 +67,8 @@ static void on_session_state(void *recipe, enum corral_state state)
     if (code != CORRAL_OK) {
         queue_fail_pending_puts(queue, code);
         queue_fail_pending_takes(queue, code);
+        fail_pending_counts(queue, code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS
+                                                       : code);
     }
 }
 
@@ -56,9 +76,10 @@ static void stop_queue(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    retry_stop(&queue->paths);
+    retry_stop(&queue->paths.pending);
     queue_producer_shutdown(queue);
     queue_consumer_shutdown(queue);
+    fail_pending_counts(queue, CORRAL_CLOSING);
 }
 
 static void queue_free(void *recipe)
@@ -100,6 +121,9 @@ int corral_queue_create(struct corral *client, const char *path,
     made->taken = recipe_join_path(path, "taken");
     made->puts = recipe_join_path(path, "puts");
     made->waiting_path = recipe_join_path(path, "waiting");
+    made->paths = made->put =
+        (struct retry_writer){.client = client, .recipe = &made->recipe};
+    list_init(&made->counts);
     queue_producer_init(made);
     queue_consumer_init(made);
     recipe_init(&made->recipe, client, &queue_type);
@@ -113,25 +137,6 @@ void corral_queue_destroy(struct corral_queue *queue)
 }
 
 /* ---- counting ------------------------------------------------------------ */
-
-static void report_count(struct count_request *request,
-                         const struct corral_result *count)
-{
-    if (request->listener != NULL) {
-        corral_unlisten(request->call.client, request->listener);
-        request->listener = NULL;
-        request->done(request->arg, count);
-    }
-}
-
-static void on_state_while_counting(void *request,
-                                    const struct corral_event *event)
-{
-    if (event->state == CORRAL_STATE_LOST) {
-        report_count(request,
-                     &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
-    }
-}
 
 static void on_count(void *arg, const struct corral_result *result)
 {
@@ -153,7 +158,7 @@ static void handle_count(void *arg)
     struct count_request *request = arg;
     struct corral *client = request->call.client;
 
-    request->listener = corral_listen(client, on_state_while_counting, request);
+    list_push_back(&request->queue->counts, &request->link);
     /* Do not pause again, because the queue may be about to be destroyed. */
     if (corral_state(client) == CORRAL_STATE_LOST) {
         reason_set(REASON_NO_SERVER);
@@ -179,6 +184,7 @@ int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
     request->path = mem_copy_text(queue->entries);
     request->call =
         (struct path_call){queue->recipe.client, request->path, RECIPE_EXISTS};
+    request->queue = queue;
     request->done = done;
     request->arg = arg;
     code = recipe_post_paced_call(&queue->recipe, handle_count, request);
@@ -228,7 +234,8 @@ static int send_create_parent(void *arg, corral_done_fn *done, void *done_arg)
 
 static void create_next_parent(struct corral_queue *queue);
 
-static void on_parent_created(void *arg, const struct corral_result *result)
+static void on_parent_created(void *arg, enum write_outcome outcome,
+                              const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
@@ -237,6 +244,10 @@ static void on_parent_created(void *arg, const struct corral_result *result)
      * exceed a quota. */
     int last = list_empty(&queue->puts_sent) ? 2 : 3;
 
+    if (outcome == WRITE_INTERRUPTED) {
+        create_next_parent(queue);
+        return;
+    }
     if (result->code == CORRAL_OK && queue->making < last) {
         queue->making++;
         create_next_parent(queue);
@@ -254,7 +265,7 @@ static void on_parent_created(void *arg, const struct corral_result *result)
 
 static void create_next_parent(struct corral_queue *queue)
 {
-    retry_start(&queue->paths, &queue->recipe, send_create_parent,
+    retry_write(&queue->paths, WRITE_REPEATABLE, send_create_parent,
                 on_parent_created, queue);
 }
 

@@ -28,7 +28,8 @@ struct queue_put {
     void *data;
     size_t len;
     int priority;
-    int code; /* the result to pass to done */
+    int64_t session_id; /* the renewable session of the call, or 0 */
+    int code;           /* the result to pass to done */
     corral_code_fn *done;
     void *arg;
 };
@@ -64,7 +65,8 @@ struct corral_queue {
     /* The parent znode being created: 1 for entries, 2 for taken, 3 for puts,
      * or 0 if none. */
     int making;
-    struct retry *paths;
+    struct retry_writer paths;
+    struct list counts; /* the pending corral_queue_count() calls */
 
     /* Producer state. Only one multi is in flight at a time. The next three
      * fields are lists of struct queue_put. */
@@ -74,8 +76,7 @@ struct corral_queue {
     /* The pending request that sends a batch of items, or that creates the
      * receipt znode, which detects whether a resent batch was already
      * applied. */
-    struct retry *put;
-    int put_tries; /* the number of times the current batch was sent */
+    struct retry_writer put;
     /* The expected version of this producer's receipt znode, which each batch
      * increments. */
     int32_t put_version;
@@ -118,6 +119,9 @@ void queue_put_send_next(struct corral_queue *queue);
 /* Fails all pending puts with code. If code is LOST, the puts that a server may
  * have applied fail with CONNECTION_LOSS instead. */
 void queue_fail_pending_puts(struct corral_queue *queue, int code);
+
+/* Forgets the receipt without deleting its znode. */
+void queue_forget_receipt(struct corral_queue *queue);
 void queue_producer_shutdown(struct corral_queue *queue);
 
 void queue_consumer_init(struct corral_queue *queue);

@@ -41,10 +41,12 @@ static int send_create_receipt(void *arg, corral_done_fn *done, void *done_arg)
                          done, done_arg);
 }
 
-static void on_receipt_created(void *arg, const struct corral_result *result)
+static void on_receipt_created(void *arg, enum write_outcome outcome,
+                               const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
+    (void)outcome;
     /* NODE_EXISTS means that an earlier attempt succeeded and its reply was
      * lost. */
     if (result->code == CORRAL_OK || result->code == CORRAL_NODE_EXISTS) {
@@ -89,9 +91,17 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
                                             .data = "",
                                             .version = queue->put_version}};
     char *paths[BATCH_MAX + 1];
+    enum corral_state state = corral_state(queue->recipe.client);
     size_t count = 1;
     int code;
 
+    /* A disconnected client would keep the request, so a put that fails in the
+     * LOST state could not promise that its item was not added. */
+    if (state != CORRAL_STATE_CONNECTED &&
+        result_code_for_state(state) == CORRAL_OK) {
+        reason_set("");
+        return CORRAL_CONNECTION_LOSS;
+    }
     LIST_EACH (&queue->puts_sent, at, after) {
         const struct queue_put *put = LIST_ENTRY(at, struct queue_put, link);
         char name[NAME_SIZE];
@@ -106,9 +116,7 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
         ops[count].create.kind = CORRAL_PERSISTENT_SEQUENTIAL;
         count++;
     }
-    code = queue_multi_if_connected(queue->recipe.client, ops, count, done,
-                                    done_arg);
-    queue->put_tries += code == CORRAL_OK;
+    code = corral_multi(queue->recipe.client, ops, count, done, done_arg);
     for (size_t i = 1; i < count; i++) {
         mem_free(paths[i]);
     }
@@ -127,23 +135,21 @@ static size_t first_failed_op(const struct corral_result *result)
     return i;
 }
 
+void queue_forget_receipt(struct corral_queue *queue)
+{
+    mem_free(queue->receipt);
+    queue->receipt = NULL;
+    queue->receipt_exists = false;
+}
+
 static void delete_receipt(struct corral_queue *queue)
 {
     struct owned_node receipt = {.path = queue->receipt, .harmless = true};
 
     if (queue->receipt != NULL) {
         owned_node_remove(queue->recipe.client, &receipt, true, NULL, NULL);
-        mem_free(queue->receipt);
-        queue->receipt = NULL;
     }
-    queue->receipt_exists = false;
-}
-
-/* Returns true if the batch was sent more than once, so that an earlier attempt
- * may have been applied. */
-static bool batch_may_be_applied(const struct corral_queue *queue)
-{
-    return queue->put_tries > 1;
+    queue_forget_receipt(queue);
 }
 
 /* Runs the callbacks of the completed put calls. Removes the calls from the
@@ -186,9 +192,10 @@ static void complete_puts(struct list *from, struct corral_queue *queue,
 /* Handles a batch whose multi failed on its first operation, the versioned
  * update of this producer's receipt znode. If the batch was resent, BAD_VERSION
  * means that an earlier attempt was applied. */
-static void handle_receipt_error(struct corral_queue *queue, int code)
+static void handle_receipt_error(struct corral_queue *queue, int code,
+                                 bool may_be_applied)
 {
-    if (code == CORRAL_BAD_VERSION && batch_may_be_applied(queue)) {
+    if (code == CORRAL_BAD_VERSION && may_be_applied) {
         queue->put_version++;
         complete_puts(&queue->puts_sent, queue, CORRAL_OK);
         return;
@@ -200,7 +207,7 @@ static void handle_receipt_error(struct corral_queue *queue, int code)
     /* Another client has modified or deleted the receipt, so create a new
      * one. */
     delete_receipt(queue);
-    if (batch_may_be_applied(queue)) {
+    if (may_be_applied) {
         complete_puts(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
     } else {
         queue_put_send_next(queue);
@@ -226,11 +233,12 @@ static size_t requeue_batch(struct corral_queue *queue)
 /* Handles a rejected batch by resending its puts individually, so that only the
  * offending put fails. Fails the whole batch if it cannot be split or safely
  * resent. */
-static void retry_batch_puts_individually(struct corral_queue *queue, int code)
+static void retry_batch_puts_individually(struct corral_queue *queue, int code,
+                                          bool may_be_applied)
 {
     bool single = queue->puts_sent.next == queue->puts_sent.prev;
 
-    if (single || recipe_session_ended(code) || batch_may_be_applied(queue)) {
+    if (single || recipe_session_ended(code) || may_be_applied) {
         complete_puts(&queue->puts_sent, queue, code);
     } else {
         queue->put_single = requeue_batch(queue);
@@ -238,34 +246,33 @@ static void retry_batch_puts_individually(struct corral_queue *queue, int code)
     }
 }
 
-static void on_batch_reply(void *arg, const struct corral_result *result)
+static void on_batch_reply(void *arg, enum write_outcome outcome,
+                           const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
     size_t part = first_failed_op(result);
+    /* If the version check on the receipt has passed, no earlier attempt of
+     * this batch was applied. */
+    bool may_be_applied = outcome != WRITE_CERTAIN && part == 0;
 
     if (result->code == CORRAL_OK) {
         queue->put_version++;
         complete_puts(&queue->puts_sent, queue, CORRAL_OK);
     } else if (result->parts_count == 0 || part > 0) {
-        if (part > 0) {
-            /* The multi passed its first operation, the version check on the
-             * receipt znode, which proves that no earlier attempt of this batch
-             * was applied. */
-            queue->put_tries = 0;
-        }
         if (result->code == CORRAL_NO_NODE) {
             queue_create_parents(queue);
         } else {
-            retry_batch_puts_individually(queue, result->code);
+            retry_batch_puts_individually(queue, result->code, may_be_applied);
         }
     } else {
-        handle_receipt_error(queue, result->code);
+        handle_receipt_error(queue, result->code, may_be_applied);
     }
 }
 
 void queue_put_send_next(struct corral_queue *queue)
 {
-    if (queue->recipe.ended || queue->put != NULL || queue->making != 0) {
+    if (queue->recipe.ended || queue->put.pending != NULL ||
+        queue->making != 0) {
         return;
     }
     if (list_empty(&queue->puts_sent)) {
@@ -274,8 +281,7 @@ void queue_put_send_next(struct corral_queue *queue)
     if (list_empty(&queue->puts_sent)) {
         return;
     }
-    queue->put_tries = 0;
-    retry_start(&queue->put, &queue->recipe,
+    retry_write(&queue->put, WRITE_REPEATABLE,
                 queue->receipt_exists ? send_batch : send_create_receipt,
                 queue->receipt_exists ? on_batch_reply : on_receipt_created,
                 queue);
@@ -287,6 +293,13 @@ static void handle_put(void *arg)
     struct corral_queue *queue = put->queue;
     int code = queue_check_session(queue->recipe.client);
 
+    if (put->session_id != 0 &&
+        put->session_id != corral_session(queue->recipe.client).id) {
+        put->code = recipe_set_lost_error(CORRAL_SESSION_EXPIRED);
+        list_push_back(&queue->puts_done, &put->link);
+        run_put_callbacks(queue);
+        return;
+    }
     list_push_back(&queue->puts_waiting, &put->link);
     if (code != CORRAL_OK) {
         queue_fail_pending_puts(queue, code);
@@ -316,6 +329,9 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     put->data = recipe_copy_bytes(data, len);
     put->len = len;
     put->priority = priority;
+    if (client_renews_session(queue->recipe.client)) {
+        put->session_id = corral_session(queue->recipe.client).id;
+    }
     put->done = done;
     put->arg = arg;
     code = recipe_post_paced_call(&queue->recipe, handle_put, put);
@@ -339,12 +355,13 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
 
 void queue_fail_pending_puts(struct corral_queue *queue, int code)
 {
-    if (code == CORRAL_LOST && queue->put != NULL && queue->put_tries > 0) {
+    if (code == CORRAL_LOST && queue->put.pending != NULL &&
+        queue->receipt_exists && queue->put.in_doubt) {
         mark_puts_done(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
         /* The session may survive, and the receipt's version is now unknown. */
         delete_receipt(queue);
     }
-    retry_stop(&queue->put);
+    retry_stop(&queue->put.pending);
     recipe_ref(&queue->recipe);
     (void)requeue_batch(queue);
     complete_puts(&queue->puts_waiting, queue, code);

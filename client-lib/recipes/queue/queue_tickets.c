@@ -14,9 +14,9 @@
 #include "client-lib/recipes/common/retry.h"
 
 /* A ticket is named take-ID-NNNNNNNNNN. The ID consists of the client's wall
- * clock in milliseconds and a random number, with 8 hex digits each. The lock
- * with which consumers of release 0.4.0 wait under the same parent ignores such
- * names. */
+ * clock in milliseconds and a serial number, with 8 hex digits each. Each
+ * handle starts at a random serial number. The lock with which consumers of
+ * release 0.4.0 wait under the same parent ignores such names. */
 #define TICKET_WORD "take-"
 
 enum {
@@ -26,6 +26,7 @@ enum {
      * that slow servers do not make all consumers appear stalled. */
     OLD_MS = 500,
     OLD_ROUND_TRIPS = 4,
+    RECENT_SERIALS = 1 << 16, /* see is_abandoned() */
     MISSING_PARENTS_MAX = 3,
     EVICTIONS_MAX = 100 /* the number of deletions in one multi */
 };
@@ -201,7 +202,6 @@ static int send_ticket_request(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_create_options options = {.kind =
                                                 CORRAL_EPHEMERAL_SEQUENTIAL};
     struct queue_ticket *ticket = arg;
-    int code;
 
     if (ticket->set == NULL) {
         return CORRAL_CLOSING;
@@ -210,10 +210,8 @@ static int send_ticket_request(void *arg, corral_done_fn *done, void *done_arg)
         return make_path_within_chroot(ticket->client, ticket->set->parent,
                                        CORRAL_CONTAINER, done, done_arg);
     }
-    code = corral_create(ticket->client, ticket->prefix, "", 0, &options, done,
+    return corral_create(ticket->client, ticket->prefix, "", 0, &options, done,
                          done_arg);
-    ticket->creates += code == CORRAL_OK;
-    return code;
 }
 
 /* Handles the end of a ticket's creation, which has succeeded if ticket->path
@@ -222,10 +220,6 @@ static void finish_creation(struct queue_ticket *ticket)
 {
     struct queue_tickets *set = ticket->set;
 
-    if (ticket->creates > (ticket->path != NULL) &&
-        session_may_be_alive(ticket->client)) {
-        delete_duplicates(ticket);
-    }
     if (ticket->path == NULL) {
         queue_ticket_forget(ticket);
         if (set != NULL) {
@@ -239,24 +233,29 @@ static void finish_creation(struct queue_ticket *ticket)
     }
 }
 
-static void on_ticket_reply(void *arg, const struct corral_result *result)
+static void on_ticket_reply(void *arg, enum write_outcome outcome,
+                            const struct corral_result *result)
 {
     struct queue_ticket *ticket = arg;
     int code = result->code;
 
-    if (ticket->needs_parent) {
+    if (code == CORRAL_OK && !ticket->needs_parent) {
+        ticket->path = mem_copy_text(result->path);
+    }
+    if (outcome == WRITE_UNCERTAIN && !ticket->needs_parent &&
+        code != CORRAL_NO_NODE && session_may_be_alive(ticket->client)) {
+        delete_duplicates(ticket);
+    }
+    if (outcome == WRITE_INTERRUPTED) {
+        /* Start again in the new session. */
+        ticket->needs_parent = false;
+    } else if (ticket->needs_parent) {
         ticket->needs_parent = false;
         if (code != CORRAL_OK) {
             finish_creation(ticket);
             return;
         }
-    } else if (code == CORRAL_OK) {
-        ticket->path = mem_copy_text(result->path);
-        finish_creation(ticket);
-        return;
     } else {
-        /* The last request was refused, unless it was not even sent. */
-        ticket->creates -= !recipe_session_ended(code);
         if (code != CORRAL_NO_NODE ||
             ticket->missing_parents++ == MISSING_PARENTS_MAX) {
             finish_creation(ticket);
@@ -264,8 +263,8 @@ static void on_ticket_reply(void *arg, const struct corral_result *result)
         }
         ticket->needs_parent = true;
     }
-    retry_start_detached(ticket->client, send_ticket_request, on_ticket_reply,
-                         ticket);
+    retry_write(&ticket->writer, WRITE_REPEATABLE, send_ticket_request,
+                on_ticket_reply, ticket);
 }
 
 static void create_ticket(struct queue_tickets *set)
@@ -275,13 +274,13 @@ static void create_ticket(struct queue_tickets *set)
 
     (void)snprintf(name, sizeof(name),
                    TICKET_WORD "%08" PRIx32 "%08" PRIx32 "-",
-                   (uint32_t)clock_wall_ms(), (uint32_t)recipe_random());
+                   (uint32_t)clock_wall_ms(), ++set->serial);
     ticket->set = set;
-    ticket->client = set->recipe->client;
+    ticket->client = ticket->writer.client = set->recipe->client;
     ticket->prefix = recipe_join_path(set->parent, name);
     list_push_back(&set->own, &ticket->link);
-    retry_start_detached(ticket->client, send_ticket_request, on_ticket_reply,
-                         ticket);
+    retry_write(&ticket->writer, WRITE_REPEATABLE, send_ticket_request,
+                on_ticket_reply, ticket);
 }
 
 bool queue_tickets_grow(struct queue_tickets *set, size_t count)
@@ -344,22 +343,16 @@ static uint32_t sort_listing(struct queue_tickets *set)
     return origin;
 }
 
-/* Removes the duplicates of a ticket from the sorted listing. They are about to
- * be deleted, and must not make the handle skip an entry. */
-static void omit_duplicates(struct queue_tickets *set,
-                            const struct queue_ticket *ticket)
+/* Returns true if this handle has recently created a ticket that it does not
+ * use. Such a ticket is about to be deleted, and must not make the handle skip
+ * an entry. A coincidence costs at most a lost race. */
+static bool is_abandoned(const struct queue_tickets *set,
+                         const struct listed_ticket *ticket)
 {
-    const char *kept = recipe_basename(ticket->path);
-    size_t count = 0;
+    uint32_t serial =
+        (uint32_t)strtoull(ticket->name + strlen(TICKET_WORD), NULL, 16);
 
-    for (size_t i = 0; i < set->other_count; i++) {
-        const char *name = set->others[i].name;
-
-        if (strncmp(name, kept, PREFIX_LEN) != 0 || strcmp(name, kept) == 0) {
-            set->others[count++] = set->others[i];
-        }
-    }
-    set->other_count = count;
+    return ticket->own == NULL && set->serial - serial < RECENT_SERIALS;
 }
 
 /* Marks this handle's tickets in the sorted listing, and forgets the tickets
@@ -372,9 +365,6 @@ static void find_own_tickets(struct queue_tickets *set, uint32_t origin)
 
         if (ticket->path == NULL) {
             continue;
-        }
-        if (ticket->creates > 1) {
-            omit_duplicates(set, ticket);
         }
         key = parse_ticket(recipe_basename(ticket->path), origin);
         found = bsearch(&key, set->others, set->other_count, sizeof(key),
@@ -397,6 +387,9 @@ static void rank_own_tickets(struct queue_tickets *set)
     for (size_t i = 0; i < set->other_count; i++) {
         struct queue_ticket *ticket = set->others[i].own;
 
+        if (is_abandoned(set, &set->others[i])) {
+            continue;
+        }
         if (ticket == NULL) {
             set->others[others++] = set->others[i];
             continue;
@@ -480,7 +473,8 @@ void queue_tickets_watch_predecessor(const struct queue_ticket *ticket)
 
 /* Deletes those of the first `count` tickets that the observation included. The
  * multi fails if any of them is gone, which means that the consumers are making
- * progress or have been evicted already. */
+ * progress or have been evicted already. The multi is never retried, because
+ * the next poll decides again. */
 static void send_evictions(const struct queue_tickets *set, size_t count)
 {
     struct corral_op ops[EVICTIONS_MAX];
@@ -584,6 +578,7 @@ void queue_tickets_init(struct queue_tickets *set, struct recipe *recipe,
                         const char *parent, void (*changed)(void *recipe))
 {
     set->recipe = recipe;
+    set->serial = (uint32_t)recipe_random();
     set->parent = parent;
     set->changed = changed;
     list_init(&set->own);

@@ -13,7 +13,7 @@
 #ifndef CORRAL_RECIPES_QUEUE_TICKETS_H
 #define CORRAL_RECIPES_QUEUE_TICKETS_H
 
-#include "client-lib/recipes/common/common.h"
+#include "client-lib/recipes/common/retry.h"
 
 /* Consumers are considered stalled if they leave their entries unlocked for
  * this long. */
@@ -35,9 +35,8 @@ struct queue_ticket {
     struct corral *client;
     char *prefix; /* the path without the sequence number; has a unique ID */
     char *path;   /* NULL until the znode has been created */
-    /* The number of create requests that may have been applied, and the number
-     * of times that the parent was missing. */
-    int creates, missing_parents;
+    struct retry_writer writer;
+    int missing_parents; /* the number of times that the parent was missing */
     bool needs_parent;
 
     bool in_use; /* a take is locking an item with this ticket */
@@ -55,6 +54,7 @@ struct queue_tickets {
 
     struct list own;           /* struct queue_ticket, in the order of rank */
     int64_t disabled_until_ms; /* no tickets are created before this time */
+    uint32_t serial;           /* the number in the ID of the latest ticket */
     struct recipe_watch *listing, *predecessor;
     /* True after a listing. The owner clears it after using the ranks. */
     bool fresh;
