@@ -92,6 +92,15 @@ int corral_claim_create(struct corral *client, const char *path,
         SIZED_UNTIL(struct corral_claim_options, changed_arg));
 }
 
+int corral_queue_open(struct corral *client, const char *path,
+                      const struct corral_queue_options *options,
+                      struct corral_queue **queue)
+{
+    return corral_queue_open_sized(
+        client, path, options, queue,
+        SIZED_UNTIL(struct corral_queue_options, failed_arg));
+}
+
 int corral_history(struct corral *client, const char *path,
                    const struct corral_history_options *options,
                    corral_page_fn *done, void *arg)

@@ -48,7 +48,11 @@ recipes_sources = \
 	client-lib/recipes/partition/partition_share.c \
 	client-lib/recipes/queue/queue.c \
 	client-lib/recipes/queue/queue.h \
+	client-lib/recipes/queue/queue_attempts.c \
+	client-lib/recipes/queue/queue_attempts.h \
 	client-lib/recipes/queue/queue_item.c \
+	client-lib/recipes/queue/queue_item.h \
+	client-lib/recipes/queue/queue_item_query.c \
 	client-lib/recipes/queue/queue_order.c \
 	client-lib/recipes/queue/queue_order.h \
 	client-lib/recipes/queue/queue_put.c \

@@ -4,9 +4,11 @@
 
 #include "base/mem.h"
 #include "client-lib/make_path.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/retry.h"
+#include "client-lib/sized.h"
 #include "client-lib/wait.h"
+
+SIZED_ASSERT_NO_PADDING(struct corral_queue_options, failed_arg);
 
 /* The state of a pending corral_queue_count() call. */
 struct count_request {
@@ -23,19 +25,6 @@ int queue_check_session(const struct corral *client)
     return recipe_session_is_lost(client)
                ? recipe_set_lost_error(CORRAL_LOST)
                : result_code_for_state(corral_state(client));
-}
-
-int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
-                             size_t count, corral_done_fn *done, void *arg)
-{
-    enum corral_state state = corral_state(client);
-
-    if (state != CORRAL_STATE_CONNECTED &&
-        result_code_for_state(state) == CORRAL_OK) {
-        reason_set("");
-        return CORRAL_CONNECTION_LOSS;
-    }
-    return client_pinned_multi(client, ops, count, done, arg);
 }
 
 static void report_count(struct count_request *request,
@@ -63,6 +52,8 @@ static void on_session_state(void *recipe, enum corral_state state)
 
     if (state != CORRAL_STATE_CONNECTED) {
         queue_consumer_handle_disconnect(queue);
+    } else {
+        queue_serve_pending_takes(queue);
     }
     if (code != CORRAL_OK) {
         queue_fail_pending_puts(queue, code);
@@ -70,6 +61,13 @@ static void on_session_state(void *recipe, enum corral_state state)
         fail_pending_counts(queue, code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS
                                                        : code);
     }
+}
+
+/* The next listing of the tickets shows that they must be created again. */
+static void on_session_expired(void *queue)
+{
+    queue_forget_receipt(queue);
+    queue_restart_takes(queue);
 }
 
 static void stop_queue(void *recipe)
@@ -96,12 +94,18 @@ static void queue_free(void *recipe)
     mem_free(queue);
 }
 
-static const struct recipe_type queue_type = {
-    .state = on_session_state, .end = stop_queue, .free = queue_free};
+static const struct recipe_type queue_type = {.state = on_session_state,
+                                              .expired = on_session_expired,
+                                              .interrupted =
+                                                  queue_interrupt_takes,
+                                              .end = stop_queue,
+                                              .free = queue_free};
 
-int corral_queue_create(struct corral *client, const char *path,
-                        struct corral_queue **queue)
+int corral_queue_open_sized(struct corral *client, const char *path,
+                            const struct corral_queue_options *given,
+                            struct corral_queue **queue, size_t size)
 {
+    struct corral_queue_options options;
     struct corral_queue *made;
     int code = client_check_usable(client);
 
@@ -109,13 +113,20 @@ int corral_queue_create(struct corral *client, const char *path,
         return reason_null_argument("queue");
     }
     *queue = NULL;
+    if (code == CORRAL_OK) {
+        code = sized_copy(&options, sizeof(options), given, size);
+    }
     if (code != CORRAL_OK) {
         return code;
     }
     if (!recipe_path_ok(path)) {
         return CORRAL_BAD_ARGUMENTS;
     }
+    if (options.max_attempts < 0) {
+        return reason_bad_arguments("max_attempts must not be negative");
+    }
     made = MEM_NEW(struct corral_queue);
+    made->options = options;
     made->path = mem_copy_text(path);
     made->entries = recipe_join_path(path, "entries");
     made->taken = recipe_join_path(path, "taken");
@@ -129,6 +140,13 @@ int corral_queue_create(struct corral *client, const char *path,
     recipe_init(&made->recipe, client, &queue_type);
     *queue = made;
     return CORRAL_OK;
+}
+
+int corral_queue_create(struct corral *client, const char *path,
+                        struct corral_queue **queue)
+{
+    return corral_queue_open(client, path, &(struct corral_queue_options){0},
+                             queue);
 }
 
 void corral_queue_destroy(struct corral_queue *queue)

@@ -12,6 +12,7 @@
  *     puts/ID                       a producer's receipt, whose version counts
  *                                   the batches it has written (ephemeral)
  *     waiting/take-ID-NNNNNNNNNN    the ticket of a take (ephemeral)
+ *     failed                        the queue of failed items
  *
  * Everything here is used only on the client's thread. */
 #ifndef CORRAL_RECIPES_QUEUE_H
@@ -42,6 +43,8 @@ struct queue_take {
     struct queue_ticket *ticket; /* the ticket used to lock item, or NULL */
     bool needs_refresh; /* no refresh has started since it began to wait */
     bool last_attempt;  /* wait_ms has elapsed */
+    bool blocking;      /* corral_interrupt() applies to the call */
+    bool interrupted;   /* the call fails with INTERRUPTED at due_ms */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
     int64_t end_ms; /* the latest deadline of the last attempt */
@@ -62,6 +65,7 @@ struct queue_lock_result {
 struct corral_queue {
     struct recipe recipe;
     char *path, *entries, *taken, *puts, *waiting_path;
+    struct corral_queue_options options;
     /* The parent znode being created: 1 for entries, 2 for taken, 3 for puts,
      * or 0 if none. */
     int making;
@@ -94,17 +98,16 @@ struct corral_queue {
     /* The latest refresh found free entries, but only for other consumers. */
     bool saw_reserved_entry;
     bool poll_is_set, poll_is_early; /* the state of take_poll */
+    /* The number of abandoned items that may still be locked. Takes wait for
+     * these items, because skipping them would break the order. */
+    size_t unsettled_items;
+    struct list parked_items; /* the failed items that could not be moved */
+    struct local_attempts *local_attempts; /* see queue_attempts.c */
 };
 
 /* Returns OK if a call may proceed, LOST while the session is presumed lost, or
  * the error that has ended the session. */
 int queue_check_session(const struct corral *client);
-
-/* Like corral_multi(), but fails with CONNECTION_LOSS unless the client is
- * connected. The client would otherwise keep the request, and could send it
- * after the call has given up because the session was presumed lost. */
-int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
-                             size_t count, corral_done_fn *done, void *arg);
 
 /* Creates the queue's missing parent znodes, and then resumes the pending puts
  * and takes. */
@@ -132,7 +135,14 @@ void queue_consumer_handle_disconnect(struct corral_queue *queue);
 /* Advances the pending takes: refreshes the view, or waits for an entry. */
 void queue_serve_pending_takes(struct corral_queue *queue);
 
-/* Fails all pending takes with code. */
+/* Makes the waiting takes read the queue again. */
+void queue_restart_takes(struct corral_queue *queue);
+
+/* Fails the blocking takes of a queue with INTERRUPTED. */
+void queue_interrupt_takes(void *recipe);
+
+/* Fails all pending takes with code. If code is LOST, the takes that wait for a
+ * session renewal remain. */
 void queue_fail_pending_takes(struct corral_queue *queue, int code);
 void queue_consumer_shutdown(struct corral_queue *queue);
 void queue_consumer_deinit(struct corral_queue *queue);
@@ -166,5 +176,11 @@ void queue_item_make_finish_ops(const struct corral_item *item,
  * attempt to lock the item still succeeds, the item is returned to the
  * queue. */
 void queue_item_detach(struct corral_item *item);
+
+/* Returns true if the delivery of an item may already have been counted. */
+bool queue_item_is_counted(const struct corral_item *item);
+
+/* Unlocks the failed items that could not be moved. */
+void queue_release_parked_items(struct corral_queue *queue);
 
 #endif

@@ -2,78 +2,122 @@
  * finished or returned. An item is locked by creating an ephemeral lock znode
  * of the same name under `taken`.
  *
- * Each step retries one request until a server replies. If a request was sent
- * more than once, an earlier attempt may have succeeded. The steps ITEM_FIND
- * and ITEM_CHECK determine whether it did. When the session is presumed lost, a
- * pending call returns, and the item is unlocked in the background. */
-#include <stdatomic.h>
+ * A successor's lock znode has the same name, so every write relies on a read
+ * of the lock znode. After an interruption, the item reads that znode again,
+ * and advance() then continues the current step. When the session is presumed
+ * lost, a pending finish or return fails, and the item cleans up in the
+ * background. */
+#include "client-lib/recipes/queue/queue_item.h"
+
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/owned_delete.h"
-#include "client-lib/recipes/queue/queue.h"
+#include "client-lib/recipes/queue/queue_attempts.h"
 #include "client-lib/wait.h"
 
-enum item_step {
-    ITEM_LOCK,   /* create the lock znode if the entry still exists */
-    ITEM_FIND,   /* read the lock znode to see who created it */
-    ITEM_READ,   /* wait for the entry's data, which was requested earlier */
-    ITEM_HELD,   /* wait for the application to finish or return the item */
-    ITEM_REMOVE, /* delete the lock znode and the entry */
-    ITEM_CHECK,  /* check whether the entry still exists */
-    ITEM_RETURN  /* delete the lock znode */
-};
+enum { MOVE_PAUSE_FIRST_MS = 250, MOVE_PAUSE_DOUBLINGS_MAX = 7 };
 
-struct corral_item {
-    struct recipe recipe;
-    struct queue_take *take; /* the take call waiting for this item, or NULL */
-    char *path, *lock_node;
-    char *ticket; /* the path of the ticket to delete when locking, or NULL */
-    char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
-    enum item_step step;
-    struct retry *request; /* the current step's request */
-    int tries;             /* the number of times that request has been sent */
-    struct queue_lock_result lock_result;
-    atomic_bool locked;     /* this handle holds the item's lock znode */
-    atomic_bool unverified; /* the lock znode must be read again */
-    atomic_int loss; /* why the lock was lost, for recipe_set_lost_error() */
-    struct recipe_watch *lock_watch;
-    struct retry *reading;       /* the request that reads the entry's data */
-    struct corral_result *entry; /* the result of reading the entry */
-    corral_code_fn *done;
-    void *arg;
-};
+static void advance(struct corral_item *item);
 
-static void remove_lock_node(struct corral_item *item, bool sure,
-                             corral_code_fn *done, void *arg)
+/* ---- releasing ----------------------------------------------------------- */
+
+static void stop_item(void *recipe)
+{
+    struct corral_item *item = recipe;
+
+    retry_stop(&item->writer.pending);
+    retry_stop(&item->reading);
+    recipe_unwatch(&item->lock_watch);
+    recipe_timer_stop(&item->timer);
+    list_remove(&item->parked);
+}
+
+/* Completes the pending take, finish or return, if there is one. A take
+ * continues with another item if code is NODE_EXISTS or NO_NODE. */
+static void notify(struct corral_item *item, int code)
+{
+    struct queue_take *take = item->take;
+    corral_code_fn *done = item->done;
+
+    item->take = NULL;
+    item->done = NULL;
+    if (take != NULL) {
+        struct queue_lock_result result = item->lock_result;
+
+        result.code = code;
+        queue_take_handle_lock_result(take, &result);
+    } else if (done != NULL) {
+        done(item->arg, code);
+    }
+}
+
+/* Makes the queue's takes wait until the item has been destroyed. */
+static void mark_unsettled(struct corral_item *item)
+{
+    item->queue->unsettled_items += !item->unsettled;
+    item->unsettled = true;
+}
+
+/* Destroys an item that has no lock znode. The caller must hold a reference. */
+static void destroy_item(struct corral_item *item, int code)
+{
+    stop_item(item);
+    recipe_destroy(item);
+    notify(item, code);
+    if (item->unsettled && --item->queue->unsettled_items == 0) {
+        queue_restart_takes(item->queue);
+    }
+}
+
+static void on_unlocked(void *arg, int code)
+{
+    struct corral_item *item = arg;
+
+    item->unlocking = false;
+    if (item->step == ITEM_RELEASE) {
+        destroy_item(item, code);
+    }
+    recipe_unref(&item->recipe);
+}
+
+/* Starts at most one deletion at a time, because a second deletion could remove
+ * the lock znode of a successor. */
+static void unlock(struct corral_item *item)
 {
     struct owned_node lock_node = {.path = item->lock_node, .id = item->id};
 
-    owned_node_remove(item->recipe.client, &lock_node, sure, done, arg);
+    if (!item->unlocking) {
+        item->unlocking = true;
+        recipe_ref(&item->recipe);
+        owned_node_remove(item->recipe.client, &lock_node,
+                          queue_item_is_verified(item), on_unlocked, item);
+    }
 }
 
-/* Completes the attempt to take an item. On failure, or if the take call was
- * canceled, unlocks and destroys the item. */
-static void complete_take(struct corral_item *item, int code)
+/* Deletes the lock znode if the item has one, and then destroys the item. */
+static void release(struct corral_item *item)
 {
-    struct queue_take *take = item->take;
-    struct queue_lock_result result = item->lock_result;
-
-    result.code = code;
-    item->take = NULL;
-    if (code == CORRAL_OK && take != NULL) {
-        item->step = ITEM_HELD;
-    } else {
-        if (item->locked) {
-            remove_lock_node(item, true, NULL, NULL);
-        }
-        recipe_destroy(item);
+    item->step = ITEM_RELEASE;
+    stop_item(item);
+    /* A verified deletion is sent before the requests of any later take. */
+    if (!queue_item_is_verified(item)) {
+        mark_unsettled(item);
     }
-    if (take != NULL) {
-        queue_take_handle_lock_result(take, &result);
-    }
+    unlock(item);
 }
+
+/* Completes the pending call, and releases the item in the background. */
+static void abandon(struct corral_item *item, int code)
+{
+    struct reason reason = reason_save();
+
+    release(item);
+    reason_restore(&reason);
+    notify(item, code);
+}
+
+/* ---- reading ------------------------------------------------------------- */
 
 static int send_read(void *arg, corral_done_fn *done, void *done_arg)
 {
@@ -82,23 +126,39 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     return corral_get(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
-static void on_entry_data(void *arg, const struct corral_result *entry)
+static int send_check(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_item *item = arg;
+
+    return corral_exists(item->recipe.client, item->path, NULL, done, done_arg);
+}
+
+static void on_entry_data(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
 
-    item->entry = result_copy(entry);
-    if (item->step == ITEM_READ) {
-        complete_take(item, entry->code);
-    }
+    item->entry = result_copy(result);
+    advance(item);
 }
 
-static void on_item_locked(struct corral_item *item)
+static void forget_entry(struct corral_item *item)
 {
-    atomic_store(&item->locked, true);
-    item->step = ITEM_READ;
-    if (item->entry != NULL) {
-        complete_take(item, item->entry->code);
-    }
+    corral_result_free(item->entry);
+    item->entry = NULL;
+}
+
+static void read_entry(struct corral_item *item)
+{
+    forget_entry(item);
+    retry_start(&item->reading, &item->recipe, send_read, on_entry_data, item);
+}
+
+/* Returns true if a read shows that the entry was deleted or replaced. */
+static bool is_entry_gone(const struct corral_item *item,
+                          const struct corral_result *result)
+{
+    return result->code == CORRAL_NO_NODE ||
+           (result->code == CORRAL_OK && result->stat->czxid != item->czxid);
 }
 
 /* Checks that the lock znode still contains this item's ID. While the client
@@ -116,18 +176,15 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
                                       ? CORRAL_NO_NODE
                                       : lock_node->code);
         atomic_store(&item->locked, false);
+    } else if (item->step == ITEM_FIND) {
+        atomic_store(&item->loss, CORRAL_OK);
+        atomic_store(&item->locked, true);
+        item->step = ITEM_READ;
     }
     atomic_store(&item->unverified, false);
-    if (item->step == ITEM_FIND && ours) {
-        on_item_locked(item);
-    } else if (item->step == ITEM_FIND && lock_node->code == CORRAL_NO_AUTH) {
-        /* Try to delete the lock znode, because an earlier attempt may have
-         * created it. */
-        remove_lock_node(item, false, NULL, NULL);
-        complete_take(item, lock_node->code);
-    } else if (item->step == ITEM_FIND) {
-        complete_take(item, CORRAL_NODE_EXISTS);
-    }
+    recipe_ref(&item->recipe);
+    advance(item);
+    recipe_unref(&item->recipe);
 }
 
 static void watch_lock_node(struct corral_item *item)
@@ -136,51 +193,15 @@ static void watch_lock_node(struct corral_item *item)
                  item->lock_node, on_lock_node_data, item);
 }
 
-/* Reads the lock znode after each reconnection. The sync keeps a lagging server
- * from showing a lock znode that has been deleted. */
-static void verify_lock_node(struct corral_item *item, enum corral_state state)
+/* Suspends the current step until the lock znode has been read again. The sync
+ * keeps a lagging server from showing a lock znode that has been deleted. */
+static void verify_lock_node(struct corral_item *item)
 {
-    if (!item->locked || item->step == ITEM_RETURN) {
-        return;
-    }
-    if (state != CORRAL_STATE_CONNECTED) {
-        atomic_store(&item->unverified, true);
-    } else if (item->unverified) {
+    atomic_store(&item->unverified, true);
+    if (corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
         (void)corral_sync(item->recipe.client, item->lock_node, NULL, NULL);
         watch_lock_node(item);
     }
-}
-
-bool queue_item_is_verified(const struct corral_item *item)
-{
-    return corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED &&
-           !item->unverified && item->locked;
-}
-
-static void destroy_item_and_notify(struct corral_item *item, int code)
-{
-    corral_code_fn *done = item->done;
-    void *arg = item->arg;
-
-    recipe_destroy(item);
-    if (done != NULL) {
-        done(arg, code);
-    }
-}
-
-static void start_step(struct corral_item *item, enum item_step step,
-                       retry_send_fn *send, corral_done_fn *answer)
-{
-    item->step = step;
-    item->tries = 0;
-    retry_start(&item->request, &item->recipe, send, answer, item);
-}
-
-static int send_check(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_item *item = arg;
-
-    return corral_exists(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
 /* ---- locking ------------------------------------------------------------- */
@@ -202,14 +223,8 @@ static int send_lock(void *arg, corral_done_fn *done, void *done_arg)
          .create.kind = CORRAL_EPHEMERAL},
         {.type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1}};
 
-    /* Do not lock the item for a take that has been canceled. */
-    if (item->take == NULL) {
-        return CORRAL_CLOSING;
-    }
-    item->tries++;
-    /* A replayed success would not prove that the lock znode still exists. */
-    return client_pinned_multi(item->recipe.client, ops,
-                               uses_ticket(item) ? 3 : 2, done, done_arg);
+    return corral_multi(item->recipe.client, ops, uses_ticket(item) ? 3 : 2,
+                        done, done_arg);
 }
 
 /* Returns true if the multi may succeed without the deletion of the ticket.
@@ -230,158 +245,384 @@ static void on_refused_entry(void *item, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         reason_set(REASON_NO_SPACE);
     }
-    complete_take(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
-                                                  : result->code);
+    destroy_item(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
+                                                 : result->code);
 }
 
-static void on_lock_reply(void *arg, const struct corral_result *result)
+static void on_lock_reply(void *arg, enum write_outcome outcome,
+                          const struct corral_result *result)
 {
     struct corral_item *item = arg;
     int code = result->code;
 
-    if (uses_ticket(item) && failed_because_of_ticket(result)) {
+    if (outcome == WRITE_INTERRUPTED) {
+        item->step = ITEM_FIND;
+        verify_lock_node(item);
+    } else if (uses_ticket(item) && failed_because_of_ticket(result)) {
         item->lock_result.ticket_code = code;
-        item->tries--; /* This attempt has certainly not been applied. */
-        retry_start(&item->request, &item->recipe, send_lock, on_lock_reply,
+        retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply,
                     item);
+    } else if (code == CORRAL_OK) {
+        atomic_store(&item->locked, true);
+        item->step = ITEM_READ;
+        watch_lock_node(item);
+        advance(item);
+    } else if (code == CORRAL_QUOTA_EXCEEDED) {
+        retry_stop(&item->reading);
+        retry_start(&item->reading, &item->recipe, send_check, on_refused_entry,
+                    item);
+    } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
+        abandon(item, code);
+    } else {
+        item->lock_result.no_parent = code == CORRAL_NO_NODE &&
+                                      result->parts_count > 0 &&
+                                      result->parts[0].code == CORRAL_OK;
+        destroy_item(item, code);
+    }
+}
+
+static void start_locking(struct corral_item *item)
+{
+    item->step = ITEM_LOCK;
+    atomic_store(&item->loss, CORRAL_OK);
+    recipe_unwatch(&item->lock_watch);
+    retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply, item);
+    read_entry(item);
+}
+
+/* ---- failed items -------------------------------------------------------- */
+
+static void report_failed_item(const struct corral_item *item, int code)
+{
+    const struct corral_queue *queue = item->queue;
+
+    if (!queue->recipe.ended && queue->options.failed != NULL) {
+        queue->options.failed(queue->options.failed_arg, code,
+                              recipe_basename(item->path));
+    }
+}
+
+/* Lets the pending take continue, or the pending return succeed. */
+static void notify_after_move(struct corral_item *item)
+{
+    notify(item, item->take != NULL ? CORRAL_NO_NODE : CORRAL_OK);
+}
+
+static void complete_move(struct corral_item *item, bool moved)
+{
+    release(item);
+    if (moved) {
+        report_failed_item(item, CORRAL_OK);
+    }
+    notify_after_move(item);
+}
+
+/* Keeps an item that cannot be moved locked, so that the rest of the queue can
+ * drain. Never repeats an oversized request, which can close the connection. */
+static void park(struct corral_item *item, int code)
+{
+    int doublings = item->failed_moves;
+
+    if (item->queue->recipe.ended || recipe_session_ended(code)) {
+        abandon(item, item->take != NULL ? code : CORRAL_OK);
         return;
     }
-    item->lock_result.no_parent = code == CORRAL_NO_NODE &&
-                                  result->parts_count > 0 &&
-                                  result->parts[0].code == CORRAL_OK;
-    if (code == CORRAL_OK) {
-        watch_lock_node(item);
-        on_item_locked(item);
-    } else if (item->take == NULL) {
-        /* An attempt whose reply was lost may have created the lock znode. */
-        remove_lock_node(item, false, NULL, NULL);
-        complete_take(item, code);
-    } else if (item->tries > 1 && !recipe_session_ended(code)) {
-        item->step = ITEM_FIND;
-        watch_lock_node(item);
-    } else if (code == CORRAL_QUOTA_EXCEEDED) {
-        start_step(item, ITEM_LOCK, send_check, on_refused_entry);
+    item->step = ITEM_PARKED;
+    item->failed_moves += doublings < MOVE_PAUSE_DOUBLINGS_MAX;
+    forget_entry(item);
+    if (code != CORRAL_CONNECTION_LOSS && code != CORRAL_BAD_ARGUMENTS &&
+        code != CORRAL_MARSHALLING_ERROR) {
+        recipe_timer_set(&item->timer, MOVE_PAUSE_FIRST_MS << doublings);
+    }
+    if (list_empty(&item->parked)) {
+        list_push_back(&item->queue->parked_items, &item->parked);
+        report_failed_item(item, code);
+        notify_after_move(item);
+    }
+}
+
+static void on_moved(void *arg, enum write_outcome outcome,
+                     const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+
+    if (outcome == WRITE_INTERRUPTED || result->code == CORRAL_BAD_VERSION) {
+        forget_entry(item);
+        verify_lock_node(item);
+    } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
+        complete_move(item, result->code == CORRAL_OK);
     } else {
-        complete_take(item, code);
+        park(item, result->code);
+    }
+}
+
+static void continue_move(struct corral_item *item)
+{
+    if (!item->locked) {
+        complete_move(item, false);
+    } else if (item->entry == NULL) {
+        read_entry(item);
+    } else if (is_entry_gone(item, item->entry)) {
+        complete_move(item, item->writer.in_doubt);
+    } else if (item->entry->code != CORRAL_OK) {
+        park(item, item->entry->code);
+    } else {
+        queue_attempts_move(item, on_moved);
+    }
+}
+
+void queue_release_parked_items(struct corral_queue *queue)
+{
+    LIST_EACH (&queue->parked_items, at, after) {
+        release(LIST_ENTRY(at, struct corral_item, parked));
+    }
+}
+
+/* ---- delivering ---------------------------------------------------------- */
+
+static void deliver(struct corral_item *item)
+{
+    item->step = ITEM_HELD;
+    notify(item, CORRAL_OK);
+}
+
+static void on_counted(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+    int code = result->code;
+
+    if (outcome == WRITE_INTERRUPTED) {
+        forget_entry(item);
+        verify_lock_node(item);
+    } else if (code == CORRAL_BAD_VERSION) {
+        item->counted_version = 0;
+        read_entry(item);
+    } else if (code == CORRAL_NO_NODE || recipe_session_ended(code)) {
+        abandon(item, code);
+    } else {
+        if (code != CORRAL_OK) {
+            queue_attempts_count_locally(item);
+        }
+        deliver(item);
+    }
+}
+
+/* Counts the attempt as the last step of a take, so that a lost race or a take
+ * that is canceled earlier uses no attempt. */
+static void count_and_deliver(struct corral_item *item)
+{
+    int limit = item->queue->options.max_attempts;
+    int64_t version = item->entry->stat->version;
+    int64_t used;
+
+    item->czxid = item->entry->stat->czxid;
+    used = queue_attempts_used(item);
+    if (limit == 0 ||
+        (queue_item_is_counted(item) && version == item->counted_version)) {
+        deliver(item);
+    } else if (used >= limit) {
+        item->step = ITEM_MOVE;
+        continue_move(item);
+    } else {
+        item->attempt = (int)used + 1;
+        item->counted_version = version + 1;
+        queue_attempts_count(item, on_counted);
+    }
+}
+
+static void continue_take(struct corral_item *item)
+{
+    if (!item->locked && item->loss != CORRAL_NO_NODE) {
+        abandon(item, item->loss);
+    } else if (item->step == ITEM_FIND) {
+        start_locking(item);
+    } else if (!item->locked) {
+        destroy_item(item, CORRAL_NODE_EXISTS);
+    } else if (item->entry == NULL) {
+        read_entry(item);
+    } else if (item->entry->code != CORRAL_OK) {
+        abandon(item, item->entry->code);
+    } else {
+        count_and_deliver(item);
     }
 }
 
 /* ---- finishing ----------------------------------------------------------- */
 
-void queue_item_make_finish_ops(const struct corral_item *item,
-                                struct corral_op ops[QUEUE_FINISH_OPS])
+static bool may_finish_after_loss(const struct corral_item *item)
 {
-    ops[0] = (struct corral_op){
-        .type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0};
-    ops[1] = (struct corral_op){
-        .type = CORRAL_OP_DELETE, .path = item->path, .version = -1};
+    return item->queue->options.finish_after_lost != 0 && !item->session_ended;
 }
 
-/* A missing entry means that an earlier attempt to finish the item succeeded,
- * because its multi deletes the entry and the lock znode atomically. */
-static void on_check_reply(void *item, const struct corral_result *result)
-{
-    int code = result->code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE)
-                                         : result->code;
-
-    destroy_item_and_notify(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
-}
-
-/* Handles the result of the operations from queue_item_make_finish_ops(), and
- * eventually destroys the item. `repeated` is true if they were sent more than
- * once. */
-static void handle_finish_result(struct corral_item *item, int code,
-                                 bool repeated)
-{
-    if (code == CORRAL_SESSION_EXPIRED && !repeated) {
-        code = recipe_set_lost_error(code);
-    } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
-        /* Clean up the lock znode, which may still exist if only the entry was
-         * deleted. */
-        remove_lock_node(item, false, NULL, NULL);
-        if (code == CORRAL_NO_NODE && repeated) {
-            start_step(item, ITEM_CHECK, send_check, on_check_reply);
-            return;
-        }
-        code = recipe_set_lost_error(CORRAL_NO_NODE);
-    } else if (code == CORRAL_NO_AUTH) {
-        /* Put the item back in the queue, because its handle is about to be
-         * freed. */
-        remove_lock_node(item, false, NULL, NULL);
-    }
-    destroy_item_and_notify(item, code);
-}
-
+/* If the lock znode is gone, the multi first creates that znode, which proves
+ * that no other client holds the item. */
 static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
 {
-    struct corral_item *item = arg;
-    struct corral_op ops[QUEUE_FINISH_OPS];
-    int code;
+    const struct corral_item *item = arg;
+    struct corral_op ops[1 + QUEUE_FINISH_OPS] = {
+        {.type = CORRAL_OP_CREATE,
+         .path = item->lock_node,
+         .data = "",
+         .create.kind = CORRAL_EPHEMERAL}};
+    size_t first = item->locked ? 1 : 0;
+    int code = queue_item_check_verified(item);
 
-    if (!item->locked) {
-        item->tries++;
-        return CORRAL_NO_NODE; /* the result that the multi should have */
-    }
-    if (item->unverified &&
-        corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
-        reason_set("");
-        return CORRAL_CONNECTION_LOSS;
-    }
-    queue_item_make_finish_ops(item, ops);
-    code = queue_multi_if_connected(item->recipe.client, ops, QUEUE_FINISH_OPS,
-                                    done, done_arg);
-    item->tries += code == CORRAL_OK;
-    return code;
+    queue_item_make_finish_ops(item, ops + 1);
+    return code != CORRAL_OK
+               ? code
+               : corral_multi(item->recipe.client, ops + first,
+                              1 + QUEUE_FINISH_OPS - first, done, done_arg);
 }
 
-static void on_finish_reply(void *arg, const struct corral_result *result)
+static void on_finish_reply(void *arg, enum write_outcome outcome,
+                            const struct corral_result *result)
 {
     struct corral_item *item = arg;
+    int code = result->code;
 
-    handle_finish_result(item, result->code, item->tries > 1);
+    if (outcome == WRITE_INTERRUPTED) {
+        verify_lock_node(item);
+    } else if (code == CORRAL_SESSION_EXPIRED) {
+        destroy_item(item, recipe_set_lost_error(code));
+    } else if (code == CORRAL_OK || recipe_session_ended(code)) {
+        destroy_item(item, code);
+    } else {
+        bool lost = code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION ||
+                    code == CORRAL_NODE_EXISTS;
+
+        atomic_store(&item->unverified, true);
+        abandon(item, lost ? recipe_set_lost_error(CORRAL_NO_NODE) : code);
+    }
+}
+
+/* Handles the check of a lost item's entry. If a finish was interrupted, a
+ * missing entry means that the finish succeeded. */
+static void on_lost_entry(void *arg, const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+    bool gone = is_entry_gone(item, result);
+
+    if (gone && item->writer.in_doubt) {
+        abandon(item, CORRAL_OK);
+    } else if (!gone && result->code != CORRAL_OK) {
+        abandon(item, result->code);
+    } else if (gone || !may_finish_after_loss(item)) {
+        abandon(item, recipe_set_lost_error(CORRAL_NO_NODE));
+    } else {
+        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
+                    item);
+    }
+}
+
+static void continue_finish(struct corral_item *item)
+{
+    if (item->loss == CORRAL_OK) {
+        retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
+                    item);
+    } else {
+        retry_start(&item->reading, &item->recipe, send_check, on_lost_entry,
+                    item);
+    }
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */
+
+/* Continues the current step, unless the step is waiting for a reply. */
+static void advance(struct corral_item *item)
+{
+    if (item->writer.pending != NULL || item->reading != NULL ||
+        item->unverified) {
+        return;
+    }
+    if (item->step == ITEM_FIND || item->step == ITEM_READ) {
+        continue_take(item);
+    } else if (item->step == ITEM_FINISH) {
+        continue_finish(item);
+    } else if (item->step == ITEM_MOVE ||
+               (item->step == ITEM_PARKED && !item->locked)) {
+        continue_move(item);
+    }
+}
+
+static void on_timer(void *recipe)
+{
+    struct corral_item *item = recipe;
+
+    if (item->step == ITEM_PARKED) {
+        item->step = ITEM_MOVE;
+        advance(item);
+    } else {
+        unlock(item);
+    }
+}
+
+/* Handles the LOST state. An item that has not been delivered is unaffected,
+ * because nobody relies on its lock yet. */
+static void handle_lost_session(struct corral_item *item)
+{
+    if (item->step == ITEM_HELD) {
+        if (item->locked) {
+            atomic_store(&item->loss, CORRAL_LOST);
+        }
+        if (item->locked && !may_finish_after_loss(item)) {
+            /* The session may survive, so delete the lock znode explicitly. */
+            atomic_store(&item->locked, false);
+            recipe_timer_set(&item->timer,
+                             recipe_loss_delay_ms(item->recipe.client));
+        }
+    } else if (item->step == ITEM_FINISH) {
+        atomic_store(&item->loss, CORRAL_LOST);
+        if (!may_finish_after_loss(item)) {
+            release(item);
+        }
+        reason_set(REASON_NO_SERVER);
+        notify(item, CORRAL_CONNECTION_LOSS);
+    } else if (item->take == NULL) {
+        notify(item, recipe_set_lost_error(CORRAL_LOST));
+    }
+}
+
+static void handle_ended_session(struct corral_item *item, int code)
+{
+    item->session_ended = true;
+    if (item->loss == CORRAL_OK) {
+        atomic_store(&item->loss, code);
+    }
+    atomic_store(&item->locked, false);
+    if (item->step == ITEM_HELD || item->step == ITEM_RELEASE) {
+        stop_item(item);
+    } else if (item->take != NULL) {
+        destroy_item(item, CORRAL_NO_NODE);
+    } else {
+        destroy_item(item, code == CORRAL_SESSION_EXPIRED
+                               ? recipe_set_lost_error(code)
+                               : code);
+    }
+}
+
+static void on_session_expired(void *item)
+{
+    handle_ended_session(item, CORRAL_SESSION_EXPIRED);
+}
 
 static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_item *item = recipe;
     int code = result_code_for_state(state);
-    bool lost = state == CORRAL_STATE_LOST;
 
-    verify_lock_node(item, state);
-    if (item->step == ITEM_HELD && item->locked &&
-        (code != CORRAL_OK || lost)) {
-        atomic_store(&item->loss, lost ? CORRAL_LOST : code);
-        atomic_store(&item->locked, false);
-        /* The session may still be alive, so delete the lock znode
-         * explicitly. */
-        if (lost) {
-            owned_node_remove(item->recipe.client,
-                              &(struct owned_node){.path = item->lock_node,
-                                                   .id = item->id,
-                                                   .lost = true},
-                              false, NULL, NULL);
-        }
-    } else if (lost &&
-               (item->step == ITEM_REMOVE || item->step == ITEM_CHECK)) {
-        /* The outcome is unknown. If the item still exists, it goes back to the
-         * queue. */
-        remove_lock_node(item, false, NULL, NULL);
-        reason_set(REASON_NO_SERVER);
-        destroy_item_and_notify(item, CORRAL_CONNECTION_LOSS);
-    } else if (lost && item->step == ITEM_RETURN) {
-        destroy_item_and_notify(item, recipe_set_lost_error(CORRAL_LOST));
+    if (code != CORRAL_OK) {
+        handle_ended_session(item, code);
+        return;
     }
-}
-
-static void stop_item(void *recipe)
-{
-    struct corral_item *item = recipe;
-
-    retry_stop(&item->request);
-    retry_stop(&item->reading);
-    recipe_unwatch(&item->lock_watch);
+    if (item->step == ITEM_RELEASE) {
+        mark_unsettled(item);
+    } else if (item->step != ITEM_LOCK && !item->session_ended) {
+        verify_lock_node(item);
+    }
+    if (state == CORRAL_STATE_LOST) {
+        handle_lost_session(item);
+    }
 }
 
 static void item_free(void *recipe)
@@ -393,13 +634,17 @@ static void item_free(void *recipe)
     mem_free(item->lock_node);
     mem_free(item->ticket);
     corral_result_free(item->entry);
+    corral_result_free(item->acl);
+    recipe_unref(&item->queue->recipe);
     mem_free(item);
 }
 
 void queue_item_try_lock(struct queue_take *take, const char *name)
 {
-    static const struct recipe_type type = {
-        .state = on_session_state, .end = stop_item, .free = item_free};
+    static const struct recipe_type type = {.state = on_session_state,
+                                            .expired = on_session_expired,
+                                            .end = stop_item,
+                                            .free = item_free};
     struct corral_item *item = MEM_NEW(struct corral_item);
 
     item->take = take;
@@ -408,46 +653,24 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
     if (take->ticket != NULL) {
         item->ticket = mem_copy_text(take->ticket->path);
     }
+    item->queue = take->queue;
+    item->writer.client = recipe_ref(&take->queue->recipe)->client;
+    item->writer.recipe = &item->recipe;
+    list_init(&item->parked);
+    recipe_timer_init(&item->timer, &item->recipe, on_timer);
     recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
-    start_step(item, ITEM_LOCK, send_lock, on_lock_reply);
-    retry_start(&item->reading, &item->recipe, send_read, on_entry_data, item);
+    start_locking(item);
 }
 
 void queue_item_detach(struct corral_item *item)
 {
     item->take = NULL;
+    release(item);
 }
 
 /* ---- public functions ---------------------------------------------------- */
-
-bool corral_item_held(const struct corral_item *item)
-{
-    if (recipe_check_handle(item) != CORRAL_OK) {
-        return false;
-    }
-    if (item->locked && corral_time_left_ms(item->recipe.client) > 0) {
-        return true;
-    }
-    (void)recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss);
-    return false;
-}
-
-const void *corral_item_data(const struct corral_item *item, size_t *len)
-{
-    size_t size = item == NULL ? 0 : item->entry->data_len;
-
-    if (len != NULL) {
-        *len = size;
-    }
-    return size == 0 ? "" : item->entry->data;
-}
-
-const char *corral_item_name(const struct corral_item *item)
-{
-    return item == NULL ? "" : recipe_basename(item->path);
-}
 
 static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
                              corral_code_fn *done, void *arg)
@@ -467,13 +690,17 @@ static void handle_item_finish(void *arg)
 {
     struct corral_item *item = arg;
 
-    if (corral_item_held(item)) {
-        start_step(item, ITEM_REMOVE, send_finish, on_finish_reply);
-    } else {
-        remove_lock_node(item, queue_item_is_verified(item), NULL, NULL);
-        destroy_item_and_notify(
-            item,
-            recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss));
+    if (!corral_item_held(item) && !may_finish_after_loss(item)) {
+        abandon(item, CORRAL_LOST);
+        return;
+    }
+    /* Forget any interrupted write of the take. */
+    item->writer = (struct retry_writer){.client = item->recipe.client,
+                                         .recipe = &item->recipe};
+    item->step = ITEM_FINISH;
+    advance(item);
+    if (recipe_session_is_lost(item->recipe.client)) {
+        handle_lost_session(item);
     }
 }
 
@@ -483,27 +710,20 @@ int corral_item_finish(struct corral_item *item, corral_code_fn *done,
     return forward_item_call(item, handle_item_finish, done, arg);
 }
 
-static void on_item_returned(void *arg, int code)
-{
-    struct corral_item *item = arg;
-
-    if (!item->recipe.ended) {
-        destroy_item_and_notify(item, code);
-    }
-    recipe_unref(&item->recipe);
-}
-
 static void handle_item_return(void *arg)
 {
     struct corral_item *item = arg;
 
-    item->step = ITEM_RETURN;
-    recipe_unwatch(&item->lock_watch);
-    recipe_ref(&item->recipe);
-    remove_lock_node(item, queue_item_is_verified(item), on_item_returned,
-                     item);
-    if (queue_check_session(item->recipe.client) == CORRAL_LOST) {
-        destroy_item_and_notify(item, CORRAL_LOST);
+    if (item->locked && item->attempt > 0 &&
+        item->attempt >= item->queue->options.max_attempts) {
+        item->step = ITEM_MOVE;
+        forget_entry(item);
+        advance(item);
+    } else {
+        release(item);
+    }
+    if (recipe_session_is_lost(item->recipe.client)) {
+        handle_lost_session(item);
     }
 }
 

@@ -30,7 +30,10 @@ enum {
      * another consumer. */
     CONTENDED_TAKES = 8,
     /* The time for which a take waits for a reply after its deadline. */
-    LAST_REPLY_MS = 2000
+    LAST_REPLY_MS = 2000,
+    /* The time for which an interrupted take waits for an item whose attempt is
+       being counted, so that the attempt is not wasted. */
+    COUNT_REPLY_MS = 500
 };
 
 static size_t count_waiting_takes(const struct corral_queue *queue)
@@ -209,7 +212,7 @@ static void on_view_refreshed(void *recipe, int code)
 {
     struct corral_queue *queue = recipe;
 
-    if (code == CORRAL_OK) {
+    if (code == CORRAL_OK && queue->unsettled_items == 0) {
         use_refreshed_view(queue);
     }
     queue->tickets.fresh = false;
@@ -324,7 +327,9 @@ void queue_serve_pending_takes(struct corral_queue *queue)
     if (list_empty(&queue->takes_waiting)) {
         stop_polling(queue);
         queue_view_release(&queue->view);
-    } else if (queue->view.refreshing || queue->making != 0) {
+    } else if (queue->view.refreshing || queue->making != 0 ||
+               queue->unsettled_items > 0 ||
+               recipe_session_is_lost(queue->recipe.client)) {
         return;
     } else if (queue->stale) {
         refresh_view(queue);
@@ -349,6 +354,16 @@ static void request_refresh(struct queue_take *take)
     take->queue->stale = true;
 }
 
+void queue_restart_takes(struct corral_queue *queue)
+{
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        request_refresh(LIST_ENTRY(at, struct queue_take, link));
+    }
+    if (!list_empty(&queue->takes_waiting)) {
+        queue_serve_pending_takes(queue);
+    }
+}
+
 /* Sets the time by which a last attempt needs another reply from the server, so
  * that a silent connection cannot keep a timed take waiting. */
 static void await_reply(struct queue_take *take, int64_t since_ms)
@@ -367,6 +382,11 @@ static void handle_deadline(struct queue_take *take, int64_t now_ms)
 {
     struct corral *client = take->queue->recipe.client;
 
+    if (take->interrupted) {
+        reason_set("");
+        mark_take_done(take, CORRAL_INTERRUPTED);
+        return;
+    }
     if (take->last_attempt) {
         await_reply(take, client_last_reply_ms(client));
     } else if (take->wait_ms == 0 ||
@@ -415,14 +435,39 @@ static void check_deadlines(void *recipe)
 void queue_fail_pending_takes(struct corral_queue *queue, int code)
 {
     struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
+    bool renews =
+        code == CORRAL_LOST && client_renews_session(queue->recipe.client);
 
     for (size_t i = 0; i < 2; i++) {
         LIST_EACH (lists[i], at, after) {
-            mark_take_done(LIST_ENTRY(at, struct queue_take, link), code);
+            struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+            if (!renews || take->wait_ms == 0) {
+                mark_take_done(take, code);
+            }
         }
     }
-    recipe_timer_stop(&queue->take_due);
-    complete_takes(queue);
+    check_deadlines(queue);
+}
+
+void queue_interrupt_takes(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+    struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
+
+    for (size_t i = 0; i < 2; i++) {
+        LIST_EACH (lists[i], at, after) {
+            struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+            bool counted =
+                take->item != NULL && queue_item_is_counted(take->item);
+
+            if (take->blocking && !take->interrupted) {
+                take->interrupted = true;
+                take->due_ms = clock_boot_ms() + (counted ? COUNT_REPLY_MS : 0);
+            }
+        }
+    }
+    check_deadlines(queue);
 }
 
 void queue_consumer_init(struct corral_queue *queue)
@@ -430,6 +475,7 @@ void queue_consumer_init(struct corral_queue *queue)
     list_init(&queue->takes_waiting);
     list_init(&queue->takes_locking);
     list_init(&queue->takes_done);
+    list_init(&queue->parked_items);
     queue->view = (struct queue_view){.recipe = &queue->recipe,
                                       .entries_path = queue->entries,
                                       .taken_path = queue->taken,
@@ -467,18 +513,20 @@ static void handle_take(void *arg)
     int code = queue_check_session(queue->recipe.client);
 
     list_push_back(&queue->takes_waiting, &take->link);
-    if (code != CORRAL_OK) {
-        queue_fail_pending_takes(queue, code);
-        return;
-    }
     if (take->wait_ms >= 0) {
         take->due_ms = clock_boot_ms() + take->wait_ms;
     }
     request_refresh(take);
-    check_deadlines(queue);
+    if (take->blocking && client_interrupted(queue->recipe.client)) {
+        queue_interrupt_takes(queue);
+    } else if (code != CORRAL_OK) {
+        queue_fail_pending_takes(queue, code);
+    } else {
+        check_deadlines(queue);
+    }
 }
 
-int corral_queue_take(struct corral_queue *queue, int wait_ms,
+static int start_take(struct corral_queue *queue, int wait_ms, bool blocking,
                       corral_item_fn *done, void *arg)
 {
     int code = recipe_check_session(queue);
@@ -492,6 +540,7 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     }
     take = MEM_NEW(struct queue_take);
     take->queue = queue;
+    take->blocking = blocking;
     take->wait_ms = wait_ms;
     take->due_ms = INT64_MAX;
     take->done = done;
@@ -501,6 +550,12 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
         mem_free(take);
     }
     return code;
+}
+
+int corral_queue_take(struct corral_queue *queue, int wait_ms,
+                      corral_item_fn *done, void *arg)
+{
+    return start_take(queue, wait_ms, false, done, arg);
 }
 
 /* Returns an item to the queue if the thread that was waiting for it has been
@@ -529,8 +584,7 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
         code = reason_null_argument("item");
     }
     if (code == CORRAL_OK) {
-        code =
-            corral_queue_take(queue, wait_ms, on_blocking_take_done, waiting);
+        code = start_take(queue, wait_ms, true, on_blocking_take_done, waiting);
     }
     code = waiter_wait_and_release(waiting, code, item == NULL ? NULL : &value);
     if (item != NULL) {
@@ -545,11 +599,13 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 {
     stop_polling(queue);
     queue_view_reset(&queue->view);
+    queue_release_parked_items(queue);
     queue_fail_pending_takes(queue, CORRAL_CLOSING);
 }
 
 void queue_consumer_deinit(struct corral_queue *queue)
 {
+    mem_free(queue->local_attempts);
     queue_view_reset(&queue->view);
 }
 

@@ -37,6 +37,7 @@ CORRAL_ARGUMENTS: Table = [
     *((r'struct corral_%s_options \*options' % kind, '&%s_options' % kind)
       for kind in ('partition', 'history', 'plan')),
     (r'struct corral_(create|claim|diff|follow)_options \*options', 'zeros'),
+    (r'struct corral_queue_options \*options', 'zeros'),
     (r'struct corral_watch \*watch', '&watch'),
     (r'struct corral_op \*ops', '&operation'),
     (r'struct corral_reconfig \*change', '&reconfig'),

@@ -11,6 +11,17 @@
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
+static const struct corral_queue_options default_options;
+
+/* The state of "corral queue take". */
+struct worker {
+    struct cli *cli;
+    const struct cli_args *args;
+    int max_attempts;   /* 0 if there is no limit */
+    bool survives_loss; /* continue after a lost item or an uncertain finish */
+    bool reply_pending; /* a finish or return may still report its result */
+};
+
 /* Returns the code to report for a call that held no item. The exit status for
  * CORRAL_LOST would suggest that the command had lost an item. */
 static int code_without_item(int code)
@@ -19,6 +30,7 @@ static int code_without_item(int code)
 }
 
 static int open_queue(struct cli *cli, const char *path,
+                      const struct corral_queue_options *options,
                       struct corral_queue **queue)
 {
     int status, code;
@@ -27,7 +39,7 @@ static int open_queue(struct cli *cli, const char *path,
     if (client == NULL) {
         return status;
     }
-    code = corral_queue_create(client, path, queue);
+    code = corral_queue_open(client, path, options, queue);
     return cli_fail(cli, code, "queue", path);
 }
 
@@ -48,7 +60,7 @@ int cli_queue_put(struct cli *cli, const struct cli_args *args)
     if (status != CLI_OK) {
         return status;
     }
-    status = open_queue(cli, path, &queue);
+    status = open_queue(cli, path, &default_options, &queue);
     if (status == CLI_OK) {
         status = cli_fail(cli,
                           code_without_item(corral_queue_put_wait(
@@ -64,7 +76,7 @@ int cli_queue_count(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
     int count;
-    int status = open_queue(cli, args->words[0], &queue);
+    int status = open_queue(cli, args->words[0], &default_options, &queue);
 
     if (status != CLI_OK) {
         return status;
@@ -176,11 +188,16 @@ static int create_item_data_file(struct cli *cli,
 }
 
 static int run_with_item(struct cli *cli, const struct cli_args *args,
-                         const struct corral_item *item)
+                         const struct corral_item *item, bool *completed)
 {
-    char *env[] = {text_printf("CORRAL_ITEM=%s", corral_item_name(item)), NULL};
-    const struct cli_holding holding = {
-        .name = "queue item lock", .held = is_item_held, .arg = item};
+    int attempt = corral_item_attempt(item);
+    char *env[] = {
+        text_printf("CORRAL_ITEM=%s", corral_item_name(item)),
+        attempt > 0 ? text_printf("CORRAL_ATTEMPT=%d", attempt) : NULL, NULL};
+    const struct cli_holding holding = {.name = "queue item lock",
+                                        .held = is_item_held,
+                                        .arg = item,
+                                        .completed = completed};
     const struct job_options options = {.command = args->command,
                                         .extra_env = env,
                                         .stdin_fd =
@@ -189,11 +206,13 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
 
     if (options.stdin_fd < 0) {
         mem_free(env[0]);
+        mem_free(env[1]);
         return CLI_FAILED;
     }
     status = cli_run_while_held(cli, &holding, &options);
     (void)close(options.stdin_fd);
     mem_free(env[0]);
+    mem_free(env[1]);
     return status;
 }
 
@@ -220,45 +239,83 @@ static int print_item(struct cli *cli, const struct corral_item *item)
     return CLI_OK;
 }
 
-/* Waits until the item has been finished or returned to the queue. Sets *open
- * if the wait ended while the reply was still outstanding. */
-static int wait_for_item_release(struct cli *cli, const struct cli_args *args,
-                                 const char *what, bool *open)
+/* Runs on the client's thread. */
+static void report_failed_item(void *arg, int code, const char *name)
 {
-    int code = cli_wait_done_or_expired(cli, cli->client);
+    const struct worker *worker = arg;
+    const char *path = worker->args->words[0];
 
     if (code == CORRAL_OK) {
-        return CLI_OK;
+        cli_notice(worker->cli,
+                   "item %s has no attempts left; moved it to %s/failed", name,
+                   strcmp(path, "/") == 0 ? "" : path);
+    } else {
+        cli_notice(worker->cli,
+                   "item %s has no attempts left; skipping it because it "
+                   "cannot be moved: %s",
+                   name, corral_code_text(code));
     }
-    *open = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
-    return code == INT_MIN ? cli_signal_exit_status(cli, cli->signal)
-                           : cli_fail(cli, code, what, args->words[0]);
+}
+
+/* Finishes or returns the item, and waits for the result. Returns CLI_OK if the
+ * worker can continue. */
+static int release_item(struct worker *worker, struct corral_item *item,
+                        bool finish)
+{
+    struct cli *cli = worker->cli;
+    int code, status;
+
+    (void)(finish ? corral_item_finish
+                  : corral_item_return)(item, cli_post_done_event, cli);
+    code = cli_wait_done_or_expired(cli, cli->client);
+    worker->reply_pending = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
+    if (code == INT_MIN) {
+        return cli_signal_exit_status(cli, cli->signal);
+    }
+    status =
+        cli_fail(cli, code,
+                 finish ? "queue take: cannot remove the item from the queue"
+                        : "queue take: cannot return the item to the queue",
+                 worker->args->words[0]);
+    return worker->survives_loss &&
+                   (code == CORRAL_LOST || code == CORRAL_CONNECTION_LOSS)
+               ? CLI_OK
+               : status;
 }
 
 /* Prints the item or runs the command on it, and takes ownership of the item.
  * Removes the item from the queue on success, and otherwise returns it to the
- * queue. */
-static int process_item(struct cli *cli, const struct cli_args *args,
-                        struct corral_item *item, bool *open)
+ * queue. Returns CLI_OK if the worker can continue. */
+static int process_item(struct worker *worker, struct corral_item *item)
 {
-    int status = args->command == NULL ? print_item(cli, item)
-                                       : run_with_item(cli, args, item);
+    struct cli *cli = worker->cli;
+    const struct cli_args *args = worker->args;
+    bool completed = false;
+    int status = args->command == NULL
+                     ? print_item(cli, item)
+                     : run_with_item(cli, args, item, &completed);
 
-    if (status == CLI_LOST) {
+    if (status == CLI_OK) {
+        return release_item(worker, item, true);
+    }
+    if (status == CLI_LOST && !completed) {
         /* Do not wait for the item to be returned to the queue. The library
          * returns it once a server is reachable again. */
         (void)corral_item_return(item, NULL, NULL);
-        return status;
+        return worker->survives_loss && !cli_is_interrupted(cli) ? CLI_OK
+                                                                 : status;
     }
-    if (status != CLI_OK) {
-        (void)corral_item_return(item, cli_post_done_event, cli);
-        (void)wait_for_item_release(
-            cli, args, "queue take: cannot return the item to the queue", open);
-        return status;
+    /* A command that cannot start would fail for every item. */
+    if (completed && worker->max_attempts > 0 && !cli_is_interrupted(cli)) {
+        cli_notice(cli, "item %s failed with status %d (attempt %d of %d)",
+                   corral_item_name(item), status, corral_item_attempt(item),
+                   worker->max_attempts);
+        if (cli_has_opt(args, CLI_OPTION_REPEAT)) {
+            return release_item(worker, item, false);
+        }
     }
-    (void)corral_item_finish(item, cli_post_done_event, cli);
-    return wait_for_item_release(
-        cli, args, "queue take: cannot remove the item from the queue", open);
+    (void)release_item(worker, item, false);
+    return status;
 }
 
 /* Returns any items that are still in the mailbox to the queue. Must be called
@@ -279,8 +336,18 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
     struct corral_item *item;
-    bool open = false;
-    int status = open_queue(cli, args->words[0], &queue);
+    struct worker worker = {
+        .cli = cli,
+        .args = args,
+        .max_attempts = (int)cli_opt_number(args, CLI_OPTION_ATTEMPTS, 0),
+        .survives_loss =
+            cli->renew_session && cli_has_opt(args, CLI_OPTION_REPEAT)};
+    const struct corral_queue_options options = {
+        .max_attempts = worker.max_attempts,
+        .finish_after_lost = worker.survives_loss,
+        .failed = report_failed_item,
+        .failed_arg = &worker};
+    int status = open_queue(cli, args->words[0], &options, &queue);
 
     if (status != CLI_OK) {
         return status;
@@ -288,15 +355,18 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
     cli_signals_intercept(cli);
     cli_discard_events(cli);
     do {
+        /* Forget any signal that terminated the previous command. */
+        cli->fatal_signal = 0;
+        cli->interrupted = false;
         status = wait_for_queue_item(cli, args, queue, &item);
         if (item != NULL) {
-            status = process_item(cli, args, item, &open);
+            status = process_item(&worker, item);
         }
     } while (status == CLI_OK && cli_has_opt(args, CLI_OPTION_REPEAT) &&
              !cli_is_interrupted(cli));
     corral_queue_destroy(queue);
     return_unprocessed_items(cli);
-    if (open) {
+    if (worker.reply_pending) {
         /* A request is still outstanding. Close the client so that its result
          * cannot reach the shell's next command. */
         cli_close_session(cli);

@@ -16,6 +16,9 @@ static const struct cli_option take_options[] = {
     {CLI_OPTION_REPEAT, "repeat",
      .help = "keep taking items until corral is interrupted, COMMAND fails or "
              "another error occurs"},
+    {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
+     .help = "move an item to the queue PATH/failed after N unsuccessful "
+             "deliveries; --repeat then continues if COMMAND fails"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option barrier_options[] = {
@@ -66,8 +69,8 @@ const struct cli_command cli_recipe_commands[] = {
      "Add an item to a queue.", put_options, 1, 2, cli_queue_put,
      .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
-     "[--wait DURATION] [--repeat] [--release-delay DURATION] PATH\n"
-     "       [-- COMMAND...]",
+     "[--wait DURATION] [--repeat] [--attempts N]\n"
+     "       [--release-delay DURATION] PATH [-- COMMAND...]",
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      cli_queue_take, CLI_RUNS,
      .example = "queue take --repeat /jobs -- ./worker",
@@ -76,7 +79,11 @@ const struct cli_command cli_recipe_commands[] = {
               "succeeds. If COMMAND fails or a signal terminates it, the item "
               "returns to its position in the queue. If you omit COMMAND, "
               "corral removes the first item and prints it. If --wait expires "
-              "while no server is reachable, the exit status is 7.\n"},
+              "while no server is reachable, the exit status is 7. "
+              "With --attempts, CORRAL_ATTEMPT contains the number of the "
+              "delivery, starting at 1. With --repeat and --renew-session, "
+              "corral terminates COMMAND if the item is lost, and then "
+              "continues with the next item.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "

@@ -79,6 +79,9 @@ int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
     status = job_start(&supervisor, options, &job);
     if (status == CLI_OK) {
         status = supervise_while_held(&supervisor, holding, &job);
+        if (holding->completed != NULL) {
+            *holding->completed = !job.lost;
+        }
     }
     supervisor_end(&supervisor);
     return status;

@@ -10,6 +10,8 @@ struct cli_holding {
     bool (*held)(const void *arg);
     const void *arg;
     bool revocable; /* CORRAL_REVOKED stops the command */
+    /* If not NULL, receives true if the command ran without a loss. */
+    bool *completed;
 };
 
 /* Runs the command under the session of cli->client. Returns the command's exit
