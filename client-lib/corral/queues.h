@@ -109,7 +109,8 @@ CORRAL_API const void *corral_item_data(const struct corral_item *item,
 CORRAL_API const char *corral_item_name(const struct corral_item *item);
 
 /* Returns the number of this delivery of the item, starting at 1. Returns 0 if
- * the queue handle has no max_attempts. */
+ * the queue handle has no max_attempts, or an error code for an invalid item.
+ */
 CORRAL_API int corral_item_attempt(const struct corral_item *item);
 
 /* Deletes a processed item from the queue, and frees the handle regardless of

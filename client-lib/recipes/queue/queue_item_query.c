@@ -32,7 +32,9 @@ const char *corral_item_name(const struct corral_item *item)
 
 int corral_item_attempt(const struct corral_item *item)
 {
-    return item == NULL ? 0 : item->attempt;
+    int code = recipe_check_handle(item);
+
+    return code != CORRAL_OK ? code : item->attempt;
 }
 
 bool queue_item_is_verified(const struct corral_item *item)

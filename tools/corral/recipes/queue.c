@@ -194,10 +194,8 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
     char *env[] = {
         text_printf("CORRAL_ITEM=%s", corral_item_name(item)),
         attempt > 0 ? text_printf("CORRAL_ATTEMPT=%d", attempt) : NULL, NULL};
-    const struct cli_holding holding = {.name = "queue item lock",
-                                        .held = is_item_held,
-                                        .arg = item,
-                                        .completed = completed};
+    struct cli_holding holding = {
+        .name = "queue item lock", .held = is_item_held, .arg = item};
     const struct job_options options = {.command = args->command,
                                         .extra_env = env,
                                         .stdin_fd =
@@ -209,6 +207,7 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
         mem_free(env[1]);
         return CLI_FAILED;
     }
+    holding.completed = completed;
     status = cli_run_while_held(cli, &holding, &options);
     (void)close(options.stdin_fd);
     mem_free(env[0]);
