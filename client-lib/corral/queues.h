@@ -55,7 +55,8 @@ CORRAL_SIZED int corral_queue_open(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
 /* Frees a queue handle, and fails its pending calls with CLOSING. The items
- * remain on the servers. Accepts NULL. */
+ * remain on the servers, and a pending put may still be applied. Accepts NULL.
+ */
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue exactly once, even if the connection is lost.

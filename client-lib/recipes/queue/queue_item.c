@@ -404,7 +404,8 @@ static void on_counted(void *arg, enum write_outcome outcome,
         if (code != CORRAL_OK) {
             queue_attempts_count_locally(item);
         }
-        deliver(item);
+        item->attempt_recorded = true;
+        advance(item);
     }
 }
 
@@ -418,7 +419,7 @@ static void count_and_deliver(struct corral_item *item)
 
     item->czxid = item->entry->stat->czxid;
     used = queue_attempts_used(item);
-    if (limit == 0 ||
+    if (limit == 0 || item->attempt_recorded ||
         (queue_item_is_counted(item) && version == item->counted_version)) {
         deliver(item);
     } else if (used >= limit) {
@@ -443,7 +444,8 @@ static void continue_take(struct corral_item *item)
         read_entry(item);
     } else if (item->entry->code != CORRAL_OK) {
         abandon(item, item->entry->code);
-    } else {
+    } else if (!recipe_session_is_lost(item->recipe.client)) {
+        /* Otherwise, the take continues when the session is confirmed. */
         count_and_deliver(item);
     }
 }
@@ -686,6 +688,13 @@ static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
     return CORRAL_OK;
 }
 
+/* Forgets any interrupted write of the take. */
+static void reset_writer(struct corral_item *item)
+{
+    item->writer = (struct retry_writer){.client = item->recipe.client,
+                                         .recipe = &item->recipe};
+}
+
 static void handle_item_finish(void *arg)
 {
     struct corral_item *item = arg;
@@ -694,9 +703,7 @@ static void handle_item_finish(void *arg)
         abandon(item, CORRAL_LOST);
         return;
     }
-    /* Forget any interrupted write of the take. */
-    item->writer = (struct retry_writer){.client = item->recipe.client,
-                                         .recipe = &item->recipe};
+    reset_writer(item);
     item->step = ITEM_FINISH;
     advance(item);
     if (recipe_session_is_lost(item->recipe.client)) {
@@ -716,6 +723,7 @@ static void handle_item_return(void *arg)
 
     if (item->locked && item->attempt > 0 &&
         item->attempt >= item->queue->options.max_attempts) {
+        reset_writer(item);
         item->step = ITEM_MOVE;
         forget_entry(item);
         advance(item);

@@ -42,7 +42,8 @@ struct corral_item {
 
     /* The remaining fields are used only with max_attempts. */
     int attempt;
-    int64_t counted_version;   /* the entry's version with this attempt, or 0 */
+    bool attempt_recorded;   /* a reply has settled the count of this attempt */
+    int64_t counted_version; /* the entry's version with this attempt, or 0 */
     struct corral_result *acl; /* the entry's ACL, during a move */
     retry_write_fn *moved;
     int failed_moves;
