@@ -82,7 +82,9 @@ def test_failing_and_crashing_commands_use_up_their_attempts(
             b'echo b$CORRAL_ATTEMPT; exit 127',
             b'echo c$CORRAL_ATTEMPT; kill -9 $$']
     zk.LockingQueue(path).put_all(jobs + [b'echo good'])
-    cli(*take, '--', '/no/such/program', status=127)
+    for missing in '/no/such/program', 'no-such-program':
+        cli(*take, '--', missing, status=127)
+    cli('queue', 'take', '--attempts', '2', path, '--', 'false', status=1)
     worker = Follower(cli, *take, '--', 'sh')
     equal(worker.line(), 'a2')
     worker.end(signal.SIGKILL)

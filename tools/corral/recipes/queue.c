@@ -331,6 +331,28 @@ static void return_unprocessed_items(struct cli *cli)
     }
 }
 
+/* Returns false if execvp() would certainly fail to start the program. */
+static bool is_executable(const char *name)
+{
+    char *search = text_copy_env("PATH"), *rest = search;
+    bool found = search == NULL;
+
+    if (strchr(name, '/') != NULL) {
+        found = access(name, X_OK) == 0;
+        rest = NULL;
+    }
+    while (!found && rest != NULL) {
+        const char *directory = strsep(&rest, ":");
+        char *path =
+            text_printf("%s/%s", *directory == '\0' ? "." : directory, name);
+
+        found = access(path, X_OK) == 0;
+        mem_free(path);
+    }
+    mem_free(search);
+    return found;
+}
+
 int cli_queue_take(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
@@ -346,8 +368,19 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
         .finish_after_lost = worker.survives_loss,
         .failed = report_failed_item,
         .failed_arg = &worker};
-    int status = open_queue(cli, args->words[0], &options, &queue);
+    int status;
 
+    /* Check the command first. A service with a misspelled command would
+     * otherwise use an attempt at each restart. */
+    if (worker.max_attempts > 0 && args->command != NULL &&
+        !is_executable(args->command[0])) {
+        return cli_error_about(
+            cli,
+            access(args->command[0], F_OK) == 0 ? CLI_NOT_EXECUTABLE
+                                                : CLI_NOT_FOUND,
+            "the command was not found or is not executable", args->command[0]);
+    }
+    status = open_queue(cli, args->words[0], &options, &queue);
     if (status != CLI_OK) {
         return status;
     }
