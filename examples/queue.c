@@ -5,12 +5,12 @@
  *     ./queue 127.0.0.1:2181 /jobs work        # in as many shells as you like
  *
  * An item is deleted only after it has been processed. If you kill a worker
- * with kill -9, another worker receives its item when the session expires. */
+ * with kill -9, another worker receives its item when the session expires.
+ * After three deliveries, the item moves to the queue /jobs/failed. */
 #include <corral/recipes.h>
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 static int put_all(struct corral_queue *queue, char **texts, int count)
 {
@@ -33,12 +33,8 @@ static int consume_items(struct corral_queue *queue)
         int code = corral_queue_take_wait(queue, 2000, &item);
         if (code == CORRAL_OPERATION_TIMEOUT)
             return CORRAL_OK;
-        if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_LOST) {
-            /* The session may survive the outage, so try again. */
-            fprintf(stderr, "no server is available: retrying\n");
-            sleep(1);
-            continue;
-        }
+        if (code == CORRAL_CONNECTION_LOSS)
+            continue; /* no server could confirm that the queue is empty */
         if (code)
             return code;
         const char *text = corral_item_data(item, &len);
@@ -68,18 +64,22 @@ int main(int argc, char **argv)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
-    int code = corral_connect(argv[1], 10000, &client);
+    struct corral_options settings = {.hosts = argv[1], .renew_session = true};
+    struct corral_queue_options options = {.max_attempts = 3,
+                                           .finish_after_lost = true};
+    int code = corral_open(&settings, &client);
+    if (code == CORRAL_OK)
+        code = corral_connect_wait(client, 10000);
+    if (code == CORRAL_OK)
+        code = corral_queue_open(client, argv[2], &options, &queue);
     if (code == CORRAL_OK) {
-        code = corral_queue_create(client, argv[2], &queue);
-        if (code == CORRAL_OK) {
-            if (strcmp(argv[3], "put") == 0)
-                code = put_all(queue, argv + 4, argc - 4);
-            else
-                code = consume_items(queue);
-            corral_queue_destroy(queue);
-        }
-        corral_close(client);
+        if (strcmp(argv[3], "put") == 0)
+            code = put_all(queue, argv + 4, argc - 4);
+        else
+            code = consume_items(queue);
+        corral_queue_destroy(queue);
     }
+    corral_close(client);
     if (code)
         fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
     return code ? 1 : 0;

@@ -25,7 +25,12 @@ static struct corral_queue *queue_of(struct worker *w)
 static void queue_begin(struct worker *w)
 {
     struct corral_queue *queue;
-    int code = corral_queue_create(w->client, w->path, &queue);
+    /* The limit makes every take count its attempt, but is never reached. */
+    const struct corral_queue_options options = {.max_attempts = 1000,
+                                                 .finish_after_lost = true};
+    int code = w->renew && w->id % 2 == 0
+                   ? corral_queue_open(w->client, w->path, &options, &queue)
+                   : corral_queue_create(w->client, w->path, &queue);
 
     if (code != CORRAL_OK) {
         fprintf(stderr, "corral_queue_create: %s\n", corral_code_text(code));
