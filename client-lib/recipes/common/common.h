@@ -220,7 +220,11 @@ void recipe_timer_stop(struct recipe_timer *timer);
  * the reply to the create request is lost, the parent's children are searched
  * for that ID before the request is repeated. A znode with a shared name is
  * deleted instead, and the repeated request uses the unique name. Missing
- * parents are created as containers. */
+ * parents are created as containers.
+ *
+ * The znode belongs to the session in which the creation began. If the client
+ * replaces that session, an unfinished creation fails with SESSION_EXPIRED, and
+ * a removal succeeds without a request. */
 
 struct recipe_node;
 struct recipe_node_options {

@@ -17,8 +17,6 @@ enum {
     /* The maximum number of times to re-create parents that keep being
      * deleted. */
     PARENTS_TRIES = 100,
-    /* The approximate size of a create request, excluding its path and data. */
-    REQUEST_OVERHEAD = 64,
     /* The maximum size of data that is copied to a companion. A copy of larger
      * data could make the multi exceed the request size limit. */
     COMPANION_DATA_MAX = 4096,
@@ -31,8 +29,7 @@ enum {
  *     state      event                next state
  *     CREATING   created              CREATED
  *                parent is missing    PARENTS
- *                reply was lost       SYNCING
- *     SYNCING    synced               SEARCHING
+ *                reply was lost       SEARCHING
  *     SEARCHING  znode found          CREATED
  *                znode not found      CREATING
  *     PARENTS    parents created      CREATING
@@ -42,7 +39,6 @@ enum node_state {
     /* Sync before searching, because the new server may lag behind the server
      * that forwarded the create request to the leader. After the sync, the new
      * server has the znode if the request succeeded. */
-    NODE_SYNCING,
     NODE_SEARCHING,
     NODE_PARENTS,
     NODE_CREATED,
@@ -53,7 +49,8 @@ struct recipe_node {
     struct corral *client;
     enum node_state state;
     bool remove_requested; /* recipe_node_remove() has been called */
-    bool sent;             /* a request is awaiting its reply */
+    uint64_t expirations;  /* client_expirations() when the creation began */
+    struct retry_writer writer;
     bool may_exist; /* a create request may have succeeded without a reply */
     char *parent, *prefix; /* prefix is the name without a sequence number */
     char *path;            /* NULL until the znode is known to exist */
@@ -65,7 +62,9 @@ struct recipe_node {
     bool paired;
     char *companion_path; /* NULL unless paired is true and path is known */
     size_t companion_data_len;
-    int deleting; /* the number of individual deletions in progress */
+    bool hands_over; /* the deletion also writes the znode */
+    char *successor; /* a path that must exist for the handover, or NULL */
+    int deleting;    /* the number of individual deletions in progress */
     enum corral_kind kind;
     struct corral_result *contents;
     bool optional_data;
@@ -73,8 +72,7 @@ struct recipe_node {
     /* The number of times that listing the parent was denied while searching
      * for the znode in order to delete it. Determines the retry backoff. */
     int refusals;
-    /* The number of create requests that failed with a connection loss. */
-    int lost;
+    bool oversized; /* the create request appears to exceed the size limit */
     int code;
     /* The callback for the creation, and later for the removal. */
     corral_code_fn *done;
@@ -120,6 +118,7 @@ static void node_free(struct recipe_node *node)
     mem_free(node->prefix);
     mem_free(node->path);
     mem_free(node->companion_path);
+    mem_free(node->successor);
     mem_free(node);
 }
 
@@ -136,6 +135,11 @@ const char *recipe_node_path(const struct recipe_node *node)
 const char *recipe_node_companion_path(const struct recipe_node *node)
 {
     return node->companion_path;
+}
+
+static bool session_was_replaced(const struct recipe_node *node)
+{
+    return node->expirations != client_expirations(node->client);
 }
 
 /* ---- deleting ------------------------------------------------------------ */
@@ -163,10 +167,19 @@ static void on_deleted_individually(void *arg, int code)
     }
 }
 
+static void finish_expired_removal(void *node)
+{
+    finish_removal(node, CORRAL_OK);
+}
+
 static void delete_individually(struct recipe_node *node, bool sure)
 {
     const char *paths[] = {node->companion_path, node->path};
 
+    if (session_was_replaced(node)) {
+        corral_post(node->client, 0, finish_expired_removal, node);
+        return;
+    }
     node->code = CORRAL_OK;
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         if (paths[i] != NULL) {
@@ -181,29 +194,27 @@ static void delete_individually(struct recipe_node *node, bool sure)
 /* Falls back to plain deletions if the multi has failed, for example because
  * one znode of a pair is already gone, or because an ACL or a full disk
  * prevents the write of a handover. */
-static void on_delete_multi(void *node, const struct corral_result *result)
+static void on_delete_multi(void *node, enum write_outcome outcome,
+                            const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         finish_removal(node, CORRAL_OK);
     } else {
-        delete_individually(node, !recipe_may_retry(result->code));
+        delete_individually(node, outcome == WRITE_CERTAIN);
     }
 }
 
-/* Deletes the znode and its companion atomically. If hand_over is true, also
- * writes the znode first. If successor is not NULL, the handover takes place
- * only if that path exists. */
-static void delete_node(struct recipe_node *node, bool hand_over,
-                        const char *successor)
+static int send_delete_multi(void *arg, corral_done_fn *done, void *done_arg)
 {
+    const struct recipe_node *node = arg;
     const struct corral_op candidates[] = {
         {.type = CORRAL_OP_SET,
-         .path = hand_over ? node->path : NULL,
+         .path = node->hands_over ? node->path : NULL,
          .data = "",
          .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node->companion_path, .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1},
-        {.type = CORRAL_OP_CHECK, .path = successor, .version = -1}};
+        {.type = CORRAL_OP_CHECK, .path = node->successor, .version = -1}};
     struct corral_op ops[ARRAY_SIZE(candidates)];
     size_t count = 0;
 
@@ -212,8 +223,16 @@ static void delete_node(struct recipe_node *node, bool hand_over,
             ops[count++] = candidates[i];
         }
     }
-    if (count == 1 || corral_multi(node->client, ops, count, on_delete_multi,
-                                   node) != CORRAL_OK) {
+    return corral_multi(node->client, ops, count, done, done_arg);
+}
+
+/* Deletes the znode, atomically with the companion and the handover. */
+static void delete_node(struct recipe_node *node)
+{
+    if ((node->paired || node->hands_over) && !session_was_replaced(node)) {
+        retry_write(&node->writer, WRITE_ONCE, send_delete_multi,
+                    on_delete_multi, node);
+    } else {
         delete_individually(node, true);
     }
 }
@@ -230,6 +249,9 @@ static void report_znode_failure(struct recipe_node *node, int code)
     corral_code_fn *done = node->done;
     void *arg = node->arg;
 
+    if (session_was_replaced(node)) {
+        code = CORRAL_SESSION_EXPIRED;
+    }
     node->state = NODE_FAILED;
     node->code = code;
     if (node->remove_requested && node->may_exist && code == CORRAL_NO_AUTH) {
@@ -293,12 +315,15 @@ static int send_create_pair(const struct recipe_node *node, const char *path,
 }
 
 /* Sends the request that belongs to the current state. */
-static int send_state_request(const struct recipe_node *node,
-                              corral_done_fn *done, void *arg)
+static int send_request(void *context, corral_done_fn *done, void *arg)
 {
+    const struct recipe_node *node = context;
     char *path;
     int code;
 
+    if (session_was_replaced(node)) {
+        return CORRAL_SESSION_EXPIRED;
+    }
     switch (node->state) {
         case NODE_CREATING:
             path = recipe_join_path(node->parent, node->shared_prefix != NULL
@@ -310,10 +335,9 @@ static int send_state_request(const struct recipe_node *node,
                                             node->contents, done, arg);
             mem_free(path);
             return code;
-        case NODE_SYNCING:
-            return corral_sync(node->client, node->parent, done, arg);
         case NODE_SEARCHING:
-            return corral_children(node->client, node->parent, NULL, done, arg);
+            return recipe_send_synced_read(node->client, RECIPE_CHILDREN,
+                                           node->parent, done, arg);
         case NODE_PARENTS:
             return make_path_within_chroot(node->client, node->parent,
                                            CORRAL_CONTAINER, done, arg);
@@ -324,34 +348,39 @@ static int send_state_request(const struct recipe_node *node,
     UNREACHABLE();
 }
 
-/* Sends or resends a request. If the previous attempt got no reply, the znode
- * may already exist, so switches to searching for it instead. */
-static int send_request(void *arg, corral_done_fn *done, void *done_arg)
+static void on_reply(void *arg, const struct corral_result *result);
+
+/* Searches for the znode if the create request got no reply. */
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
 {
     struct recipe_node *node = arg;
-    int code;
 
-    if (node->sent && node->state <= NODE_SEARCHING) {
-        node->lost += node->state == NODE_CREATING;
+    if (node->state == NODE_CREATING && outcome != WRITE_CERTAIN) {
         node->may_exist = true;
-        node->state = NODE_SYNCING;
+        node->oversized = outcome == WRITE_UNCERTAIN &&
+                          result->code == CORRAL_CONNECTION_LOSS;
+        restart_search(node);
+    } else {
+        on_reply(node, result);
     }
-    code = send_state_request(node, done, done_arg);
-    node->sent = code == CORRAL_OK;
-    return code;
 }
-
-static void on_reply(void *arg, const struct corral_result *result);
 
 static void enter_state(struct recipe_node *node, enum node_state state)
 {
     node->state = state;
-    retry_start_detached(node->client, send_request, on_reply, node);
+    if (state == NODE_SEARCHING) {
+        retry_start_detached(node->client, send_request, on_reply, node);
+    } else {
+        retry_write(&node->writer,
+                    state == NODE_CREATING ? WRITE_ONCE : WRITE_REPEATABLE,
+                    send_request, on_written, node);
+    }
 }
 
 static void restart_search(void *node)
 {
-    enter_state(node, NODE_SYNCING);
+    enter_state(node, NODE_SEARCHING);
 }
 
 /* Notifies the caller that the znode exists, or deletes the znode if its
@@ -367,7 +396,7 @@ static void handle_node_exists(struct recipe_node *node)
         }
     }
     if (node->remove_requested) {
-        delete_node(node, false, NULL);
+        delete_node(node);
     } else {
         node->done(node->arg, CORRAL_OK);
     }
@@ -403,20 +432,6 @@ static const char *find_own_name(const struct recipe_node *node,
     return NULL;
 }
 
-/* Returns true if the connection was repeatedly lost during the create request,
- * and the request probably exceeds the server's size limit. The equivalent
- * check in retry.c cannot detect this, because its counter restarts in each
- * state. */
-static bool is_request_too_large(const struct recipe_node *node)
-{
-    size_t overhead =
-        strlen(node->parent) + strlen(node->prefix) + REQUEST_OVERHEAD;
-
-    return node->lost >= RETRY_OVERSIZE_LIMIT &&
-           (node->paired ? 2 : 1) * overhead + node->contents->data_len >
-               CLIENT_REQUEST_SIZE;
-}
-
 /* Continues after an attempt that has left no znode behind. Later attempts use
  * the unique name. */
 static void handle_node_missing(struct recipe_node *node)
@@ -426,7 +441,7 @@ static void handle_node_missing(struct recipe_node *node)
     node->may_exist = false;
     if (node->remove_requested) {
         report_znode_failure(node, CORRAL_NO_NODE);
-    } else if (is_request_too_large(node)) {
+    } else if (node->oversized) {
         reason_set_possibly_oversized(node->contents->data_len);
         report_znode_failure(node, CORRAL_CONNECTION_LOSS);
     } else {
@@ -507,7 +522,6 @@ static void on_reply(void *arg, const struct corral_result *result)
     struct recipe_node *node = arg;
     int code = result->code;
 
-    node->sent = false;
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
         if (node->paired) {
             node->companion_path = mem_copy_text(result->parts[0].path);
@@ -529,8 +543,6 @@ static void on_reply(void *arg, const struct corral_result *result)
          * requested, because the servers may keep a container that has never
          * had a child. */
         enter_state(node, NODE_CREATING);
-    } else if (node->state == NODE_SYNCING && code == CORRAL_OK) {
-        enter_state(node, NODE_SEARCHING);
     } else if (node->state == NODE_SEARCHING &&
                (code == CORRAL_OK || code == CORRAL_NO_NODE)) {
         search_children(node, result);
@@ -546,7 +558,8 @@ recipe_node_create(struct corral *client,
 {
     struct recipe_node *node = MEM_NEW(struct recipe_node);
 
-    node->client = client;
+    node->client = node->writer.client = client;
+    node->expirations = client_expirations(client);
     node->parent = mem_copy_text(options->parent);
     node->prefix = mem_copy_text(options->name);
     if (options->shared_name != NULL) {
@@ -576,7 +589,7 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
     node->done = done;
     node->arg = arg;
     if (node->state == NODE_CREATED) {
-        delete_node(node, false, NULL);
+        delete_node(node);
     } else if (node->state == NODE_FAILED) {
         corral_post(node->client, 0, on_deferred_failure, node);
     }
@@ -586,14 +599,9 @@ void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
                            corral_code_fn *done, void *arg)
 {
     CHECK(node->state == NODE_CREATED);
-    node->done = done;
-    node->arg = arg;
     if (shared_successor_only && node->shared_prefix != NULL) {
-        char *successor = long_queue_neighbor(node->path, 1);
-
-        delete_node(node, true, successor);
-        mem_free(successor);
-    } else {
-        delete_node(node, !shared_successor_only, NULL);
+        node->successor = long_queue_neighbor(node->path, 1);
     }
+    node->hands_over = !shared_successor_only || node->successor != NULL;
+    recipe_node_remove(node, done, arg);
 }
