@@ -21,16 +21,11 @@
  * long_queue.h describes how contenders avoid listing a long wait queue. */
 #include "client-lib/recipes/lock/claim.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/lock_wait.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/lock/long_queue.h"
 
 /* How long an acquire call waits for a connection if the client's state is
@@ -105,6 +100,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_timer_stop(&claim->timer);
     recipe_timer_stop(&claim->recovery);
     retry_stop(&claim->lock_wait);
+    retry_stop(&claim->size_writer.pending);
     unwatch_own_nodes(claim);
     recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
@@ -305,49 +301,26 @@ static void watch_own_nodes(struct corral_claim *claim,
 
 /* ---- semaphore leases ---------------------------------------------------- */
 
-/* Checks that this client's limit on the number of leases matches the limit
- * that kazoo stores in the semaphore's znode. */
 static void on_lease_limit(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    char text[16] = "";
-    char *end = text;
-    long leases;
+    int code = claim_check_lease_limit(claim, result);
 
-    claim->size_missing = result->code == CORRAL_NO_NODE ||
-                          (result->code == CORRAL_OK && result->data_len == 0);
-    if (result->code != CORRAL_OK || result->data_len == 0 ||
-        result->data_len >= sizeof(text)) {
-        return;
-    }
-    memcpy(text, result->data, result->data_len);
-    leases = strtol(text, &end, 10);
-    if (*end == '\0' && leases != claim->leases) {
-        abandon_lock(
-            claim,
-            reason_bad_arguments(
-                "lease count mismatch: other clients use this semaphore with "
-                "%ld leases, not %d (all clients must specify the same number)",
-                leases, claim->leases));
+    if (code != CORRAL_OK) {
+        abandon_lock(claim, code);
     }
 }
 
 static void on_lease_created(void *arg, int code)
 {
     struct corral_claim *claim = arg;
-    char text[16];
-    int len;
 
     if (code != CORRAL_OK) {
         abandon_lock(claim, code);
         return;
     }
     if (claim->size_missing) {
-        /* Store the number of leases, so that kazoo clients can check their own
-         * setting against it. */
-        len = snprintf(text, sizeof(text), "%d", claim->leases);
-        (void)corral_set(claim->recipe.client, claim->lease_path, text,
-                         (size_t)len, 0, NULL, NULL);
+        claim_store_lease_limit(claim);
     }
     watch_own_nodes(claim, claim->lease);
     claim->state = CLAIM_SETTLING;

@@ -5,6 +5,7 @@
 #ifndef CORRAL_RECIPES_CLAIM_H
 #define CORRAL_RECIPES_CLAIM_H
 
+#include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/common/settled.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 
@@ -116,6 +117,7 @@ struct corral_claim {
      * reported once the lock is held. */
     bool revoked;
     bool size_missing;
+    struct retry_writer size_writer; /* stores kazoo's lease limit */
     int removing; /* the number of znode deletions in progress */
     /* A waitable result that is BUSY until all of the lock's znode deletions
      * have completed, or until the client's state is LOST. */
@@ -162,6 +164,16 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
 /* Starts deleting the lost_node of the claim `arg`, if there is one. */
 void claim_remove_lost_node(void *arg);
+
+/* ---- claim_limit.c ------------------------------------------------------- */
+
+/* Examines the result of reading the semaphore's znode, and sets size_missing.
+ * Returns BAD_ARGUMENTS if other clients use a different number of leases. */
+int claim_check_lease_limit(struct corral_claim *claim,
+                            const struct corral_result *result);
+
+/* Starts storing the number of leases, so that other clients can check it. */
+void claim_store_lease_limit(struct corral_claim *claim);
 
 /* ---- claim_names.c ------------------------------------------------------- */
 

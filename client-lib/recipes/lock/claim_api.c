@@ -101,6 +101,8 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->default_data = options.data == NULL;
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
+    c->size_writer =
+        (struct retry_writer){.client = client, .recipe = &c->recipe};
     settled_init(&c->removed, &c->recipe);
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);

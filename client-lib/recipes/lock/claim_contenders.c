@@ -20,6 +20,7 @@ struct queue_listing {
     corral_done_fn *line_done;
     corral_code_fn *revoke_done; /* may be NULL */
     void *arg;
+    struct retry_writer writer;
     /* The index in parent_suffixes[] of the parent znode that is being
      * listed. */
     size_t at;
@@ -214,10 +215,12 @@ static bool has_waiting_latch(const struct queue_listing *listing)
 
 static void on_children_listed(void *arg, const struct corral_result *result);
 
-static void on_revoked(void *arg, const struct corral_result *result)
+static void on_revoked(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
 {
     struct queue_listing *listing = arg;
 
+    (void)outcome;
     /* The holder has just left, so start over to find the next holder. */
     if (result->code == CORRAL_NO_NODE) {
         clear_paths(listing);
@@ -280,7 +283,10 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                    "candidate (stop the leader instead)");
         finish_listing(listing, CORRAL_INVALID_STATE);
     } else {
-        retry_until_session_lost(client, send_revoke, on_revoked, listing);
+        listing->writer =
+            (struct retry_writer){.client = client, .until_lost = true};
+        retry_write(&listing->writer, WRITE_REPEATABLE, send_revoke, on_revoked,
+                    listing);
     }
 }
 
