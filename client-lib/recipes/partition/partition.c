@@ -53,7 +53,7 @@ static int init_partitions(struct corral_partition *partition,
 
 static void unwatch_held_partitions(struct corral_partition *partition)
 {
-    retry_stop(&partition->making);
+    retry_stop(&partition->making.pending);
     recipe_unwatch(&partition->taken);
 }
 
@@ -191,9 +191,10 @@ static int send_create_partitions_parent(void *arg, corral_done_fn *done,
                                    done, done_arg);
 }
 
-static void on_partitions_parent_created(void *arg,
+static void on_partitions_parent_created(void *arg, enum write_outcome outcome,
                                          const struct corral_result *result)
 {
+    (void)outcome;
     if (result->code == CORRAL_OK) {
         partition_watch_held_shares(arg);
     } else {
@@ -208,7 +209,7 @@ static void on_held_partitions_listed(void *arg,
     struct corral_partition *partition = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        retry_start(&partition->making, &partition->recipe,
+        retry_write(&partition->making, WRITE_REPEATABLE,
                     send_create_partitions_parent, on_partitions_parent_created,
                     partition);
         return;
@@ -235,7 +236,7 @@ static void on_held_partitions_listed(void *arg,
 void partition_watch_held_shares(struct corral_partition *partition)
 {
     partition->taken_known = false;
-    retry_stop(&partition->making);
+    retry_stop(&partition->making.pending);
     recipe_watch(&partition->taken, partition->recipe.client, RECIPE_CHILDREN,
                  partition->shares_path, on_held_partitions_listed, partition);
 }
@@ -395,6 +396,8 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     }
     made->contents =
         recipe_copy_contents(options.data, options.data_len, options.acl);
+    made->making =
+        (struct retry_writer){.client = client, .recipe = &made->recipe};
     made->changed = options.changed;
     made->ended = options.ended;
     made->arg = options.arg;

@@ -41,13 +41,12 @@ struct share {
     char *name, *path;
     enum share_step step;
     char id[RECIPE_ID_SIZE]; /* identifies the current acquisition attempt */
-    int tries;   /* the number of create requests sent in this attempt */
     bool listed; /* held by some member according to the last listing */
     /* The order of acquisition. The newest partition is released first. */
     uint64_t acquire_order;
     struct recipe_watch *watch;
-    /* The current step's request, or the write of the holder's data. */
-    struct retry *request;
+    struct retry_writer writer; /* creates the znode, and then sets its data */
+    struct retry *request;      /* verifies the znode after a lost reply */
     int64_t czxid; /* the czxid of the created znode, or 0 if unknown */
     corral_code_fn *given;
     void *given_arg;
@@ -79,7 +78,7 @@ struct corral_partition {
      * quota. */
     struct recipe_watch *taken;
     /* the request that creates the parent znode PATH/shares */
-    struct retry *making;
+    struct retry_writer making;
     bool taken_known;
     uint64_t acquire_count;
 };

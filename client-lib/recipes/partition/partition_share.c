@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/partition/partition.h"
 
@@ -20,6 +19,7 @@ static void set_share_step(struct share *share, enum share_step step)
     if (step != SHARE_WATCHING && step != SHARE_HELD && step != SHARE_ASKED) {
         recipe_unwatch(&share->watch);
         retry_stop(&share->request);
+        retry_stop(&share->writer.pending);
     }
 }
 
@@ -97,65 +97,128 @@ void share_request_release(struct share *share)
     notify_change(share, CORRAL_SHARE_ASKED);
 }
 
-/* ---- acquiring a partition ----------------------------------------------- */
+/* ---- storing the holder's data ------------------------------------------- */
 
-static int send_request(void *arg, corral_done_fn *done, void *done_arg)
+static void store_data(struct share *share);
+
+static int send_data(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct share *share = arg;
+    const struct corral_result *contents = share->partition->contents;
+
+    return corral_set(share->partition->recipe.client, share->path,
+                      contents->data, contents->data_len, 0, done, done_arg);
+}
+
+static int send_owner_check(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct share *share = arg;
+
+    return recipe_send_synced_read(share->partition->recipe.client,
+                                   RECIPE_EXISTS, share->path, done, done_arg);
+}
+
+static void on_owner_checked(void *arg, const struct corral_result *result)
 {
     struct share *share = arg;
-    const struct corral_partition *partition = share->partition;
-    struct corral *client = partition->recipe.client;
-    struct corral_result made = *partition->contents;
 
-    switch (share->step) {
-        case SHARE_CREATING:
-            share->tries++;
-            made.data = share->id;
-            made.data_len = RECIPE_ID_SIZE - 1;
-            return recipe_send_create(client, share->path, CORRAL_EPHEMERAL,
-                                      &made, done, done_arg);
-        case SHARE_CHECKING:
-            return corral_get(client, share->path, NULL, done, done_arg);
-        default:
-            return client_pinned_set(client, share->path, made.data,
-                                     made.data_len, 0, done, done_arg);
+    if (result->code == CORRAL_OK && result->stat->czxid == share->czxid &&
+        result->stat->version == 0) {
+        store_data(share);
     }
 }
 
-static void on_reply(void *arg, const struct corral_result *result)
+/* Verifies the znode after an interruption, because another member may have
+ * replaced it. After an error such as NO_AUTH, the znode keeps the ID. */
+static void on_data_stored(void *arg, enum write_outcome outcome,
+                           const struct corral_result *result)
+{
+    struct share *share = arg;
+
+    (void)result;
+    if (outcome == WRITE_INTERRUPTED) {
+        retry_start(&share->request, &share->partition->recipe,
+                    send_owner_check, on_owner_checked, share);
+    }
+}
+
+static void store_data(struct share *share)
+{
+    retry_write(&share->writer, WRITE_VERIFIED, send_data, on_data_stored,
+                share);
+}
+
+/* ---- acquiring a partition ----------------------------------------------- */
+
+static int send_create(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct share *share = arg;
+    struct corral_result contents = *share->partition->contents;
+
+    contents.data = share->id;
+    contents.data_len = RECIPE_ID_SIZE - 1;
+    return recipe_send_create(share->partition->recipe.client, share->path,
+                              CORRAL_EPHEMERAL, &contents, done, done_arg);
+}
+
+static int send_id_check(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct share *share = arg;
+
+    return corral_get(share->partition->recipe.client, share->path, NULL, done,
+                      done_arg);
+}
+
+static void watch_created_node(struct share *share, int64_t czxid)
+{
+    share->czxid = czxid;
+    set_share_step(share, SHARE_WATCHING);
+    store_data(share);
+    recipe_watch(&share->watch, share->partition->recipe.client, RECIPE_EXISTS,
+                 share->path, on_share_node_stat, share);
+}
+
+/* Gives up an attempt because another member acquired the partition first. */
+static void concede(struct share *share)
+{
+    set_share_step(share, SHARE_NONE);
+    partition_rebalance(share->partition);
+}
+
+static void on_id_checked(void *arg, const struct corral_result *result)
+{
+    struct share *share = arg;
+
+    if (result->code == CORRAL_OK && result->data_len == RECIPE_ID_SIZE - 1 &&
+        memcmp(result->data, share->id, RECIPE_ID_SIZE - 1) == 0) {
+        watch_created_node(share, result->stat->czxid);
+    } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
+        concede(share);
+    } else {
+        partition_fail(share->partition, result->code);
+    }
+}
+
+static void on_created(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
 {
     struct share *share = arg;
     int code = result->code;
-    bool making = share->step == SHARE_CREATING;
-    bool ours =
-        code == CORRAL_OK &&
-        (making || (result->data_len == RECIPE_ID_SIZE - 1 &&
-                    memcmp(result->data, share->id, RECIPE_ID_SIZE - 1) == 0));
 
-    if (!making && share->step != SHARE_CHECKING) {
-        /* Ignore the result of writing the holder's data. If the ACL forbids
-         * the write, the znode simply keeps the attempt's ID. */
-    } else if (ours) {
-        share->czxid = result->stat->czxid;
-        set_share_step(share, SHARE_WATCHING);
-        retry_start(&share->request, &share->partition->recipe, send_request,
-                    on_reply, share);
-        recipe_watch(&share->watch, share->partition->recipe.client,
-                     RECIPE_EXISTS, share->path, on_share_node_stat, share);
-    } else if (making && code == CORRAL_NODE_EXISTS && share->tries > 1) {
+    if (code == CORRAL_OK) {
+        watch_created_node(share, result->stat->czxid);
+    } else if (code == CORRAL_NODE_EXISTS && outcome == WRITE_UNCERTAIN) {
         /* Read the znode's data to find out whether an earlier attempt created
          * it. The ephemeral owner is not sufficient, because one session may
          * have joined the job twice. */
         set_share_step(share, SHARE_CHECKING);
-        retry_start(&share->request, &share->partition->recipe, send_request,
-                    on_reply, share);
-    } else if (making && code == CORRAL_NO_NODE) {
+        retry_start(&share->request, &share->partition->recipe, send_id_check,
+                    on_id_checked, share);
+    } else if (code == CORRAL_NODE_EXISTS) {
+        concede(share);
+    } else if (code == CORRAL_NO_NODE) {
         set_share_step(share, SHARE_NONE);
         partition_watch_held_shares(share->partition);
-    } else if (code == CORRAL_OK || code == CORRAL_NO_NODE ||
-               code == CORRAL_NODE_EXISTS) {
-        set_share_step(share,
-                       SHARE_NONE); /* another member acquired it first */
-        partition_rebalance(share->partition);
     } else {
         partition_fail(share->partition, code);
     }
@@ -163,12 +226,15 @@ static void on_reply(void *arg, const struct corral_result *result)
 
 void share_acquire(struct share *share)
 {
+    struct recipe *recipe = &share->partition->recipe;
+
     share->czxid = 0;
-    share->tries = 0;
     recipe_generate_id(share->id);
     set_share_step(share, SHARE_CREATING);
-    retry_start(&share->request, &share->partition->recipe, send_request,
-                on_reply, share);
+    share->writer =
+        (struct retry_writer){.client = recipe->client, .recipe = recipe};
+    retry_write(&share->writer, WRITE_REPEATABLE, send_create, on_created,
+                share);
 }
 
 /* ---- releasing a partition ----------------------------------------------- */
