@@ -146,7 +146,8 @@ struct corral_partition_options {
 /* Joins the job at path. The caller remains a member until it calls
  * corral_partition_leave(). options->count and options->changed are required.
  * If the client's state becomes LOST, the member loses its partitions, and
- * starts acquiring partitions again as soon as a server replies. */
+ * starts acquiring partitions again as soon as a server replies. If the client
+ * renews an expired session, the member rejoins, and `ended` is not called. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,

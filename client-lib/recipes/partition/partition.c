@@ -340,6 +340,22 @@ static void on_session_state(void *recipe, enum corral_state state)
     }
 }
 
+/* Joins the job as a new member. The held partitions are already lost. */
+static void on_session_expired(void *recipe)
+{
+    struct corral_partition *partition = recipe;
+
+    if (partition->node == NULL) {
+        return; /* The member has failed, or has not started joining. */
+    }
+    for (size_t i = 0; i < partition->count; i++) {
+        share_forget_acquire(&partition->shares[i]);
+    }
+    partition->quota_known = false;
+    leave_member_list(partition);
+    join_member_list(partition);
+}
+
 static void stop_partition(void *recipe)
 {
     struct corral_partition *partition = recipe;
@@ -350,8 +366,10 @@ static void stop_partition(void *recipe)
     leave_member_list(partition);
 }
 
-static const struct recipe_type partition_type = {
-    .state = on_session_state, .end = stop_partition, .free = partition_free};
+static const struct recipe_type partition_type = {.state = on_session_state,
+                                                  .expired = on_session_expired,
+                                                  .end = stop_partition,
+                                                  .free = partition_free};
 
 int corral_partition_join_sized(struct corral *client, const char *path,
                                 const struct corral_partition_options *given,

@@ -119,6 +119,10 @@ void share_complete_give(struct share *share, int code);
 /* Cancels the acquisition of a partition, if one is in progress. */
 void share_cancel_acquire(struct share *share);
 
+/* Like share_cancel_acquire(), but deletes nothing, because the session has
+ * expired. */
+void share_forget_acquire(struct share *share);
+
 /* Releases a partition when the member's handle is destroyed, without reporting
  * SHARE_LOST. */
 void share_shutdown(struct share *share);

@@ -296,10 +296,22 @@ void share_mark_lost(struct share *share, int cause)
     }
 }
 
+static bool is_acquiring(const struct share *share)
+{
+    return share->step >= SHARE_CREATING && share->step <= SHARE_WATCHING;
+}
+
 void share_cancel_acquire(struct share *share)
 {
-    if (share->step >= SHARE_CREATING && share->step <= SHARE_WATCHING) {
+    if (is_acquiring(share)) {
         share_remove(share, false);
+    }
+}
+
+void share_forget_acquire(struct share *share)
+{
+    if (is_acquiring(share)) {
+        set_share_step(share, SHARE_NONE);
     }
 }
 
