@@ -76,13 +76,19 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - OPERATION_TIMEOUT: the lock was not acquired in time.
  * - LOST: this handle lost its position in the wait queue (see "Loss of
  *   ownership" in recipes.h), or the client's state was already LOST and did
- * not recover within a second.
+ *   not recover within a second.
  * - REVOKED: corral_claim_release() was called during the wait.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
  * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under
  *   the lock's path have overflowed. This happens only on Apache ZooKeeper.
- * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error. */
+ * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error.
+ *
+ * If the client has the renew_session option and wait_ms is not 0, the call
+ * keeps waiting instead of failing with LOST or SESSION_EXPIRED. The contender
+ * normally keeps its position if the session survives. If its znode is gone,
+ * the contender joins the end of the queue. A lock that was lost while it was
+ * held stays lost until you acquire it again. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
@@ -171,7 +177,7 @@ struct corral_leader_watch; /* an opaque handle for a watched election */
  *   czxid is the fencing token. A change of the data is also reported.
  * - NO_NODE: there is no leader.
  * - CONNECTION_LOSS: the client's state has become LOST, so the leader is
- *   unknown until fn is called again.
+ *   unknown until fn is called again. The watch continues in a renewed session.
  * - Any other code, such as NO_AUTH or SESSION_EXPIRED: the watch has failed,
  *   and fn will not be called again.
  *

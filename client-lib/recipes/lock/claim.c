@@ -11,7 +11,9 @@
  *     LEASING     our lease is created        SETTLING
  *     SETTLING    our znodes have been read   HELD
  *
- * An error, a timeout, a release or a loss returns any state to IDLE.
+ * An error, a timeout, a release or a loss returns any state to IDLE. If the
+ * client renews its session, a waiting contender instead ignores LOST, and
+ * returns to JOINING or RECOVERING when its znode or its session is gone.
  *
  * A contender watches its own znodes as soon as it knows their names, because
  * deleting one of those znodes means that the lock is lost. For a semaphore,
@@ -61,10 +63,6 @@ static bool publish_lock_released(struct corral_claim *claim, int loss)
         shared->token = 0;
         shared->loss = loss;
     }
-    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
-        mem_free(shared->paths[i]);
-        shared->paths[i] = NULL;
-    }
     recipe_unlock(&claim->recipe);
     return ours;
 }
@@ -78,9 +76,44 @@ static void unwatch_own_nodes(struct corral_claim *claim)
     }
 }
 
+/* Stops the contender's reads and watches, and withdraws the published paths.
+ */
+static void stop_contending(struct corral_claim *claim)
+{
+    recipe_timer_stop(&claim->recovery);
+    retry_stop(&claim->lock_wait);
+    retry_stop(&claim->size_writer.pending);
+    unwatch_own_nodes(claim);
+    recipe_unwatch(&claim->queue_watch);
+    recipe_unwatch(&claim->size);
+    recipe_unwatch(&claim->vacancy);
+    recipe_unwatch(&claim->handover);
+    recipe_lock(&claim->recipe);
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        mem_free(claim->shared.paths[i]);
+        claim->shared.paths[i] = NULL;
+    }
+    recipe_unlock(&claim->recipe);
+}
+
+static bool is_acquiring(const struct corral_claim *claim)
+{
+    return claim->state != CLAIM_IDLE && claim->state != CLAIM_HELD;
+}
+
+/* Returns true if an acquire call is pending that must not fail with LOST. */
+static bool waits_through_loss(const struct corral_claim *claim)
+{
+    return is_acquiring(claim) && claim->request.wait_ms != 0 &&
+           client_renews_session(claim->recipe.client);
+}
+
+static void start_joining(struct corral_claim *claim);
+
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
- * acquire call fails with code. cause describes why the lock was lost, as in
- * recipe_set_lost_error(). The caller must not use the claim afterward. */
+ * acquire call fails with code, or queues again if it waits through a loss.
+ * cause describes why the lock was lost, as in recipe_set_lost_error(). The
+ * caller must not use the claim afterward. */
 static void abandon_lock_with_cause(struct corral_claim *claim, int code,
                                     int cause)
 {
@@ -92,20 +125,20 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     if (claim->state == CLAIM_IDLE) {
         return;
     }
+    if (code == CORRAL_LOST && waits_through_loss(claim)) {
+        stop_contending(claim);
+        claim_remove_node(claim, &claim->lease);
+        claim_remove_node(claim, &claim->queue_node);
+        start_joining(claim);
+        return;
+    }
     /* Save the corral_reason() message, because the requests below may
      * overwrite it. */
     reason = reason_save();
     ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
-    recipe_timer_stop(&claim->recovery);
-    retry_stop(&claim->lock_wait);
-    retry_stop(&claim->size_writer.pending);
-    unwatch_own_nodes(claim);
-    recipe_unwatch(&claim->queue_watch);
-    recipe_unwatch(&claim->size);
-    recipe_unwatch(&claim->vacancy);
-    recipe_unwatch(&claim->handover);
+    stop_contending(claim);
     /* An application that has already released the lock has stopped working. */
     if (held && ours && cause == CORRAL_LOST) {
         claim_remove_lost_node(claim);
@@ -648,8 +681,13 @@ static void on_lock_wait_result(void *arg, const struct corral_result *result)
 static void start_joining(struct corral_claim *claim)
 {
     claim->state = CLAIM_JOINING;
-    if (claim->request.wait_ms == 0 &&
-        lock_wait_is_possible(claim->recipe.client)) {
+    if (corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
+        claim->state = CLAIM_RECOVERING;
+        if (!waits_through_loss(claim)) {
+            recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
+        }
+    } else if (claim->request.wait_ms == 0 &&
+               lock_wait_is_possible(claim->recipe.client)) {
         retry_start(&claim->lock_wait, &claim->recipe, send_lock_wait_query,
                     on_lock_wait_result, claim);
     } else {
@@ -678,12 +716,7 @@ void claim_handle_acquire(void *arg)
         recipe_timer_set(&claim->timer,
                          recipe_timeout_ms(client, claim->request.wait_ms));
     }
-    if (corral_state(client) == CORRAL_STATE_LOST) {
-        claim->state = CLAIM_RECOVERING;
-        recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
-    } else {
-        start_joining(claim);
-    }
+    start_joining(claim);
 }
 
 /* Handles a release call on the client's thread. The call completes only after
@@ -720,7 +753,9 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct corral_claim *claim = recipe;
 
     if (state == CORRAL_STATE_LOST) {
-        abandon_lock(claim, CORRAL_LOST);
+        if (!waits_through_loss(claim)) {
+            abandon_lock(claim, CORRAL_LOST);
+        }
         fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
         claim_remove_lost_node(claim);
@@ -728,6 +763,16 @@ static void on_session_state(void *recipe, enum corral_state state)
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
         start_joining(claim);
+    }
+}
+
+static void on_session_expired(void *recipe)
+{
+    struct corral_claim *claim = recipe;
+
+    claim_remove_lost_node(claim);
+    if (claim->state != CLAIM_RECOVERING) {
+        abandon_lock(claim, CORRAL_LOST);
     }
 }
 
@@ -751,5 +796,7 @@ static void claim_free(void *recipe)
     mem_free(claim);
 }
 
-const struct recipe_type claim_type = {
-    .state = on_session_state, .end = stop_lock_handle, .free = claim_free};
+const struct recipe_type claim_type = {.state = on_session_state,
+                                       .expired = on_session_expired,
+                                       .end = stop_lock_handle,
+                                       .free = claim_free};
