@@ -78,6 +78,8 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  *   ownership" in recipes.h), or the client's state was already LOST and did
  *   not recover within a second.
  * - REVOKED: corral_claim_release() was called during the wait.
+ * - INTERRUPTED: corral_interrupt() is in effect, and the call is blocking. The
+ *   handle leaves the wait queue.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
  * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under

@@ -708,6 +708,10 @@ void claim_handle_acquire(void *arg)
     claim->request = *request;
     mem_free(request);
     claim->state = CLAIM_JOINING;
+    if (claim->request.blocking && client_interrupted(client)) {
+        reason_set("");
+        code = CORRAL_INTERRUPTED;
+    }
     if (code != CORRAL_OK) {
         abandon_lock(claim, code);
         return;
@@ -776,6 +780,15 @@ static void on_session_expired(void *recipe)
     }
 }
 
+static void on_interrupted(void *recipe)
+{
+    struct corral_claim *claim = recipe;
+
+    if (is_acquiring(claim) && claim->request.blocking) {
+        abandon_lock(claim, CORRAL_INTERRUPTED);
+    }
+}
+
 static void stop_lock_handle(void *recipe)
 {
     struct corral_claim *claim = recipe;
@@ -798,5 +811,6 @@ static void claim_free(void *recipe)
 
 const struct recipe_type claim_type = {.state = on_session_state,
                                        .expired = on_session_expired,
+                                       .interrupted = on_interrupted,
                                        .end = stop_lock_handle,
                                        .free = claim_free};

@@ -37,6 +37,7 @@ struct claim_request {
      * refers to. */
     uint64_t ticket;
     int wait_ms;
+    bool blocking; /* corral_interrupt() applies to this acquire call */
     corral_code_fn *done;
     void *arg;
 };

@@ -149,11 +149,11 @@ static void forward_request(struct corral_claim *claim,
 /* Starts acquiring the lock. The lock's shared state is updated on the calling
  * thread, so that the caller's next call sees the change even if the client's
  * thread has not run yet. */
-int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
+static int start_acquire(struct corral_claim *claim, int wait_ms, bool blocking,
                          corral_code_fn *done, void *arg)
 {
     struct claim_request request = {
-        .wait_ms = wait_ms, .done = done, .arg = arg};
+        .wait_ms = wait_ms, .blocking = blocking, .done = done, .arg = arg};
     int code = recipe_check_handle(claim);
 
     if (code != CORRAL_OK) {
@@ -173,6 +173,12 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     }
     recipe_unlock(&claim->recipe);
     return code;
+}
+
+int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
+                         corral_code_fn *done, void *arg)
+{
+    return start_acquire(claim, wait_ms, false, done, arg);
 }
 
 int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
@@ -213,8 +219,8 @@ int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
     volatile int code = waiter_begin(&waiting, recipe_client(claim), false);
 
     if (code == CORRAL_OK) {
-        code = corral_claim_acquire(claim, wait_ms, waiter_complete_with_code,
-                                    waiting);
+        code = start_acquire(claim, wait_ms, true, waiter_complete_with_code,
+                             waiting);
     }
     pthread_cleanup_push(release_on_cancel, claim);
     code = waiter_wait_and_release(waiting, code, NULL);
