@@ -15,6 +15,10 @@ enum pinning { PIN_NONE, PIN_RETRIED, PIN_FINAL };
  * connection. */
 void client_pin_requests(enum pinning pin);
 
+/* Makes this thread's submissions return CORRAL_LOST unless
+ * client_expirations() equals *expirations. NULL removes the restriction. */
+void client_pin_session(const uint64_t *expirations);
+
 int client_pinned_delete(struct corral *client, const char *path,
                          int32_t version, corral_done_fn *done, void *arg);
 int client_pinned_set(struct corral *client, const char *path, const void *data,

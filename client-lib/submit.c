@@ -10,10 +10,16 @@
 #define FIRST_ITEMS 64
 
 static _Thread_local enum pinning pinning;
+static _Thread_local const uint64_t *pinned_expirations;
 
 void client_pin_requests(enum pinning pin)
 {
     pinning = pin;
+}
+
+void client_pin_session(const uint64_t *expirations)
+{
+    pinned_expirations = expirations;
 }
 
 /* Returns true if the request is or contains an operation that ZooKeeper does
@@ -95,6 +101,13 @@ static int enqueue_request_locked(struct corral *client,
         atomic_load_explicit(&client->done.bytes, memory_order_acquire);
     size_t size = client_request_size(request);
 
+    /* If the session expires after this check, the next handshake fails the
+     * request, because the handshake needs the client's lock. */
+    if (pinned_expirations != NULL &&
+        *pinned_expirations != atomic_load(&client->expirations)) {
+        reason_set(REASON_EXPIRED);
+        return CORRAL_LOST;
+    }
     if (size > (size_t)options->request_size_max + 4) {
         return reason_too_big(size - 4, options->request_size_max,
                               "request_size_max");

@@ -94,6 +94,10 @@ extern "C" {
  * item's handle while the call is pending. The handle is freed only if the
  * result is OK.
  *
+ * The multi is never sent in a later session than the session that held the
+ * lock or the item. It is a request of the client, so done receives the result
+ * even if you destroy the lock's handle first.
+ *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was
  * applied. */

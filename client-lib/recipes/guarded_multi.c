@@ -4,7 +4,7 @@
 #include <poll.h>
 
 #include "base/mem.h"
-#include "client-lib/pinned.h"
+#include "client-lib/recipes/common/final_write.h"
 #include "client-lib/recipes/lock/claim.h"
 #include "client-lib/recipes/queue/queue.h"
 #include "client-lib/sized.h"
@@ -115,12 +115,18 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
 {
     char *paths[CLAIM_ZNODES_MAX] = {NULL};
     int code = check_arguments(lock, item, ops, count);
+    struct final_write write = {.policy =
+                                    item != NULL ? WRITE_VERIFIED : WRITE_ONCE};
     struct guarded_multi *call;
     struct corral_op *all;
 
     if (code != CORRAL_OK) {
         return code;
     }
+    /* Identify the session before checking the handles, because the client can
+     * replace the session at any time while this thread runs. */
+    write.client = recipe_client(lock != NULL ? (void *)lock : item);
+    write.expirations = client_expirations(write.client);
     all = MEM_ARRAY(struct corral_op, GUARDS_MAX + count);
     call = MEM_NEW(struct guarded_multi);
     *call =
@@ -137,12 +143,9 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
         /* A queued multi could delete the lock znode of a successor. Wait for a
          * reply before failing, so that a caller that retries does not spin. */
         code = corral_sync(recipe_client(item), "/", on_reconnected, call);
-    } else if (code == CORRAL_OK && item != NULL) {
-        code = client_pinned_final_multi(recipe_client(item), all,
-                                         call->guards + count, on_reply, call);
     } else if (code == CORRAL_OK) {
-        code = corral_multi(recipe_client(lock), all, call->guards + count,
-                            on_reply, call);
+        code = final_write_multi(&write, all, call->guards + count, on_reply,
+                                 call);
     }
     if (code != CORRAL_OK) {
         mem_free(call);

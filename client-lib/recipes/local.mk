@@ -33,6 +33,8 @@ recipes_sources = \
 	client-lib/recipes/subscription.c \
 	client-lib/recipes/group.c \
 	client-lib/recipes/guarded_multi.c \
+	client-lib/recipes/common/final_write.c \
+	client-lib/recipes/common/final_write.h \
 	client-lib/recipes/common/identity.c \
 	client-lib/recipes/leader_watch.c \
 	client-lib/recipes/common/identity.h \
