@@ -120,11 +120,13 @@ static void ignore_code(void *arg, int code)
 }
 
 /* Cancels a pending acquisition. Does not wait for the servers if they have not
- * created the znode yet, because they may be holding back that request. The
- * library or the end of the session then deletes the znode. */
+ * created the znode yet, because they may be holding back that request, or if
+ * the session is lost. The library or the end of the session then deletes the
+ * znode. */
 static void cancel_acquisition(struct lock_command *hold)
 {
-    if (has_joined_queue(hold)) {
+    if (has_joined_queue(hold) &&
+        corral_state(hold->client) != CORRAL_STATE_LOST) {
         (void)release_lock(hold, 2);
     } else if (corral_claim_release(hold->claim, ignore_code, NULL) ==
                CORRAL_OK) {
@@ -484,7 +486,10 @@ const struct cli_command cli_claim_commands[] = {
      .notes = "By default, the lock is exclusive. COMMAND receives the fencing "
               "token in CORRAL_TOKEN. If the lock is lost, corral terminates "
               "COMMAND and exits with status 120. If you omit COMMAND, corral "
-              "holds the lock until it receives SIGINT or SIGTERM.\n"},
+              "holds the lock until it receives SIGINT or SIGTERM.\n"
+              "\n"
+              "With --renew-session, corral queues again if its session "
+              "expires while it is waiting for the lock.\n"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
      "Run a command while holding a semaphore lease.", semaphore_options, 1, 1,
      run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make",

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/supervisor.h"
@@ -137,11 +138,13 @@ static void stop_all_commands(struct partition_runner *parts, int status)
 static void start_partition_command(struct partition_runner *parts, int number)
 {
     struct partition_slot *part = &parts->items[number];
+    uint64_t expirations = client_expirations(parts->client);
     int64_t token = corral_partition_token(parts->partition, number);
     char *env[5] = {0};
     const struct job_options options = {.command = parts->args->command,
                                         .extra_env = env,
-                                        .stdin_fd = parts->null_fd};
+                                        .stdin_fd = parts->null_fd,
+                                        .expirations = expirations};
     int status;
 
     if (token == 0 || corral_time_left_ms(parts->client) <= 0) {

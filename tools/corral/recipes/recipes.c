@@ -131,8 +131,8 @@ const struct cli_command cli_recipe_commands[] = {
               "CORRAL_SHARE, and is restarted if it exits.\n"
               "\n"
               "If the session expires or is closed, corral stops all instances "
-              "of COMMAND and exits with status 7, so you should run corral "
-              "under a service manager that restarts it.\n"},
+              "of COMMAND and exits with status 7. With --renew-session, "
+              "corral stops the instances and rejoins the group instead.\n"},
     {"counter", "[--layout LAYOUT] PATH [NUMBER]",
      "Print a counter, optionally adding a number first.", counter_options, 1,
      2, run_counter, .example = "counter /visits 1"},

@@ -2,6 +2,7 @@
  * the command when the resource is lost or revoked. */
 #include "tools/corral/recipes/run.h"
 
+#include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
 
 static void handle_revocations(struct cli *cli,
@@ -23,11 +24,13 @@ static void handle_revocations(struct cli *cli,
 }
 
 static void report_loss(const struct cli *cli,
-                        const struct cli_holding *holding)
+                        const struct cli_holding *holding,
+                        const struct job *job)
 {
     const char *cause = "no server confirmed the session in time";
 
-    if (corral_state(cli->client) == CORRAL_STATE_EXPIRED) {
+    if (corral_state(cli->client) == CORRAL_STATE_EXPIRED ||
+        client_expirations(cli->client) != job->expirations) {
         cause = "the session expired";
     } else if (corral_time_left_ms(cli->client) > 0) {
         cause = "its znode was deleted or became inaccessible";
@@ -51,7 +54,7 @@ static int supervise_while_held(struct supervisor *supervisor,
         }
         if (job->lost && !reported) {
             reported = true;
-            report_loss(supervisor->cli, holding);
+            report_loss(supervisor->cli, holding, job);
         }
         if (job_is_done(supervisor, job)) {
             break;
@@ -66,17 +69,19 @@ static int supervise_while_held(struct supervisor *supervisor,
 int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
                        const struct job_options *options)
 {
+    struct job_options bound = *options;
     struct supervisor supervisor;
     struct job job;
     int status;
 
+    bound.expirations = client_expirations(cli->client);
     if (!holding->held(holding->arg) || corral_time_left_ms(cli->client) <= 0) {
         return cli_error(cli, CLI_LOST,
                          "%s lost before the command could start",
                          holding->name);
     }
     supervisor_begin(&supervisor, cli, SUPERVISE_HOLDER);
-    status = job_start(&supervisor, options, &job);
+    status = job_start(&supervisor, &bound, &job);
     if (status == CLI_OK) {
         status = supervise_while_held(&supervisor, holding, &job);
     }

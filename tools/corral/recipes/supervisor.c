@@ -50,8 +50,20 @@ static int grace_ms(const struct supervisor *supervisor)
            (client->conn.session.confirmed_by_old_server ? 16 : 6);
 }
 
-/* Returns the latest time at which jobs must be killed. */
-static int64_t deadline_ms(const struct supervisor *supervisor)
+/* Returns the time left in a job's session. A renewed session must never extend
+ * the job, because the job's resource belonged to the expired session. */
+static int time_left_ms(const struct supervisor *supervisor,
+                        uint64_t expirations)
+{
+    const struct corral *client = supervisor->cli->client;
+    int left = corral_time_left_ms(client);
+
+    return client_expirations(client) == expirations ? left : 0;
+}
+
+/* Returns the latest time at which a job must be killed. */
+static int64_t deadline_ms(const struct supervisor *supervisor,
+                           uint64_t expirations)
 {
     /* Read the clock first. If this process is suspended between the two reads,
      * the deadline is then too early instead of too late. */
@@ -61,7 +73,7 @@ static int64_t deadline_ms(const struct supervisor *supervisor)
     if (supervisor->mode != SUPERVISE_HOLDER) {
         return INT64_MAX;
     }
-    left = corral_time_left_ms(supervisor->cli->client);
+    left = time_left_ms(supervisor, expirations);
     return left > 0 ? now + left + grace_ms(supervisor) : now;
 }
 
@@ -86,13 +98,12 @@ void job_terminate_on_loss(const struct supervisor *supervisor, struct job *job)
 
 static void renew_deadlines(struct supervisor *supervisor)
 {
-    int64_t deadline = deadline_ms(supervisor);
-
     if (supervisor->mode != SUPERVISE_HOLDER) {
         return;
     }
     LIST_EACH (&supervisor->jobs, at, after) {
         struct job *job = job_from_link(at);
+        int64_t deadline = deadline_ms(supervisor, job->expirations);
 
         if (clock_monotonic_ms() >= job->kill_ms) {
             job_terminate_on_loss(supervisor, job);
@@ -101,7 +112,7 @@ static void renew_deadlines(struct supervisor *supervisor)
                  * suspended. */
                 (void)kill(-job->group, SIGKILL);
             }
-        } else if (corral_time_left_ms(supervisor->cli->client) <= 0) {
+        } else if (time_left_ms(supervisor, job->expirations) <= 0) {
             job_terminate_on_loss(supervisor, job);
         } else if (!job->lost && deadline > job->kill_ms) {
             job->kill_ms = deadline;
@@ -663,13 +674,14 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
         .stdin_fd = options->stdin_fd,
         .fd = bound ? cli->helper_fd : options->state_fd,
         .bound = bound,
-        .live_until_ms = deadline_ms(supervisor),
+        .live_until_ms = deadline_ms(supervisor, options->expirations),
         .prepare = prepare_job_terminal,
         .arg = supervisor};
     int err;
 
     *job = (struct job){.group = getpgrp(),
                         .kill_ms = keeper.live_until_ms,
+                        .expirations = options->expirations,
                         .foreground = bound && options->stdin_fd < 0 &&
                                       is_only_terminal_user()};
     cli->had_terminal = false;

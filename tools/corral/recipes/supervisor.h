@@ -55,10 +55,11 @@ struct job {
     pid_t monitor;
     /* the process group in which a monitor process was last started */
     pid_t monitored;
-    int64_t kill_ms; /* the deadline, by clock_monotonic_ms() */
-    int64_t exit_ms; /* when the command exited; 0 while it runs */
-    int how;         /* the command's status from waitpid() */
-    bool stopping;   /* a signal has requested the job to stop */
+    int64_t kill_ms;      /* the deadline, by clock_monotonic_ms() */
+    uint64_t expirations; /* see struct job_options */
+    int64_t exit_ms;      /* when the command exited; 0 while it runs */
+    int how;              /* the command's status from waitpid() */
+    bool stopping;        /* a signal has requested the job to stop */
     /* True to move the job to the foreground at once, not only on demand. */
     bool foreground;
     bool paused;      /* the supervisor has sent SIGTSTP to the job */
@@ -76,6 +77,9 @@ struct job_options {
     bool (*hides_variable)(const char *variable);
     int stdin_fd; /* -1 to inherit standard input */
     int state_fd; /* for SUPERVISE_GUARD: the locked state file */
+    /* For SUPERVISE_HOLDER: the value of client_expirations() before the caller
+     * checked that the resource is held. */
+    uint64_t expirations;
 };
 
 /* Takes over the handling of all signals that were not ignored when the program
