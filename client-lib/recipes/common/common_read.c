@@ -153,6 +153,7 @@ static void on_watch_event(void *arg, const struct corral_event *event)
     watch->event_zxid = event->zxid;
     list_remove(&watch->in_audit);
     if (event->type == CORRAL_EVENT_DELETED) {
+        recipe_context(watch->client)->events_lack_zxids = event->zxid <= 0;
         result.code = CORRAL_NO_NODE;
     } else if (event->type != CORRAL_EVENT_CREATED) {
         if (!watch->skips_renewal) {

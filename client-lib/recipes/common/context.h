@@ -13,6 +13,9 @@ struct recipe_context {
      * can make the server drop their events. */
     struct list audited_watches;
     bool audit_scheduled;
+    /* True if the latest deletion event had no zxid, as before ZooKeeper 3.9.
+     */
+    bool events_lack_zxids;
     struct list removals; /* the unfinished deletions of owned_delete.c */
     /* The znodes with shared names that are in use, and the hashes of the paths
      * of long wait queues. See lock/long_queue.h. */

@@ -525,9 +525,12 @@ static void watch_predecessor(struct corral_claim *claim, const char *name)
     char *path = recipe_join_path(claim->queue_path, name);
     enum recipe_watch_kind kind = RECIPE_EXISTS;
 
-    if (claim->long_queue && !claim->handover_denied) {
-        recipe_watch(&claim->handover, client, RECIPE_GET, path, ignore_result,
-                     NULL);
+    if (claim_uses_handovers(claim) && !claim->handover_denied &&
+        lock_queue_parse_name(name).role == LOCK_ROLE_WRITER) {
+        /* Unlike exists, get leaves no watch behind if a guess is wrong. */
+        recipe_watch(&claim->handover, client,
+                     claim->long_queue ? RECIPE_GET : RECIPE_EXISTS, path,
+                     ignore_result, NULL);
         recipe_watch_disable_polling(claim->handover);
         recipe_watch_disable_renewal(claim->handover);
         kind = RECIPE_CHILDREN;
@@ -539,6 +542,7 @@ static void watch_predecessor(struct corral_claim *claim, const char *name)
 
 static void record_queue_length(struct corral_claim *claim, size_t length)
 {
+    claim->contended |= length > 1;
     claim->long_queue = length >= LONG_QUEUE_MIN;
     long_queue_remember(claim->recipe.client, claim->queue_path,
                         claim->long_queue);
@@ -642,7 +646,7 @@ static void join_wait_queue(struct corral_claim *claim)
 {
     struct corral *client = claim->recipe.client;
 
-    claim->size_missing = false;
+    claim->size_missing = claim->contended = false;
     if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
                     on_lease_limit, claim);

@@ -102,9 +102,10 @@ struct corral_claim {
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
-    /* In a long wait queue, watches the predecessor's data to recognize a
-     * handover (see long_queue.h). */
+    /* Watches the predecessor's data to recognize a handover (see
+     * long_queue.h). */
     struct recipe_watch *handover;
+    bool contended;  /* this acquisition has seen another contender */
     bool long_queue; /* the wait queue was long when it was last examined */
     /* The stat of queue_path when the contender joined a long wait queue. */
     struct corral_stat queue_stat;
@@ -152,6 +153,9 @@ size_t claim_copy_held_paths(const struct corral_claim *claim,
                              char *paths[CLAIM_ZNODES_MAX]);
 
 /* ---- claim_remove.c ------------------------------------------------------ */
+
+/* Returns true if handovers are worthwhile in the contender's wait queue. */
+bool claim_uses_handovers(const struct corral_claim *claim);
 
 /* Starts deleting a znode of the contender. Hands the lock over only if the
  * successor may conclude that all earlier contenders have left, which is not

@@ -1,4 +1,5 @@
 /* Deletes the znodes of a lock's contender, on the client's thread. */
+#include "client-lib/recipes/common/context.h"
 #include "client-lib/recipes/lock/claim.h"
 
 static void on_node_removed(void *arg, int code)
@@ -11,16 +12,27 @@ static void on_node_removed(void *arg, int code)
     recipe_unref(&claim->recipe);
 }
 
+/* Returns true if the successor could be Curator's LeaderLatch, which must
+ * never receive a handover (see long_queue.h). */
+static bool is_curator_election(const struct corral_claim *claim)
+{
+    return claim->kind == CORRAL_LEADER &&
+           claim->layout == CORRAL_LAYOUT_CURATOR;
+}
+
+bool claim_uses_handovers(const struct corral_claim *claim)
+{
+    return claim->long_queue ||
+           (claim->contended && !is_curator_election(claim) &&
+            !recipe_context(claim->recipe.client)->events_lack_zxids);
+}
+
 void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
                        corral_code_fn *done)
 {
-    if (node == claim->queue_node && claim->long_queue && claim->first &&
-        claim->kind != CORRAL_READ_LOCK) {
-        /* Never hand over to Curator's LeaderLatch (see long_queue.h). */
-        bool curator_election = claim->kind == CORRAL_LEADER &&
-                                claim->layout == CORRAL_LAYOUT_CURATOR;
-
-        recipe_node_hand_over(node, curator_election, done, claim);
+    if (node == claim->queue_node && claim->first &&
+        claim->kind != CORRAL_READ_LOCK && claim_uses_handovers(claim)) {
+        recipe_node_hand_over(node, is_curator_election(claim), done, claim);
     } else {
         recipe_node_remove(node, done, claim);
     }

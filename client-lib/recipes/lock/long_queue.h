@@ -1,11 +1,12 @@
 /* Supports lock handoffs whose cost does not depend on the length of the wait
  * queue. Everything here must be used on the client's thread.
  *
- * In a short wait queue, a contender lists the queue twice: to find its
+ * In the standard recipe, a contender lists the queue twice: to find its
  * predecessor, and to verify that it is first after the predecessor has left.
- * Two conventions replace these listings in a long queue. A contender lists the
- * queue whenever its predecessor does not follow them, so kazoo, Curator and
- * older releases of libcorral can use the same path.
+ * Shared names replace the first listing in a long queue, and a handover
+ * replaces the second listing in any contended queue. A contender lists the
+ * queue whenever its predecessor does not follow these conventions, so kazoo,
+ * Curator and older releases of libcorral can use the same path.
  *
  * Shared names. Exclusive contenders all use the same ID in their names, so a
  * contender can derive the name of its predecessor from its sequence number.
@@ -23,7 +24,7 @@
  * deletion. If both events have the same zxid, no earlier contender remains. A
  * plain deletion proves nothing, because the predecessor may have stopped
  * waiting or lost its session. ZooKeeper before 3.9 omits the zxid from events,
- * so the successor lists the queue there.
+ * so the successor lists the queue there, and short queues omit the handover.
  *
  * The write consumes the watch of a successor that uses another library. Most
  * libraries then list the queue, but Curator's LeaderLatch would wait forever.
