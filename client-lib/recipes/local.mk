@@ -16,6 +16,7 @@ recipes_sources = \
 	client-lib/recipes/lock/claim_api.c \
 	client-lib/recipes/lock/claim_limit.c \
 	client-lib/recipes/lock/claim_names.c \
+	client-lib/recipes/lock/claim_publish.c \
 	client-lib/recipes/lock/claim_queue.c \
 	client-lib/recipes/lock/claim_queue.h \
 	client-lib/recipes/lock/claim_remove.c \

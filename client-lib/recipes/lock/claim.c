@@ -47,26 +47,6 @@ static void fail_releases_if_lost(struct corral_claim *claim)
     }
 }
 
-/* Marks the lock as free in the state that other threads see. Returns false if
- * the application has already released the lock or started acquiring it
- * again. */
-static bool publish_lock_released(struct corral_claim *claim, int loss)
-{
-    struct claim_shared *shared = &claim->shared;
-    bool ours;
-
-    recipe_lock(&claim->recipe);
-    ours =
-        shared->ticket == claim->request.ticket && shared->phase != CLAIM_FREE;
-    if (ours) {
-        shared->phase = CLAIM_FREE;
-        shared->token = 0;
-        shared->loss = loss;
-    }
-    recipe_unlock(&claim->recipe);
-    return ours;
-}
-
 static void unwatch_own_nodes(struct corral_claim *claim)
 {
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
@@ -135,7 +115,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     /* Save the corral_reason() message, because the requests below may
      * overwrite it. */
     reason = reason_save();
-    ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
+    ours = claim_publish_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
     stop_contending(claim);
@@ -227,24 +207,6 @@ static void on_own_node_data(void *arg, const struct corral_result *result)
     }
 }
 
-/* Marks the lock as held in the state that other threads see. Returns false if
- * the application has already called release, and that call is still queued. */
-static bool publish_lock_held(struct corral_claim *claim)
-{
-    struct claim_shared *shared = &claim->shared;
-    bool ours;
-
-    recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->request.ticket &&
-           shared->phase == CLAIM_REQUESTED;
-    if (ours) {
-        shared->phase = CLAIM_TAKEN;
-        shared->token = claim->czxid;
-    }
-    recipe_unlock(&claim->recipe);
-    return ours;
-}
-
 /* Completes an acquisition and notifies the caller. If one of the contender's
  * znodes has not been read yet, on_own_node_stat() calls this function again
  * later. The reads set the watches and provide the fencing token. */
@@ -264,7 +226,7 @@ static void complete_acquire(struct corral_claim *claim)
         abandon_lock(claim, CORRAL_LOST);
         return;
     }
-    if (!publish_lock_held(claim)) {
+    if (!claim_publish_held(claim)) {
         return;
     }
     claim->state = CLAIM_HELD;

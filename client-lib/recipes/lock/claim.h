@@ -152,6 +152,17 @@ void claim_on_recovery_timeout(void *claim);
 size_t claim_copy_held_paths(const struct corral_claim *claim,
                              char *paths[CLAIM_ZNODES_MAX]);
 
+/* ---- claim_publish.c ----------------------------------------------------- */
+
+/* Marks the lock as free in the state that other threads see. Returns false if
+ * the application has already released the lock or started acquiring it
+ * again. */
+bool claim_publish_released(struct corral_claim *claim, int loss);
+
+/* Marks the lock as held in the state that other threads see. Returns false if
+ * the application has already called release, and that call is still queued. */
+bool claim_publish_held(struct corral_claim *claim);
+
 /* ---- claim_remove.c ------------------------------------------------------ */
 
 /* Returns true if handovers are worthwhile in the contender's wait queue. */
