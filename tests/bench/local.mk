@@ -38,7 +38,7 @@ check_PROGRAMS += tests/recipes-driver
 tests_recipes_driver_SOURCES = tests/bench/recipes_drivers/libcorral_driver.c
 tests_recipes_driver_CFLAGS = $(AM_CFLAGS)
 tests_recipes_driver_LDADD = libcorral.la -lpthread
-EXTRA_DIST += tests/bench/recipes.py \
+EXTRA_DIST += tests/bench/recipes.py tests/bench/recipes_against.py \
 	tests/bench/recipes_drivers/CuratorDriver.java \
 	tests/bench/recipes_drivers/kazoo_driver.py
 
