@@ -10,6 +10,8 @@
  *     acquire NAME WAIT_MS                      -> ok; acquired NAME CODE
  *     release NAME                              -> ok; released NAME CODE
  *     held NAME                                 -> held NAME 0|1 TOKEN NODE
+ *     guarded NAME PATH [pause]                 -> [paused;] guarded CODE
+ *     create PATH                               -> create CODE
  *     destroy NAME                              -> destroyed NAME
  *     line PATH                                 -> line CODE NAME=DATA ...
  *     revoke PATH                               -> revoke CODE
@@ -24,10 +26,12 @@
 #include <event2/event.h>
 #include <inttypes.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -198,6 +202,41 @@ static void do_holders(const char *path)
     }
     corral_result_free(result);
     say("holders %s%s", corral_code_name(code), text);
+}
+
+/* ---- guarded multis ------------------------------------------------------ */
+
+static struct corral_op *guarded_op;
+
+/* Pauses the thread that reads guarded_op until an empty line arrives. */
+static void on_protected_read(int number)
+{
+    char byte;
+
+    (void)number;
+    (void)!write(STDOUT_FILENO, "paused\n", strlen("paused\n"));
+    (void)!read(STDIN_FILENO, &byte, 1);
+    mprotect(guarded_op, sizeof(*guarded_op), PROT_READ);
+}
+
+/* Creates path in a guarded multi. The library reads the operation after it has
+ * checked the lock, so protecting the operation pauses the call at that point.
+ */
+static void do_guarded(struct named *named, const char *path, bool pauses)
+{
+    struct sigaction action = {.sa_handler = on_protected_read}, before;
+    int code;
+
+    guarded_op = mmap(NULL, sizeof(*guarded_op), PROT_READ | PROT_WRITE,
+                      MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    check(guarded_op != MAP_FAILED, "mmap");
+    *guarded_op = (struct corral_op){.type = CORRAL_OP_CREATE, .path = path};
+    sigaction(SIGSEGV, pauses ? &action : NULL, &before);
+    mprotect(guarded_op, sizeof(*guarded_op), pauses ? PROT_NONE : PROT_READ);
+    code = corral_guarded_multi_wait(named->claim, NULL, guarded_op, 1, NULL);
+    sigaction(SIGSEGV, &before, NULL);
+    munmap(guarded_op, sizeof(*guarded_op));
+    say("guarded %s", corral_code_name(code));
 }
 
 /* ---- many hold, one after the other -------------------------------------- */
@@ -526,6 +565,8 @@ static void do_claim(char **words, int count)
         say("%s", code == CORRAL_OK ? "ok" : corral_code_name(code));
     } else if (strcmp(words[0], "held") == 0) {
         do_held(named);
+    } else if (strcmp(words[0], "guarded") == 0 && count >= 3) {
+        do_guarded(named, words[2], count > 3);
     } else if (strcmp(words[0], "destroy") == 0) {
         corral_claim_destroy(named->claim);
         say("destroyed %s", named->name);
@@ -551,6 +592,9 @@ static bool do_words(char **words, int count)
         do_line(words[1]);
     } else if (strcmp(words[0], "holders") == 0 && count == 2) {
         do_holders(words[1]);
+    } else if (strcmp(words[0], "create") == 0 && count == 2) {
+        say("create %s", corral_code_name(corral_create_wait(
+                             client, words[1], NULL, 0, NULL, NULL)));
     } else if (strcmp(words[0], "revoke") == 0 && count == 2) {
         say("revoke %s",
             corral_code_name(corral_claim_revoke_wait(client, words[1])));
@@ -669,6 +713,7 @@ int main(int argc, char **argv)
     options.listener = on_state;
     options.log_level = CORRAL_LOG_ERROR; /* what is cut is cut on purpose */
     options.no_replay = getenv("NO_REPLAY") != NULL;
+    options.renew_session = getenv("RENEW_SESSION") != NULL;
     if (argc == 4) {
         return run_on_base(&options);
     }

@@ -159,6 +159,24 @@ def test_lock_handoff_cost_is_constant() -> None:
     check_constant('lock handoff', handoffs([LOCK]))
 
 
+def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
+    """The release is one round trip, and a listing would be a second. Only the
+    first holder, which saw no other contender, omits the handover."""
+    def drain() -> None:
+        for _ in range(FEW - 1):
+            check('claim_release_wait', run.completed())
+        run.completed()
+
+    for kind, layout in (LOCK, 0), (LOCK, 1), (LEADER, 0), (WRITE_LOCK, 0):
+        with new_run() as run:
+            for number in range(FEW):
+                run.start('claim_acquire', run.client(number).claim(
+                    run.path, kind, layout=layout))
+                run.settle()
+            cost = run.measure(FEW - 1, drain)
+        assert 1 + cost.listings <= 1.2, (kind, layout, cost)
+
+
 def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
     """Contenders with a pair of znodes alternate with contenders that have one
     znode, as in release 0.4.0. The latter list the queue only to join it."""
