@@ -52,6 +52,9 @@ struct claim_shared {
     /* Why the lock was last lost, as an error code to pass to
      * recipe_set_lost_error(), or OK if the lock was not lost. */
     int loss;
+    /* True if an acquire call has replaced a lost lock whose loss the state
+     * machine has yet to report. */
+    bool loss_unreported;
     char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
 };
 
@@ -155,8 +158,7 @@ size_t claim_copy_held_paths(const struct corral_claim *claim,
 /* ---- claim_publish.c ----------------------------------------------------- */
 
 /* Marks the lock as free in the state that other threads see. Returns false if
- * the application has already released the lock or started acquiring it
- * again. */
+ * the application has already released the lock. */
 bool claim_publish_released(struct corral_claim *claim, int loss);
 
 /* Marks the lock as held in the state that other threads see. Returns false if

@@ -162,10 +162,13 @@ static int start_acquire(struct corral_claim *claim, int wait_ms, bool blocking,
     recipe_lock(&claim->recipe);
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
-    } else if (claim->shared.phase != CLAIM_FREE) {
+    } else if (claim->shared.phase == CLAIM_REQUESTED ||
+               claim->shared.token != 0) {
         code = recipe_set_invalid_state_error(
             "the lock is already held or being acquired");
     } else {
+        /* corral_claim_token() can detect a loss before the state machine. */
+        claim->shared.loss_unreported |= claim->shared.phase == CLAIM_TAKEN;
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
         claim->shared.ticket++;

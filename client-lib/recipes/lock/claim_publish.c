@@ -14,6 +14,8 @@ bool claim_publish_released(struct corral_claim *claim, int loss)
         shared->token = 0;
         shared->loss = loss;
     }
+    ours |= shared->loss_unreported;
+    shared->loss_unreported = false;
     recipe_unlock(&claim->recipe);
     return ours;
 }

@@ -17,8 +17,9 @@ from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import Server, each_server_if_long
 from harness.corral_cli import Cli, Follower
-from harness.libcorral import (CONNECTION_LOSS, NO_NODE, OK, Client, CodeFn,
-                               ResultFn, call, check, library)
+from harness.libcorral import (CONNECTION_LOSS, LOST, NO_NODE, OK,
+                               ClaimOptions, Client, CodeFn, Handle, ResultFn,
+                               call, check, library)
 from harness.programs import built_test
 from harness.proxy import Interrupter
 
@@ -197,6 +198,25 @@ def test_a_paused_holder_cannot_use_its_guard(s: Server) -> None:
                 s.zk.delete(name)
             assert agent.take('a') > token
             equal(agent.ask('guarded a ' + s.path()), 'guarded CORRAL_OK')
+
+
+@each_server_if_long
+def test_a_lock_can_be_acquired_as_soon_as_it_is_not_held(s: Server) -> None:
+    def block_client_thread(_: Any) -> None:
+        wait_for(lambda: not call('claim_held', lock), 'the loss')
+        codes.put(call('claim_acquire', lock, -1, report, None))
+
+    codes: 'queue.Queue[int]' = queue.Queue()
+    report = CodeFn(lambda _, code: codes.put(code))
+    post = ctypes.CFUNCTYPE(None, Handle)(block_client_thread)
+    options = ClaimOptions(changed=ctypes.cast(report, Handle))
+    with Client(s.hosts, timeout_ms=4000, renew_session=1) as client:
+        lock = client.recipe('claim_create', 'claim_destroy', s.path(),
+                             ctypes.byref(options))
+        check('claim_acquire_wait', lock, -1)
+        call('post', client.handle, 0, post, None)
+        for code in OK, LOST, OK:
+            equal(codes.get(timeout=DEADLINE_S), code)
 
 
 @each_server_if_long
