@@ -60,9 +60,9 @@ struct recipe_node {
     int64_t shared_after_zxid;
     struct shared_node shared, shared_companion;
     bool paired;
+    bool hands_over;      /* the deletion also writes the znode */
     char *companion_path; /* NULL unless paired is true and path is known */
     size_t companion_data_len;
-    bool hands_over; /* the deletion also writes the znode */
     char *successor; /* a path that must exist for the handover, or NULL */
     int deleting;    /* the number of individual deletions in progress */
     enum corral_kind kind;
