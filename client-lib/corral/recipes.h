@@ -94,6 +94,10 @@ extern "C" {
  * item's handle while the call is pending. The handle is freed only if the
  * result is OK.
  *
+ * The multi is never sent in a later session than the session that held the
+ * lock or the item. It is a request of the client, so done receives the result
+ * even if you destroy the lock's handle first.
+ *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was
  * applied. */
@@ -146,7 +150,8 @@ struct corral_partition_options {
 /* Joins the job at path. The caller remains a member until it calls
  * corral_partition_leave(). options->count and options->changed are required.
  * If the client's state becomes LOST, the member loses its partitions, and
- * starts acquiring partitions again as soon as a server replies. */
+ * starts acquiring partitions again as soon as a server replies. If the client
+ * renews an expired session, the member rejoins, and `ended` is not called. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,

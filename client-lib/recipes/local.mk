@@ -16,7 +16,9 @@ recipes_sources = \
 	client-lib/recipes/lock/claim.c \
 	client-lib/recipes/lock/claim.h \
 	client-lib/recipes/lock/claim_api.c \
+	client-lib/recipes/lock/claim_limit.c \
 	client-lib/recipes/lock/claim_names.c \
+	client-lib/recipes/lock/claim_publish.c \
 	client-lib/recipes/lock/claim_queue.c \
 	client-lib/recipes/lock/claim_queue.h \
 	client-lib/recipes/lock/claim_remove.c \
@@ -34,6 +36,8 @@ recipes_sources = \
 	client-lib/recipes/subscription.c \
 	client-lib/recipes/group.c \
 	client-lib/recipes/guarded_multi.c \
+	client-lib/recipes/common/final_write.c \
+	client-lib/recipes/common/final_write.h \
 	client-lib/recipes/common/identity.c \
 	client-lib/recipes/leader_watch.c \
 	client-lib/recipes/common/identity.h \

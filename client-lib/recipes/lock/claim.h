@@ -5,6 +5,7 @@
 #ifndef CORRAL_RECIPES_CLAIM_H
 #define CORRAL_RECIPES_CLAIM_H
 
+#include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/common/settled.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 
@@ -36,6 +37,7 @@ struct claim_request {
      * refers to. */
     uint64_t ticket;
     int wait_ms;
+    bool blocking; /* corral_interrupt() applies to this acquire call */
     corral_code_fn *done;
     void *arg;
 };
@@ -50,6 +52,9 @@ struct claim_shared {
     /* Why the lock was last lost, as an error code to pass to
      * recipe_set_lost_error(), or OK if the lock was not lost. */
     int loss;
+    /* True if an acquire call has replaced a lost lock whose loss the state
+     * machine has yet to report. */
+    bool loss_unreported;
     char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
 };
 
@@ -100,9 +105,10 @@ struct corral_claim {
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
-    /* In a long wait queue, watches the predecessor's data to recognize a
-     * handover (see long_queue.h). */
+    /* Watches the predecessor's data to recognize a handover (see
+     * long_queue.h). */
     struct recipe_watch *handover;
+    bool contended;  /* this acquisition has seen another contender */
     bool long_queue; /* the wait queue was long when it was last examined */
     /* The stat of queue_path when the contender joined a long wait queue. */
     struct corral_stat queue_stat;
@@ -116,6 +122,7 @@ struct corral_claim {
      * reported once the lock is held. */
     bool revoked;
     bool size_missing;
+    struct retry_writer size_writer; /* stores kazoo's lease limit */
     int removing; /* the number of znode deletions in progress */
     /* A waitable result that is BUSY until all of the lock's znode deletions
      * have completed, or until the client's state is LOST. */
@@ -148,7 +155,20 @@ void claim_on_recovery_timeout(void *claim);
 size_t claim_copy_held_paths(const struct corral_claim *claim,
                              char *paths[CLAIM_ZNODES_MAX]);
 
+/* ---- claim_publish.c ----------------------------------------------------- */
+
+/* Marks the lock as free in the state that other threads see. Returns false if
+ * the application has already released the lock. */
+bool claim_publish_released(struct corral_claim *claim, int loss);
+
+/* Marks the lock as held in the state that other threads see. Returns false if
+ * the application has already called release, and that call is still queued. */
+bool claim_publish_held(struct corral_claim *claim);
+
 /* ---- claim_remove.c ------------------------------------------------------ */
+
+/* Returns true if handovers are worthwhile in the contender's wait queue. */
+bool claim_uses_handovers(const struct corral_claim *claim);
 
 /* Starts deleting a znode of the contender. Hands the lock over only if the
  * successor may conclude that all earlier contenders have left, which is not
@@ -162,6 +182,16 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
 /* Starts deleting the lost_node of the claim `arg`, if there is one. */
 void claim_remove_lost_node(void *arg);
+
+/* ---- claim_limit.c ------------------------------------------------------- */
+
+/* Examines the result of reading the semaphore's znode, and sets size_missing.
+ * Returns BAD_ARGUMENTS if other clients use a different number of leases. */
+int claim_check_lease_limit(struct corral_claim *claim,
+                            const struct corral_result *result);
+
+/* Starts storing the number of leases, so that other clients can check it. */
+void claim_store_lease_limit(struct corral_claim *claim);
 
 /* ---- claim_names.c ------------------------------------------------------- */
 

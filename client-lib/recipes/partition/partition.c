@@ -53,7 +53,7 @@ static int init_partitions(struct corral_partition *partition,
 
 static void unwatch_held_partitions(struct corral_partition *partition)
 {
-    retry_stop(&partition->making);
+    retry_stop(&partition->making.pending);
     recipe_unwatch(&partition->taken);
 }
 
@@ -191,9 +191,10 @@ static int send_create_partitions_parent(void *arg, corral_done_fn *done,
                                    done, done_arg);
 }
 
-static void on_partitions_parent_created(void *arg,
+static void on_partitions_parent_created(void *arg, enum write_outcome outcome,
                                          const struct corral_result *result)
 {
+    (void)outcome;
     if (result->code == CORRAL_OK) {
         partition_watch_held_shares(arg);
     } else {
@@ -208,7 +209,7 @@ static void on_held_partitions_listed(void *arg,
     struct corral_partition *partition = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        retry_start(&partition->making, &partition->recipe,
+        retry_write(&partition->making, WRITE_REPEATABLE,
                     send_create_partitions_parent, on_partitions_parent_created,
                     partition);
         return;
@@ -235,7 +236,7 @@ static void on_held_partitions_listed(void *arg,
 void partition_watch_held_shares(struct corral_partition *partition)
 {
     partition->taken_known = false;
-    retry_stop(&partition->making);
+    retry_stop(&partition->making.pending);
     recipe_watch(&partition->taken, partition->recipe.client, RECIPE_CHILDREN,
                  partition->shares_path, on_held_partitions_listed, partition);
 }
@@ -339,6 +340,22 @@ static void on_session_state(void *recipe, enum corral_state state)
     }
 }
 
+/* Joins the job as a new member. The held partitions are already lost. */
+static void on_session_expired(void *recipe)
+{
+    struct corral_partition *partition = recipe;
+
+    if (partition->node == NULL) {
+        return; /* The member has failed, or has not started joining. */
+    }
+    for (size_t i = 0; i < partition->count; i++) {
+        share_forget_acquire(&partition->shares[i]);
+    }
+    partition->quota_known = false;
+    leave_member_list(partition);
+    join_member_list(partition);
+}
+
 static void stop_partition(void *recipe)
 {
     struct corral_partition *partition = recipe;
@@ -349,8 +366,10 @@ static void stop_partition(void *recipe)
     leave_member_list(partition);
 }
 
-static const struct recipe_type partition_type = {
-    .state = on_session_state, .end = stop_partition, .free = partition_free};
+static const struct recipe_type partition_type = {.state = on_session_state,
+                                                  .expired = on_session_expired,
+                                                  .end = stop_partition,
+                                                  .free = partition_free};
 
 int corral_partition_join_sized(struct corral *client, const char *path,
                                 const struct corral_partition_options *given,
@@ -395,6 +414,8 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     }
     made->contents =
         recipe_copy_contents(options.data, options.data_len, options.acl);
+    made->making =
+        (struct retry_writer){.client = client, .recipe = &made->recipe};
     made->changed = options.changed;
     made->ended = options.ended;
     made->arg = options.arg;
