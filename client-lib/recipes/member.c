@@ -11,7 +11,6 @@
 
 #include "base/mem.h"
 #include "client-lib/make_path.h"
-#include "client-lib/pinned.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/common/settled.h"
@@ -35,9 +34,12 @@ struct corral_member {
     bool name_in_use;
     int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
     struct recipe_watch *watch;
-    /* The pending request that creates the znode or its parents, and the
-     * pending request that writes its data. */
-    struct retry *joining, *writing;
+    struct retry_writer joining; /* creates the znode or its parents */
+    struct retry_writer writing; /* writes the member's data */
+    struct retry *verifying;     /* reads the znode's owner before a write */
+    /* True if the znode was created or verified on the current connection.
+     * During a disconnection, another session can replace the znode. */
+    bool verified;
 
     /* The data that the application last set. Used only on the client's
      * thread. */
@@ -64,6 +66,7 @@ struct data_update {
 };
 
 static void start_join(struct corral_member *member);
+static void on_member_node_stat(void *arg, const struct corral_result *result);
 
 static bool has_joined(const struct corral_member *member)
 {
@@ -105,14 +108,25 @@ static void complete_updates(struct corral_member *member, int64_t version,
     }
 }
 
+static void stop_writing(struct corral_member *member)
+{
+    retry_stop(&member->writing.pending);
+    retry_stop(&member->verifying);
+}
+
+static void stop_requests(struct corral_member *member)
+{
+    retry_stop(&member->joining.pending);
+    stop_writing(member);
+    recipe_unwatch(&member->watch);
+}
+
 /* Stops all activity, and fails the pending calls with code. Replies to
  * outstanding requests are ignored. */
 static void stop_member(struct corral_member *member, int code)
 {
     member->step = MEMBER_LEFT;
-    retry_stop(&member->joining);
-    retry_stop(&member->writing);
-    recipe_unwatch(&member->watch);
+    stop_requests(member);
     settled_set_result(&member->settled, code);
     complete_updates(member, member->wanted, code);
 }
@@ -136,16 +150,22 @@ static int send_set(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_member *member = arg;
 
     member->sent = member->wanted;
-    return client_pinned_set(member->recipe.client, member->path, member->data,
-                             member->len, -1, done, done_arg);
+    return corral_set(member->recipe.client, member->path, member->data,
+                      member->len, -1, done, done_arg);
 }
 
 static void write_data(struct corral_member *member);
 
-static void on_written(void *arg, const struct corral_result *result)
+static void on_written(void *arg, enum write_outcome outcome,
+                       const struct corral_result *result)
 {
     struct corral_member *member = arg;
 
+    if (outcome == WRITE_INTERRUPTED) {
+        member->verified = false;
+        write_data(member);
+        return;
+    }
     if (result->code == CORRAL_NO_NODE) {
         /* The member's znode has been deleted. Report success anyway, because
          * the watch will detect the deletion and re-create the znode with this
@@ -158,25 +178,49 @@ static void on_written(void *arg, const struct corral_result *result)
     member->written = member->sent;
     complete_updates(member, member->sent, result->code);
     /* Send the data of any later calls, even if this write was refused. */
-    if (!member->recipe.ended && member->step != MEMBER_LEFT) {
-        write_data(member);
+    write_data(member);
+}
+
+static int send_verification(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_member *member = arg;
+
+    return recipe_send_synced_read(member->recipe.client, RECIPE_EXISTS,
+                                   member->path, done, done_arg);
+}
+
+static void on_verified(void *arg, const struct corral_result *result)
+{
+    struct corral_member *member = arg;
+
+    if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
+        member->verified = true;
+        on_member_node_stat(member, result);
+    } else {
+        /* Fail the update, but keep the membership. */
+        member->sent = member->wanted;
+        on_written(member, WRITE_CERTAIN, result);
     }
 }
 
-/* Writes the latest data to the znode, unless a write is in progress or the
- * znode is up to date. */
+/* Writes the latest data to the znode, unless the member has not joined, a
+ * write is in progress or the znode is up to date. */
 static void write_data(struct corral_member *member)
 {
-    if (member->writing != NULL) {
+    if (!has_joined(member) || member->writing.pending != NULL ||
+        member->verifying != NULL) {
         return;
     }
-    if (member->written != member->wanted) {
-        retry_start(&member->writing, &member->recipe, send_set, on_written,
-                    member);
-    } else {
+    if (member->written == member->wanted) {
         /* The znode is already up to date, for example because it was created
          * with this data. */
         complete_updates(member, member->written, CORRAL_OK);
+    } else if (member->verified) {
+        retry_write(&member->writing, WRITE_VERIFIED, send_set, on_written,
+                    member);
+    } else {
+        retry_start(&member->verifying, &member->recipe, send_verification,
+                    on_verified, member);
     }
 }
 
@@ -253,9 +297,7 @@ static void on_member_node_stat(void *arg, const struct corral_result *result)
             settled_set_result(&member->settled, CORRAL_OK);
             notify_change(member, CORRAL_OK);
         }
-        if (!member->recipe.ended) {
-            write_data(member);
-        }
+        write_data(member);
     } else if (result->code == CORRAL_NO_NODE) {
         report_membership_lost(member, CORRAL_NO_NODE);
         if (!member->recipe.ended) {
@@ -264,12 +306,14 @@ static void on_member_node_stat(void *arg, const struct corral_result *result)
     } else if (result->code != CORRAL_OK) {
         fail_member(member, result->code);
     } else {
-        retry_stop(&member->writing);
+        stop_writing(member);
         report_membership_lost(member, CORRAL_NO_NODE);
         if (!member->name_in_use) {
             member->name_in_use = true;
             notify_change(member, CORRAL_NODE_EXISTS);
         }
+        /* The data will be written when the name becomes available. */
+        complete_updates(member, member->wanted, CORRAL_OK);
     }
     recipe_unref(&member->recipe);
 }
@@ -295,17 +339,19 @@ static int send_join(void *arg, corral_done_fn *done, void *done_arg)
                          member->len, &options, done, done_arg);
 }
 
-static void on_join_reply(void *arg, const struct corral_result *result)
+static void on_join_reply(void *arg, enum write_outcome outcome,
+                          const struct corral_result *result)
 {
     struct corral_member *member = arg;
     int code = result->code;
 
-    if (member->step == MEMBER_GROUP && code == CORRAL_OK) {
+    if (outcome == WRITE_INTERRUPTED ||
+        (member->step == MEMBER_GROUP && code == CORRAL_OK)) {
         start_join(member);
     } else if (member->step == MEMBER_JOIN && code == CORRAL_NO_NODE) {
         member->step = MEMBER_GROUP;
-        retry_start(&member->joining, &member->recipe, send_join, on_join_reply,
-                    member);
+        retry_write(&member->joining, WRITE_REPEATABLE, send_join,
+                    on_join_reply, member);
     } else if (code == CORRAL_OK || code == CORRAL_NODE_EXISTS) {
         member->written = code == CORRAL_OK ? member->sent : -1;
         watch_node(member);
@@ -316,11 +362,11 @@ static void on_join_reply(void *arg, const struct corral_result *result)
 
 static void start_join(struct corral_member *member)
 {
-    retry_stop(&member->writing);
-    recipe_unwatch(&member->watch);
+    stop_requests(member);
+    member->verified = client_is_connected(member->recipe.client);
     member->step = MEMBER_JOIN;
     member->czxid = 0;
-    retry_start(&member->joining, &member->recipe, send_join, on_join_reply,
+    retry_write(&member->joining, WRITE_REPEATABLE, send_join, on_join_reply,
                 member);
 }
 
@@ -344,6 +390,8 @@ static void on_session_state(void *recipe, enum corral_state state)
     if (!member->made || member->step == MEMBER_LEFT) {
         return;
     }
+    member->verified = false;
+    retry_stop(&member->verifying);
     if (code != CORRAL_OK) {
         fail_member(member, code);
     } else if (state == CORRAL_STATE_LOST) {
@@ -358,6 +406,8 @@ static void on_session_state(void *recipe, enum corral_state state)
         /* Check the znode again, because the session may have survived the LOST
          * state. */
         watch_node(member);
+    } else if (state != CORRAL_STATE_CONNECTING) {
+        write_data(member);
     }
 }
 
@@ -430,12 +480,14 @@ int corral_member_join(struct corral *client, const char *path,
     made->arg = changed_arg;
     made->data = recipe_copy_bytes(data, len);
     made->len = len;
+    made->joining = made->writing =
+        (struct retry_writer){.client = client, .recipe = &made->recipe};
     list_init(&made->updates);
     settled_init(&made->settled, &made->recipe);
     settled_init(&made->left, &made->recipe);
     recipe_init(&made->recipe, client, &type);
-    recipe_post_call(&made->recipe, start_member, made);
     *member = made;
+    recipe_post_call(&made->recipe, start_member, made);
     return CORRAL_OK;
 }
 
