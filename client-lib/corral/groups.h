@@ -16,8 +16,9 @@ extern "C" {
 struct corral_member; /* an opaque membership handle */
 
 /* Joins the group at path under the given name. If the member's znode is
- * deleted while the session is alive, it is re-created. The caller must free
- * *member with corral_member_leave().
+ * deleted while the session is alive, it is re-created. If the client renews
+ * an expired session, the member reports LOST and rejoins with the latest data.
+ * The caller must free *member with corral_member_leave().
  *
  * The optional changed callback receives these codes:
  *
@@ -32,13 +33,15 @@ CORRAL_API int corral_member_join(struct corral *client, const char *path,
                                   void *changed_arg,
                                   struct corral_member **member);
 
-/* Waits up to wait_ms until the member has joined its group. */
+/* Waits up to wait_ms until the member has joined its group. The blocking
+ * function fails with INTERRUPTED after corral_interrupt(), and the member
+ * keeps trying to join. */
 CORRAL_API int corral_member_await(struct corral_member *member, int wait_ms,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_wait(struct corral_member *member, int wait_ms);
 
-/* Replaces the member's data. If the member has not joined yet, the data is
- * written when it joins. */
+/* Replaces the member's data. If the member is not currently in the group, the
+ * data is written when it joins. */
 CORRAL_API int corral_member_set(struct corral_member *member, const void *data,
                                  size_t len, corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_set_wait(struct corral_member *member,

@@ -5,6 +5,7 @@
  * - GROUP: creating the missing parents, after which it returns to JOIN.
  * - IN: watching the znode, which may belong to this session or to another one.
  *   If the znode is deleted, the member returns to JOIN.
+ * - RENEWING: waiting for the client to replace an expired session.
  * - LEFT: the member has left or has failed permanently. */
 #include <stdio.h>
 #include <string.h>
@@ -20,7 +21,13 @@ enum {
     LEAVE_MS = 1000 /* the timeout of corral_member_leave() */
 };
 
-enum member_step { MEMBER_JOIN, MEMBER_GROUP, MEMBER_IN, MEMBER_LEFT };
+enum member_step {
+    MEMBER_JOIN,
+    MEMBER_GROUP,
+    MEMBER_IN,
+    MEMBER_RENEWING,
+    MEMBER_LEFT
+};
 
 struct corral_member {
     struct recipe recipe;
@@ -33,6 +40,7 @@ struct corral_member {
      * member's name is already in use. */
     bool name_in_use;
     int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
+    int64_t expired_session; /* the ID of the previous session, or 0 */
     struct recipe_watch *watch;
     struct retry_writer joining; /* creates the znode or its parents */
     struct retry_writer writing; /* writes the member's data */
@@ -308,7 +316,10 @@ static void on_member_node_stat(void *arg, const struct corral_result *result)
     } else {
         stop_writing(member);
         report_membership_lost(member, CORRAL_NO_NODE);
-        if (!member->name_in_use) {
+        /* On ZooKeeper, the member's znode can briefly outlive its session. */
+        if (!member->name_in_use &&
+            (member->expired_session == 0 ||
+             member->expired_session != result->stat->ephemeral_owner)) {
             member->name_in_use = true;
             notify_change(member, CORRAL_NODE_EXISTS);
         }
@@ -401,6 +412,9 @@ static void on_session_state(void *recipe, enum corral_state state)
         /* The data is still written if the session survives. */
         reason_set(REASON_NO_SERVER);
         complete_updates(member, pending, CORRAL_CONNECTION_LOSS);
+    } else if (state == CORRAL_STATE_CONNECTED &&
+               member->step == MEMBER_RENEWING) {
+        start_join(member);
     } else if (state == CORRAL_STATE_CONNECTED && member->step == MEMBER_IN &&
                !has_joined(member)) {
         /* Check the znode again, because the session may have survived the LOST
@@ -408,6 +422,19 @@ static void on_session_state(void *recipe, enum corral_state state)
         watch_node(member);
     } else if (state != CORRAL_STATE_CONNECTING) {
         write_data(member);
+    }
+}
+
+static void on_session_expired(void *recipe)
+{
+    struct corral_member *member = recipe;
+
+    if (member->made && member->step != MEMBER_LEFT) {
+        stop_requests(member);
+        member->step = MEMBER_RENEWING;
+        member->czxid = 0;
+        member->expired_session = corral_session(member->recipe.client).id;
+        on_session_state(member, CORRAL_STATE_LOST);
     }
 }
 
@@ -449,8 +476,10 @@ int corral_member_join(struct corral *client, const char *path,
                        corral_code_fn *changed, void *changed_arg,
                        struct corral_member **member)
 {
-    static const struct recipe_type type = {
-        .state = on_session_state, .end = leave_group, .free = member_free};
+    static const struct recipe_type type = {.state = on_session_state,
+                                            .expired = on_session_expired,
+                                            .end = leave_group,
+                                            .free = member_free};
     struct corral_member *made;
     char *node;
     int code;
