@@ -1,6 +1,6 @@
 /* The change feed delivers every change to a subtree, with its data, in order
- * and exactly once, even across reconnects. See docs/develop/change-feed.md for
- * the guarantees.
+ * and exactly once, even across reconnects and session renewals. See
+ * docs/develop/change-feed.md for the guarantees.
  *
  * A subscriber to the feed (struct corral_follower) is a recipe, so the rules
  * in recipes.h apply. In particular, call corral_follow_stop() before you close
@@ -97,7 +97,8 @@ CORRAL_API void corral_follow_resume(struct corral_follower *follower);
 /* Waits up to wait_ms for the next event, or indefinitely if wait_ms is
  * negative. Returns OK, OPERATION_TIMEOUT or WOULD_DEADLOCK. *event is valid
  * until the next call for this subscriber. After the END event, every call
- * returns that event again.
+ * returns that event again. After corral_interrupt(), a call that would have to
+ * wait returns INTERRUPTED, and no event is lost.
  *
  * Use this function only if the subscriber was created without a callback
  * (options->fn). Only one thread at a time may call it for a given

@@ -355,6 +355,15 @@ static void on_session_state(void *recipe, enum corral_state state)
     check_for_changes(subscriber);
 }
 
+static void wake_waiting_thread(void *recipe)
+{
+    struct corral_follower *subscriber = recipe;
+
+    recipe_lock(&subscriber->recipe);
+    (void)pthread_cond_broadcast(&subscriber->changed);
+    recipe_unlock(&subscriber->recipe);
+}
+
 static void start_subscription(void *arg)
 {
     struct corral_follower *subscriber = arg;
@@ -396,6 +405,7 @@ static void create_subscriber(struct corral *client, const char *path,
                               struct corral_follower **subscriber)
 {
     static const struct recipe_type type = {.state = on_session_state,
+                                            .interrupted = wake_waiting_thread,
                                             .end = stop_notifications,
                                             .free = subscriber_free};
     struct corral_follower *made = MEM_NEW(struct corral_follower);
@@ -524,6 +534,8 @@ static int wait_for_event(struct corral_follower *subscriber, int wait_ms,
     while (code == CORRAL_OK && (*event = pop_event(subscriber)) == NULL) {
         if (wait_ms != 0 && corral_on_thread(recipe->client)) {
             code = CORRAL_WOULD_DEADLOCK;
+        } else if (wait_ms != 0 && client_interrupted(recipe->client)) {
+            code = CORRAL_INTERRUPTED;
         } else if (wait_ms < 0) {
             (void)pthread_cond_wait(&subscriber->changed, &recipe->mutex);
         } else if (wait_ms == 0 ||
