@@ -213,6 +213,10 @@ struct watch_action {
     bool all; /* remove the watches of all watchers (WATCH_ACTION_REMOVE) */
     bool reports_gaps; /* see watches_enable_gap_events() */
     struct corral_watch watch;
+    /* The queued WATCH_ACTION_SET requests for a path form a ring, whose oldest
+     * element is in outbox.watch_requests. */
+    struct list same_path;
+    struct map_link link;
     size_t path_len; /* the length of the path, including the chroot */
     char path[];
 };

@@ -47,15 +47,13 @@ static bool swap_inbox(struct corral *client, struct hosts **hosts)
 
 /* Returns true if sending the watch removal `remove` to the server would also
  * remove the watch that the pending request `set` registers for a different
- * watcher. */
+ * watcher of the same path. */
 static bool removal_affects_watch(const struct watch_action *remove,
                                   const struct watch_action *set)
 {
     return !remove->all &&
            (remove->watch.fn != set->watch.fn ||
             remove->watch.arg != set->watch.arg) &&
-           slice_equal(slice_make(remove->path, remove->path_len),
-                       slice_make(set->path, set->path_len)) &&
            watches_table_matches_kind((enum watch_table)set->what,
                                       remove->what & ~CORRAL_WATCHES_LOCAL);
 }
@@ -66,6 +64,7 @@ static bool server_watch_still_needed(const struct conn *conn,
                                       const struct watch_action *remove)
 {
     const struct outbox *outbox = &conn->outbox;
+    const struct watch_action *set = NULL;
     const struct corral_watch *watch = remove->all ? NULL : &remove->watch;
     struct slice path = slice_make(remove->path, remove->path_len);
 
@@ -73,15 +72,8 @@ static bool server_watch_still_needed(const struct conn *conn,
                               remove->what & ~CORRAL_WATCHES_LOCAL, watch)) {
         return true;
     }
-    if (outbox->extras <= 1) {
-        return false;
-    }
-    for (size_t at = outbox->sent.head; at != outbox->sent.tail; at++) {
-        const struct watch_action *extra =
-            request_queue_at(&outbox->sent, at)->extra;
-
-        if (extra != NULL && extra->kind == WATCH_ACTION_SET &&
-            removal_affects_watch(remove, extra)) {
+    while ((set = outbox_next_watch_request(outbox, path, set)) != NULL) {
+        if (removal_affects_watch(remove, set)) {
             return true;
         }
     }
@@ -91,7 +83,8 @@ static bool server_watch_still_needed(const struct conn *conn,
 bool client_watches_children(const struct corral *client, const char *path,
                              corral_event_fn *ignored)
 {
-    const struct request_queue *sent = &client->conn.outbox.sent;
+    const struct outbox *outbox = &client->conn.outbox;
+    const struct watch_action *set = NULL;
     struct full_path whole;
     bool found;
 
@@ -100,14 +93,10 @@ bool client_watches_children(const struct corral *client, const char *path,
     }
     found = watches_report_children(client->conn.session.watches, whole.path,
                                     ignored);
-    for (size_t at = sent->head; !found && at != sent->tail; at++) {
-        const struct watch_action *extra = request_queue_at(sent, at)->extra;
-
-        found =
-            extra != NULL && extra->kind == WATCH_ACTION_SET &&
-            extra->watch.fn != ignored &&
-            watches_table_reports_children((enum watch_table)extra->what) &&
-            slice_equal(slice_make(extra->path, extra->path_len), whole.path);
+    while (!found &&
+           (set = outbox_next_watch_request(outbox, whole.path, set)) != NULL) {
+        found = set->watch.fn != ignored &&
+                watches_table_reports_children((enum watch_table)set->what);
     }
     full_path_deinit(&whole);
     return found;
@@ -136,9 +125,9 @@ static bool prepare_auth_or_watch_request(struct corral *client,
         return auth->awaiting;
     }
     if (item->extra != NULL) {
-        conn->outbox.extras++;
-        if (item->extra->kind == WATCH_ACTION_REMOVE &&
-            server_watch_still_needed(conn, item->extra)) {
+        if (item->extra->kind == WATCH_ACTION_SET) {
+            outbox_add_watch_request(&conn->outbox, item->extra);
+        } else if (server_watch_still_needed(conn, item->extra)) {
             item->op = ZK_OP_CHECK_WATCHES;
             bytes_store32(frame + TYPE_AT, (uint32_t)item->op);
         }

@@ -70,6 +70,7 @@ void conn_init(struct corral *client, struct hosts *hosts, uint64_t entropy)
     search->rotation =
         rotation_create(client->options.keep_order, prng_next(&search->prng));
     session->watches = watches_create(prng_next(&search->prng));
+    map_init(&conn->outbox.watch_requests, prng_next(&search->prng));
     list_init(&session->auths);
     list_init(&session->history_listeners);
 }
@@ -91,6 +92,7 @@ void conn_deinit(struct conn *conn)
     mem_free(search->addresses);
     buf_deinit(&outbox->bytes);
     request_queue_deinit(&outbox->sent);
+    map_deinit(&outbox->watch_requests);
     mem_free(conn->in);
     arena_destroy(conn->arena);
     watches_destroy(session->watches);

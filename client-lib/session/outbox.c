@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "client-lib/client.h"
+
 #define LENGTH_SIZE 4
 #define KEPT_BYTES ((size_t)1 << 20)
 
@@ -29,6 +31,48 @@ void outbox_take_frames(struct outbox *outbox, struct buf *frames)
     buf_clear(frames);
 }
 
+struct watch_action *
+outbox_next_watch_request(const struct outbox *outbox, struct slice path,
+                          const struct watch_action *previous)
+{
+    struct map_link *oldest = map_find_bytes(&outbox->watch_requests, path);
+    struct watch_action *next;
+
+    if (previous == NULL) {
+        return oldest == NULL ? NULL
+                              : MAP_ENTRY(oldest, struct watch_action, link);
+    }
+    next = LIST_ENTRY(previous->same_path.next, struct watch_action, same_path);
+    return &next->link == oldest ? NULL : next;
+}
+
+void outbox_add_watch_request(struct outbox *outbox, struct watch_action *set)
+{
+    struct slice path = slice_make(set->path, set->path_len);
+    struct watch_action *oldest = outbox_next_watch_request(outbox, path, NULL);
+
+    list_init(&set->same_path);
+    if (oldest == NULL) {
+        map_add_bytes(&outbox->watch_requests, &set->link, path);
+    } else {
+        list_push_back(&oldest->same_path, &set->same_path);
+    }
+}
+
+static void remove_watch_request(struct outbox *outbox,
+                                 struct watch_action *oldest)
+{
+    struct watch_action *next =
+        LIST_ENTRY(oldest->same_path.next, struct watch_action, same_path);
+
+    map_remove(&outbox->watch_requests, &oldest->link);
+    if (next != oldest) {
+        list_remove(&oldest->same_path);
+        map_add_bytes(&outbox->watch_requests, &next->link,
+                      slice_make(next->path, next->path_len));
+    }
+}
+
 struct pending outbox_pop(struct outbox *outbox)
 {
     bool unsent = request_queue_in_flight(&outbox->sent) == 0;
@@ -39,8 +83,8 @@ struct pending outbox_pop(struct outbox *outbox)
         outbox->at = outbox->oldest_at;
         outbox->sendable = 0;
     }
-    if (oldest.extra != NULL) {
-        outbox->extras--;
+    if (oldest.extra != NULL && oldest.extra->kind == WATCH_ACTION_SET) {
+        remove_watch_request(outbox, oldest.extra);
     }
     if (request_queue_empty(&outbox->sent) && outbox->sendable == 0) {
         outbox->at = outbox->oldest_at = 0;

@@ -6,6 +6,7 @@
 #define CORRAL_CLIENT_OUTBOX_H
 
 #include "base/buf.h"
+#include "base/map.h"
 #include "client-lib/session/request_queue.h"
 
 struct outbox {
@@ -19,12 +20,20 @@ struct outbox {
     size_t window; /* maximum number of requests in flight */
     int64_t window_grown_ms;
     bool window_was_full;
-    size_t extras; /* number of queued requests that set or remove watches */
+    /* the queued requests that set watches (struct watch_action), by path */
+    struct map watch_requests;
 };
 
 /* Moves the contents of `frames` to the end of the outbox. The caller must
  * queue the corresponding requests. */
 void outbox_take_frames(struct outbox *outbox, struct buf *frames);
+/* Indexes a request that sets a watch. The caller must queue the request. */
+void outbox_add_watch_request(struct outbox *outbox, struct watch_action *set);
+/* Iterates over the queued requests that set a watch on path. `previous` is
+ * NULL in the first call. Returns NULL after the last request. */
+struct watch_action *
+outbox_next_watch_request(const struct outbox *outbox, struct slice path,
+                          const struct watch_action *previous);
 /* Removes and returns the oldest request, and discards its frame. The outbox
  * must not be empty. */
 struct pending outbox_pop(struct outbox *outbox);
