@@ -1,5 +1,6 @@
 /* Watches the members of a group and their data, and reports changes to the
- * application. */
+ * application. In a large group on Corral, the recursive watch of child_watch.h
+ * reports all changes. Otherwise, each member also has a data watch. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/recipes/common/child_watch.h"
@@ -13,14 +14,15 @@ struct group_entry {
     struct map_link link; /* entry in corral_group.entries, keyed by name */
     struct corral_group *group;
     char *name, *path;
-    struct recipe_watch *watch;
+    struct recipe_watch *watch; /* the data watch or pending read, or NULL */
     int64_t czxid, mzxid;
     bool reported; /* CORRAL_MEMBER_JOINED has been reported */
     /* True if the member was in the group's initial listing and has not been
      * reported yet. */
     bool first;
-    bool denied; /* the last read of the member's data was denied */
-    bool listed; /* found in the listing that is being processed */
+    bool denied;   /* the last read of the member's data was denied */
+    bool outdated; /* the data changed while a read was pending */
+    bool listed;   /* found in the listing that is being processed */
 };
 
 struct corral_group {
@@ -34,12 +36,15 @@ struct corral_group {
     int errors; /* the number of consecutive failed reads */
     bool started, stopped;
     struct child_watch *members;
+    bool shared_watch; /* `members` also reports changes of the data */
     /* Waits for the group's znode to be created. */
     struct recipe_watch *watch;
     struct map entries;
     size_t first_left; /* the number of initial members not yet reported */
     bool listed_once, known;
 };
+
+static void read_entry(struct group_entry *entry);
 
 static void entry_free(struct group_entry *entry)
 {
@@ -128,6 +133,11 @@ static void on_member_data(void *arg, const struct corral_result *result)
     }
     recipe_ref(&group->recipe);
     entry->denied = result->code != CORRAL_OK;
+    if (entry->outdated) {
+        read_entry(entry);
+    } else if (group->shared_watch) {
+        recipe_unwatch(&entry->watch);
+    }
     if (result->code == CORRAL_NO_NODE) {
         remove_entry(entry);
     } else if (!entry->denied || !entry->reported) {
@@ -139,30 +149,37 @@ static void on_member_data(void *arg, const struct corral_result *result)
 
 /* ---- the member list ----------------------------------------------------- */
 
-/* Watches a member's data. The periodic check for dropped watch events is
- * disabled, because the check on the group's own watch also covers the
- * members. */
-static void watch_entry(struct group_entry *entry)
+/* Reads a member's data, and watches the data if necessary. The periodic check
+ * for dropped watch events is disabled, because the check on the group's watch
+ * also covers the members. */
+static void read_entry(struct group_entry *entry)
 {
-    recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
-                 entry->path, on_member_data, entry);
+    entry->outdated = false;
+    (entry->group->shared_watch ? recipe_read : recipe_watch)(
+        &entry->watch, entry->group->recipe.client, RECIPE_GET, entry->path,
+        on_member_data, entry);
     recipe_watch_disable_polling(entry->watch);
 }
 
-/* Starts watching a member if it is new, and returns the member's entry. */
-static struct group_entry *add_member(struct corral_group *group,
+static struct group_entry *find_entry(const struct corral_group *group,
                                       const char *name)
 {
     struct map_link *link =
         map_find_bytes(&group->entries, slice_from_text(name));
-    struct group_entry *entry;
 
-    if (link != NULL) {
-        entry = MAP_ENTRY(link, struct group_entry, link);
-        if (entry->denied || group->errors > 0) {
-            /* Set the member's watch again, because the earlier error may have
-             * removed it. */
-            watch_entry(entry);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct group_entry, link);
+}
+
+/* Returns a member's entry, which is created if necessary. Reads the data if
+ * the member is new, if the last read failed, or if reread is true. */
+static struct group_entry *add_member(struct corral_group *group,
+                                      const char *name, bool reread)
+{
+    struct group_entry *entry = find_entry(group, name);
+
+    if (entry != NULL) {
+        if (entry->denied || reread) {
+            read_entry(entry);
         }
         return entry;
     }
@@ -173,19 +190,37 @@ static struct group_entry *add_member(struct corral_group *group,
     entry->first = !group->listed_once;
     group->first_left += entry->first;
     map_add_bytes(&group->entries, &entry->link, slice_from_text(entry->name));
-    watch_entry(entry);
+    read_entry(entry);
     return entry;
 }
 
-/* Handles a change of one member without a listing. The watch on a member's
- * data reports the deletion, unless an error has ended that watch. */
+/* Handles the creation or deletion of a member without a listing. A member's
+ * data watch reports the deletion, unless an error has removed that watch. */
 static void on_member_changed(void *arg, const char *name, bool created)
 {
     struct corral_group *group = arg;
+    struct group_entry *entry = find_entry(group, name);
 
-    if (created ||
-        map_find_bytes(&group->entries, slice_from_text(name)) != NULL) {
-        (void)add_member(group, name);
+    if (!created && entry != NULL && group->shared_watch) {
+        on_member_data(entry, &(struct corral_result){.code = CORRAL_NO_NODE});
+    } else if (created || entry != NULL) {
+        (void)add_member(group, name, group->shared_watch);
+    }
+}
+
+static void on_member_written(void *arg, const char *name)
+{
+    struct corral_group *group = arg;
+    struct group_entry *entry = find_entry(group, name);
+
+    if (entry == NULL || !group->shared_watch) {
+        return;
+    }
+    /* Let a pending read finish, because frequent writes would otherwise
+     * prevent any report. */
+    entry->outdated = true;
+    if (entry->watch == NULL) {
+        read_entry(entry);
     }
 }
 
@@ -194,10 +229,15 @@ static void on_member_changed(void *arg, const char *name, bool created)
 static void update_member_list(struct corral_group *group,
                                const struct corral_result *result)
 {
+    bool shared_watch = child_watch_reports_data(group->members);
+    /* Only the members' data watches cover the time before this listing, and
+     * an error may have removed those watches. */
+    bool reread = shared_watch || group->shared_watch || group->errors > 0;
     struct map_link *next;
 
+    group->shared_watch = shared_watch;
     for (size_t i = 0; i < result->names_count; i++) {
-        add_member(group, result->names[i])->listed = true;
+        add_member(group, result->names[i], reread)->listed = true;
     }
     group->listed_once = true;
     group->errors = 0;
@@ -292,6 +332,7 @@ static void watch_member_list(void *arg)
     recipe_unwatch(&group->watch);
     child_watch_start(&group->members, group->recipe.client, group->path,
                       on_member_list, on_member_changed, group);
+    child_watch_request_data(group->members, on_member_written);
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/session/server_kind.h"
 
 enum {
     MANY_CHILDREN = 32,
@@ -18,11 +19,14 @@ struct child_watch {
     char *path;
     corral_done_fn *listed;
     child_change_fn *changed;
+    child_data_fn *written; /* may be NULL */
     void *arg;
     struct recipe_watch *listing, *check;
     struct recipe_timer timer;
     bool adding;    /* the request for the recursive watch is pending */
     bool recursive; /* the recursive watch is set */
+    bool withheld;  /* the last listing was not passed to the caller */
+    bool on_corral; /* the server is known to be Corral */
     int failures;
     /* True if the recursive watch has missed no event since the
      * last listing, and no other listing is pending. */
@@ -54,6 +58,12 @@ static void on_event(void *arg, const struct corral_event *event)
 
     if (watch->current && event->type == CORRAL_EVENT_GAP) {
         list_children(watch);
+        return;
+    }
+    if (watch->current && event->type == CORRAL_EVENT_DATA &&
+        watch->written != NULL &&
+        (name = child_name(watch->path, event->path)) != NULL) {
+        watch->written(watch->arg, name);
         return;
     }
     if (!watch->current || (!created && event->type != CORRAL_EVENT_DELETED)) {
@@ -104,6 +114,9 @@ static void on_added(void *arg, const struct corral_result *result)
         list_children(watch);
     } else {
         watch->failures += recipe_may_retry(result->code) ? 1 : FAILURES_MAX;
+        if (watch->withheld) {
+            list_children(watch);
+        }
     }
     recipe_unref(&watch->recipe);
 }
@@ -137,7 +150,22 @@ static void on_listed(void *arg, const struct corral_result *result)
                                             watch->path)) {
         add_recursive_watch(watch);
     }
-    watch->listed(watch->arg, result);
+    /* Wait for the listing that follows the new watch, so that the caller does
+     * not set a watch on every child in the meantime. */
+    watch->withheld = result->code == CORRAL_OK && watch->written != NULL &&
+                      watch->adding && watch->failures == 0;
+    if (!watch->withheld) {
+        watch->listed(watch->arg, result);
+    }
+}
+
+static void on_server_identified(void *arg, const struct corral_result *result)
+{
+    struct child_watch *watch = arg;
+
+    watch->on_corral =
+        result->code == CORRAL_OK && result->number == SERVER_CORRAL;
+    recipe_unref(&watch->recipe);
 }
 
 static void list_children(struct child_watch *watch)
@@ -145,6 +173,11 @@ static void list_children(struct child_watch *watch)
     watch->current = false;
     recipe_timer_stop(&watch->timer);
     recipe_unwatch(&watch->check);
+    if (watch->recursive && watch->written != NULL &&
+        client_identify_server(watch->recipe.client, on_server_identified,
+                               watch) == CORRAL_OK) {
+        recipe_ref(&watch->recipe);
+    }
     (watch->recursive ? recipe_read : recipe_watch)(
         &watch->listing, watch->recipe.client, RECIPE_CHILDREN, watch->path,
         on_listed, watch);
@@ -214,6 +247,23 @@ static void free_watch(void *recipe)
 
     mem_free(watch->path);
     mem_free(watch);
+}
+
+void child_watch_request_data(struct child_watch *watch, child_data_fn *written)
+{
+    watch->written = written;
+}
+
+bool child_watch_reports_data(const struct child_watch *watch)
+{
+    return watch != NULL && watch->recursive && watch->on_corral;
+}
+
+bool child_watch_is_current(const struct child_watch *watch)
+{
+    return watch->recursive ? watch->current
+                            : !watch->withheld && watch->listing != NULL &&
+                                  recipe_watch_has_result(watch->listing);
 }
 
 void child_watch_stop(struct child_watch **slot)

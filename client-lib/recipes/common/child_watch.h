@@ -29,6 +29,27 @@ void child_watch_start(struct child_watch **slot, struct corral *client,
                        const char *path, corral_done_fn *listed,
                        child_change_fn *changed, void *arg);
 
+/* Receives a change of a child's data since the last listing. */
+typedef void child_data_fn(void *arg, const char *name);
+
+/* Asks a watch that was just started to report changes of the children's data
+ * when possible, so that the caller needs no watch on each child. */
+void child_watch_request_data(struct child_watch *watch,
+                              child_data_fn *written);
+
+/* Returns true if all changes of readable children are reported from this
+ * listing to the next. Earlier changes may have been missed, so the caller must
+ * read every child. Must be called from the `listed` callback. Accepts NULL.
+ *
+ * This requires the recursive watch and a Corral server. On ZooKeeper, the
+ * cversion would not reveal the data changes that a replaced watch has missed,
+ * and the caller would have to read every child after every reconnection. */
+bool child_watch_reports_data(const struct child_watch *watch);
+
+/* Returns true if the caller has received a listing, and no other listing is
+ * due or pending. */
+bool child_watch_is_current(const struct child_watch *watch);
+
 /* Stops the watch in *slot, if there is one, and sets *slot to NULL. No
  * callbacks run afterward. May be called from the watch's callbacks. */
 void child_watch_stop(struct child_watch **slot);
