@@ -60,8 +60,8 @@ CORRAL_API int corral_members_wait(struct corral *client, const char *path,
                                    struct corral_result **result);
 
 /* The events of a watched group. The existing members are reported first,
- * followed by each change. After a reconnect, only the differences from the
- * last reported membership are reported. */
+ * followed by each change. After a reconnect or a session renewal, only the
+ * differences from the last reported membership are reported. */
 enum corral_member_change {
     CORRAL_MEMBER_JOINED,
     CORRAL_MEMBER_LEFT,
@@ -94,6 +94,19 @@ CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
+
+/* Returns the members that the group has reported so far, without contacting a
+ * server. The result contains the sorted names in `names`, and each member's
+ * `data` in parts. The caller must free *result with corral_result_free().
+ *
+ * *stale is true before CORRAL_MEMBERS_KNOWN, and from a disconnection or an
+ * error until the group has caught up. No event reports a change of this flag.
+ * result and stale may be NULL.
+ *
+ * This function is thread-safe. In the group's callback, the result already
+ * includes the change that is being reported. */
+CORRAL_API int corral_group_members(struct corral_group *group,
+                                    struct corral_result **result, bool *stale);
 
 /* Stops watching a group and frees the handle. Accepts NULL. */
 CORRAL_API void corral_group_destroy(struct corral_group *group);

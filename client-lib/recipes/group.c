@@ -5,8 +5,18 @@
 #include "base/mem.h"
 #include "client-lib/recipes/common/child_watch.h"
 #include "client-lib/wait.h"
+#include "client-lib/walk.h"
 
 enum { FIRST_READ_MS = 1000 /* the timeout of corral_group_watch() */ };
+
+/* The steps in which a group's view becomes current after the start, a
+ * disconnection, a gap or an error. */
+enum view_state {
+    VIEW_DISCONNECTED, /* waiting for a connection and the missed events */
+    VIEW_LISTING,      /* waiting for the member list */
+    VIEW_READING,      /* waiting for the data of the awaited members */
+    VIEW_CURRENT
+};
 
 /* One member of the group. It is reported to the application once its data has
  * been read. */
@@ -16,13 +26,16 @@ struct group_entry {
     char *name, *path;
     struct recipe_watch *watch; /* the data watch or pending read, or NULL */
     int64_t czxid, mzxid;
-    bool reported; /* CORRAL_MEMBER_JOINED has been reported */
-    /* True if the member was in the group's initial listing and has not been
-     * reported yet. */
-    bool first;
+    bool awaited;  /* the view is incomplete until this member has been read */
     bool denied;   /* the last read of the member's data was denied */
     bool outdated; /* the data changed while a read was pending */
     bool listed;   /* found in the listing that is being processed */
+
+    /* The last report. These fields are protected by the recipe's mutex. */
+    bool reported; /* CORRAL_MEMBER_JOINED has been reported */
+    int code;
+    void *data;
+    size_t len;
 };
 
 struct corral_group {
@@ -39,8 +52,12 @@ struct corral_group {
     bool shared_watch; /* `members` also reports changes of the data */
     /* Waits for the group's znode to be created. */
     struct recipe_watch *watch;
-    struct map entries;
-    size_t first_left; /* the number of initial members not yet reported */
+    /* A read whose reply follows the events that a disconnection has delayed.
+     */
+    struct recipe_watch *flush;
+    struct map entries; /* modified only while holding the recipe's mutex */
+    size_t awaited;     /* the number of awaited members */
+    _Atomic(enum view_state) view;
     bool listed_once, known;
 };
 
@@ -51,6 +68,7 @@ static void entry_free(struct group_entry *entry)
     recipe_unwatch(&entry->watch);
     mem_free(entry->name);
     mem_free(entry->path);
+    mem_free(entry->data);
     mem_free(entry);
 }
 
@@ -67,20 +85,45 @@ static void notify_change(struct corral_group *group,
     }
 }
 
+static void set_awaited(struct group_entry *entry, bool awaited)
+{
+    entry->group->awaited -= entry->awaited;
+    entry->awaited = awaited;
+    entry->group->awaited += awaited;
+}
+
+/* Records a change for corral_group_members(), and then reports the change.
+ * result is NULL if the member has left. */
+static void report_entry(struct group_entry *entry,
+                         enum corral_member_change change,
+                         const struct corral_result *result)
+{
+    recipe_lock(&entry->group->recipe);
+    entry->reported = result != NULL;
+    if (result != NULL) {
+        mem_free(entry->data);
+        entry->code = result->code;
+        entry->len = result->data_len;
+        entry->data = result->data == NULL
+                          ? NULL
+                          : recipe_copy_bytes(result->data, entry->len);
+    }
+    recipe_unlock(&entry->group->recipe);
+    notify_change(entry->group, change, entry->name, result);
+}
+
 static void remove_entry(struct group_entry *entry)
 {
     struct corral_group *group = entry->group;
-    bool reported = entry->reported;
-    char *name = entry->name;
 
-    entry->name = NULL;
-    group->first_left -= entry->first;
-    map_remove(&group->entries, &entry->link);
-    entry_free(entry);
-    if (reported) {
-        notify_change(group, CORRAL_MEMBER_LEFT, name, NULL);
+    set_awaited(entry, false);
+    if (entry->reported) {
+        report_entry(entry, CORRAL_MEMBER_LEFT, NULL);
     }
-    mem_free(name);
+    recipe_lock(&group->recipe);
+    map_remove(&group->entries, &entry->link);
+    recipe_unlock(&group->recipe);
+    entry_free(entry);
 }
 
 /* Reports that a member has joined, rejoined or changed its data. A member
@@ -88,40 +131,84 @@ static void remove_entry(struct group_entry *entry)
 static void update_entry(struct group_entry *entry,
                          const struct corral_result *result)
 {
-    struct corral_group *group = entry->group;
     int64_t czxid = result->stat == NULL ? 0 : result->stat->czxid;
     int64_t mzxid = result->stat == NULL ? 0 : result->stat->mzxid;
     bool again = entry->reported && entry->czxid != 0 && entry->czxid != czxid;
     bool joined = !entry->reported || again;
     bool changed = joined || entry->mzxid != mzxid;
-    /* Copy the name, because the callback may destroy the group and its
-     * entries. */
-    char *name = mem_copy_text(entry->name);
 
-    group->first_left -= entry->first;
-    entry->first = false;
-    entry->reported = true;
     entry->czxid = czxid;
     entry->mzxid = mzxid;
     if (again) {
-        notify_change(group, CORRAL_MEMBER_LEFT, name, NULL);
+        report_entry(entry, CORRAL_MEMBER_LEFT, NULL);
     }
     if (changed) {
-        notify_change(group,
-                      joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
-                      name, result);
+        report_entry(entry,
+                     joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
+                     result);
     }
-    mem_free(name);
 }
 
-/* Reports CORRAL_MEMBERS_KNOWN once all initial members have been reported. */
-static void report_initial_load(struct corral_group *group)
+/* ---- staleness ----------------------------------------------------------- */
+
+/* Marks the view as stale until the members have been listed and read. */
+static void invalidate_view(struct corral_group *group)
 {
-    if (group->listed_once && group->first_left == 0 && !group->known) {
+    if (group->view != VIEW_DISCONNECTED) {
+        group->view = VIEW_LISTING;
+    }
+}
+
+static bool has_member_list(const struct corral_group *group)
+{
+    return group->members != NULL
+               ? child_watch_is_current(group->members)
+               : group->watch != NULL && recipe_watch_has_result(group->watch);
+}
+
+/* Waits only for the reads that are pending now, so that the view of a group
+ * that changes constantly still becomes current. */
+static void await_pending_reads(struct corral_group *group)
+{
+    group->view = VIEW_READING;
+    for (struct map_link *link = map_first(&group->entries); link != NULL;
+         link = map_next(&group->entries, link)) {
+        struct group_entry *entry = MAP_ENTRY(link, struct group_entry, link);
+
+        if (entry->watch != NULL && !entry->denied &&
+            !recipe_watch_has_result(entry->watch)) {
+            set_awaited(entry, true);
+        }
+    }
+}
+
+/* Advances the state of the view, and reports CORRAL_MEMBERS_KNOWN once all
+ * initial members have been reported. */
+static void advance_view(struct corral_group *group)
+{
+    if (group->view == VIEW_LISTING && has_member_list(group)) {
+        await_pending_reads(group);
+    }
+    if (group->view == VIEW_READING && group->awaited == 0) {
+        group->view = VIEW_CURRENT;
+    }
+    if (group->listed_once && group->awaited == 0 && !group->known) {
         group->known = true;
         notify_change(group, CORRAL_MEMBERS_KNOWN, NULL, NULL);
     }
 }
+
+static void on_flushed(void *arg, const struct corral_result *result)
+{
+    struct corral_group *group = arg;
+
+    if (!recipe_session_ended(result->code)) {
+        group->view = VIEW_LISTING;
+        advance_view(group);
+    }
+}
+
+/* ---- the member list ----------------------------------------------------- */
 
 static void on_member_data(void *arg, const struct corral_result *result)
 {
@@ -132,6 +219,7 @@ static void on_member_data(void *arg, const struct corral_result *result)
         return;
     }
     recipe_ref(&group->recipe);
+    set_awaited(entry, false);
     entry->denied = result->code != CORRAL_OK;
     if (entry->outdated) {
         read_entry(entry);
@@ -143,11 +231,9 @@ static void on_member_data(void *arg, const struct corral_result *result)
     } else if (!entry->denied || !entry->reported) {
         update_entry(entry, result);
     }
-    report_initial_load(group);
+    advance_view(group);
     recipe_unref(&group->recipe);
 }
-
-/* ---- the member list ----------------------------------------------------- */
 
 /* Reads a member's data, and watches the data if necessary. The periodic check
  * for dropped watch events is disabled, because the check on the group's watch
@@ -187,9 +273,10 @@ static struct group_entry *add_member(struct corral_group *group,
     entry->group = group;
     entry->name = mem_copy_text(name);
     entry->path = recipe_join_path(group->path, name);
-    entry->first = !group->listed_once;
-    group->first_left += entry->first;
+    set_awaited(entry, !group->listed_once);
+    recipe_lock(&group->recipe);
     map_add_bytes(&group->entries, &entry->link, slice_from_text(entry->name));
+    recipe_unlock(&group->recipe);
     read_entry(entry);
     return entry;
 }
@@ -236,6 +323,9 @@ static void update_member_list(struct corral_group *group,
     struct map_link *next;
 
     group->shared_watch = shared_watch;
+    if (reread) {
+        invalidate_view(group);
+    }
     for (size_t i = 0; i < result->names_count; i++) {
         add_member(group, result->names[i], reread)->listed = true;
     }
@@ -252,21 +342,26 @@ static void update_member_list(struct corral_group *group,
             remove_entry(entry);
         }
     }
-    report_initial_load(group);
+    if (group->view == VIEW_LISTING) {
+        await_pending_reads(group);
+    }
+    advance_view(group);
 }
 
+/* Stops watching, but keeps the entries for corral_group_members(). */
 static void stop_group(void *recipe)
 {
     struct corral_group *group = recipe;
-    struct map_link *link;
 
     group->stopped = true;
+    group->view = VIEW_DISCONNECTED;
+    recipe_unwatch(&group->flush);
     recipe_timer_stop(&group->retry);
     child_watch_stop(&group->members);
     recipe_unwatch(&group->watch);
-    while ((link = map_first(&group->entries)) != NULL) {
-        map_remove(&group->entries, link);
-        entry_free(MAP_ENTRY(link, struct group_entry, link));
+    for (struct map_link *link = map_first(&group->entries); link != NULL;
+         link = map_next(&group->entries, link)) {
+        recipe_unwatch(&MAP_ENTRY(link, struct group_entry, link)->watch);
     }
 }
 
@@ -284,6 +379,7 @@ static void handle_group_error(struct corral_group *group, int code)
                     code);
     }
     if (!final) {
+        invalidate_view(group);
         recipe_timer_set(&group->retry,
                          recipe_denied_backoff_ms(++group->errors));
         return;
@@ -302,6 +398,8 @@ static void on_group_exists(void *arg, const struct corral_result *result)
         watch_member_list(arg);
     } else if (result->code != CORRAL_NO_NODE) {
         handle_group_error(arg, result->code);
+    } else {
+        advance_view(arg);
     }
 }
 
@@ -342,6 +440,9 @@ static void start_group(void *arg)
     struct corral_group *group = arg;
 
     group->started = true;
+    if (corral_state(group->recipe.client) == CORRAL_STATE_CONNECTED) {
+        group->view = VIEW_LISTING;
+    }
     watch_member_list(group);
 }
 
@@ -351,16 +452,31 @@ static void on_session_state(void *recipe, enum corral_state state)
 
     /* Ignore state changes before start_group(), because the first read will
      * report the error. */
-    if (group->started && result_code_for_state(state) != CORRAL_OK) {
+    if (!group->started || group->stopped) {
+        return;
+    }
+    group->view = VIEW_DISCONNECTED;
+    recipe_unwatch(&group->flush);
+    if (result_code_for_state(state) != CORRAL_OK) {
         handle_group_error(group, result_code_for_state(state));
+    } else if (state == CORRAL_STATE_CONNECTED && group->listed_once) {
+        recipe_read(&group->flush, group->recipe.client, RECIPE_EXISTS,
+                    group->path, on_flushed, group);
+    } else if (state == CORRAL_STATE_CONNECTED) {
+        group->view = VIEW_LISTING;
     }
 }
 
 static void group_free(void *recipe)
 {
     struct corral_group *group = recipe;
+    struct map_link *link;
 
     stop_group(group);
+    while ((link = map_first(&group->entries)) != NULL) {
+        map_remove(&group->entries, link);
+        entry_free(MAP_ENTRY(link, struct group_entry, link));
+    }
     map_deinit(&group->entries);
     mem_free(group->path);
     mem_free(group);
@@ -427,6 +543,62 @@ int corral_group_watch(struct corral *client, const char *path,
         return CORRAL_NO_AUTH;
     }
     return corral_group_subscribe(client, path, fn, NULL, arg, group);
+}
+
+/* Returns the reported members. Must be called with the recipe's mutex held.
+ * The caller must free the result. */
+static struct corral_result *copy_members(const struct corral_group *group)
+{
+    size_t capacity = map_count(&group->entries) + 1;
+    const char **names = MEM_ARRAY(const char *, capacity), **sorted;
+    struct corral_result *parts = MEM_ARRAY(struct corral_result, capacity);
+    struct corral_result list = {.names = names, .parts = parts}, *copy;
+
+    for (struct map_link *link = map_first(&group->entries); link != NULL;
+         link = map_next(&group->entries, link)) {
+        const struct group_entry *entry =
+            MAP_ENTRY(link, struct group_entry, link);
+
+        if (entry->reported) {
+            names[list.names_count++] = entry->name;
+        }
+    }
+    list.names = sorted = walk_sorted_names(&list);
+    for (size_t i = 0; i < list.names_count; i++) {
+        const struct group_entry *entry = find_entry(group, sorted[i]);
+
+        parts[list.parts_count++] =
+            (struct corral_result){.code = entry->code,
+                                   .path = entry->path,
+                                   .data = entry->data,
+                                   .data_len = entry->len};
+    }
+    copy = result_copy(&list);
+    mem_free(names);
+    mem_free(sorted);
+    mem_free(parts);
+    return copy;
+}
+
+int corral_group_members(struct corral_group *group,
+                         struct corral_result **result, bool *stale)
+{
+    int code = recipe_check_handle(group);
+
+    /* Check the client's state too, because the application's listener runs
+     * before the group's listener. */
+    if (stale != NULL) {
+        *stale = code != CORRAL_OK || group->view != VIEW_CURRENT ||
+                 corral_state(group->recipe.client) != CORRAL_STATE_CONNECTED;
+    }
+    if (result != NULL && code == CORRAL_OK) {
+        recipe_lock(&group->recipe);
+        *result = copy_members(group);
+        recipe_unlock(&group->recipe);
+    } else if (result != NULL) {
+        *result = NULL;
+    }
+    return code;
 }
 
 void corral_group_destroy(struct corral_group *group)
