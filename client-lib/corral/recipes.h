@@ -264,7 +264,8 @@ CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent
  * recursive watch. Such a watch can miss events while the client is
  * disconnected. After a reconnect, the cache therefore queries the history (see
- * history.h) to find the znodes that changed, or reloads the whole subtree. */
+ * history.h) to find the znodes that changed, or reloads the whole subtree. The
+ * same happens after a session renewal. Only the differences are reported. */
 struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
@@ -302,7 +303,8 @@ CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
 
 /* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
  * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
- * the cache is no longer updated. */
+ * the cache is no longer updated. The blocking function fails with INTERRUPTED
+ * after corral_interrupt(), and the cache keeps loading. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);

@@ -115,12 +115,16 @@ const struct cli_command cli_recipe_commands[] = {
          "corral remains a member until you interrupt it or COMMAND exits. If "
          "the servers are unreachable or the session expires, COMMAND keeps "
          "running, and corral rejoins the group as soon as it can. If you omit "
-         "COMMAND, corral exits with status 7 when the session expires.\n"},
+         "COMMAND, corral exits with status 7 when the session expires, unless "
+         "you use --renew-session.\n"},
     {"member list", "[PATH]", "List the members of a group and their data.",
      NULL, 0, 1, cli_group_list, .example = "member list /workers",
      .notes = "Without PATH, this command is an alias of 'server list'.\n"},
     {"member watch", "PATH", "Stream the membership changes of a group.", NULL,
-     1, 1, cli_group_watch, CLI_CLIENT, .example = "member watch /workers"},
+     1, 1, cli_group_watch, CLI_CLIENT, .example = "member watch /workers",
+     .notes =
+         "If the session expires, corral exits with status 7. With "
+         "--renew-session, corral continues and prints the differences.\n"},
     {"partition",
      "[--data DATA] [--release-delay DURATION] PATH COUNT\n"
      "       [-- COMMAND...]",
