@@ -74,6 +74,7 @@ EXTRA_DIST += \
 	tests/bench/catchup.py \
 	tests/bench/compare.py \
 	tests/bench/failover.py \
+	tests/bench/groups.py \
 	tests/bench/idle_locks.py \
 	tests/bench/import.py \
 	tests/bench/instructions.py \
