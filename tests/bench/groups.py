@@ -76,7 +76,8 @@ def measure(args: argparse.Namespace) -> Tuple[int, int, float]:
         began = time.monotonic()
         call(*clients[0].recipes.pop()[:2])
         catch_up(clients[0])
-        return watches, moved, (time.monotonic() - began) * 1000
+        destroy_ms = (time.monotonic() - began) * 1000
+    return watches, moved, destroy_ms
 
 
 def main() -> None:

@@ -297,10 +297,10 @@ def test_waits_are_interrupted_and_continue_in_a_new_session() -> None:
                  'member_wait': client.recipe('member_join', 'member_leave',
                                               s.path(), 'me', '', 0, None,
                                               None)}
-        calls = [reading, *(pool.submit(check, name, handle, WAIT_MS)
-                            for name, handle in waits.items())]
+        calls: List[Any] = [pool.submit(check, name, handle, WAIT_MS)
+                            for name, handle in waits.items()]
         call('interrupt', client.handle)
-        for waiting in calls:
+        for waiting in reading, *calls:
             equal(getattr(waiting.exception(), 'code', OK), INTERRUPTED)
         call('interrupt_clear', client.handle)
         proxy.allow()
