@@ -1,4 +1,5 @@
-/* Reports the kind of the connected server to the tools and the HTTP API. */
+/* Reports the kind of the connected server to the recipes, the tools and the
+ * HTTP API. */
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/session/server_kind.h"
@@ -21,19 +22,26 @@ static void on_identified(void *arg, const struct corral_result *result)
     mem_free(call);
 }
 
-int client_identify_server(struct corral *client, corral_done_fn *done,
-                           void *arg)
+int client_probe_for_corral(struct corral *client, corral_done_fn *done,
+                            void *arg)
 {
     /* Submit a harmless request that waits for the identification. */
     struct client_request request = {
         .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
-    struct identify_call *call = MEM_NEW(struct identify_call);
     const struct completion asked = {
-        .done = on_identified, .arg = call, .only_corral = true};
+        .done = done, .arg = arg, .only_corral = true};
+
+    return client_submit(client, &request, &asked);
+}
+
+int client_identify_server(struct corral *client, corral_done_fn *done,
+                           void *arg)
+{
+    struct identify_call *call = MEM_NEW(struct identify_call);
     int code;
 
     *call = (struct identify_call){client, done, arg};
-    code = client_submit(client, &request, &asked);
+    code = client_probe_for_corral(client, on_identified, call);
     if (code != CORRAL_OK) {
         mem_free(call);
     }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/session/server_kind.h"
 
 enum {
     MANY_CHILDREN = 32,
@@ -163,8 +162,7 @@ static void on_server_identified(void *arg, const struct corral_result *result)
 {
     struct child_watch *watch = arg;
 
-    watch->on_corral =
-        result->code == CORRAL_OK && result->number == SERVER_CORRAL;
+    watch->on_corral = result->code == CORRAL_OK;
     recipe_unref(&watch->recipe);
 }
 
@@ -174,8 +172,8 @@ static void list_children(struct child_watch *watch)
     recipe_timer_stop(&watch->timer);
     recipe_unwatch(&watch->check);
     if (watch->recursive && watch->written != NULL &&
-        client_identify_server(watch->recipe.client, on_server_identified,
-                               watch) == CORRAL_OK) {
+        client_probe_for_corral(watch->recipe.client, on_server_identified,
+                                watch) == CORRAL_OK) {
         recipe_ref(&watch->recipe);
     }
     (watch->recursive ? recipe_read : recipe_watch)(
