@@ -16,8 +16,9 @@ extern "C" {
 struct corral_member; /* an opaque membership handle */
 
 /* Joins the group at path under the given name. If the member's znode is
- * deleted while the session is alive, it is re-created. The caller must free
- * *member with corral_member_leave().
+ * deleted while the session is alive, it is re-created. If the client renews
+ * an expired session, the member reports LOST and rejoins with the latest data.
+ * The caller must free *member with corral_member_leave().
  *
  * The optional changed callback receives these codes:
  *
@@ -32,13 +33,15 @@ CORRAL_API int corral_member_join(struct corral *client, const char *path,
                                   void *changed_arg,
                                   struct corral_member **member);
 
-/* Waits up to wait_ms until the member has joined its group. */
+/* Waits up to wait_ms until the member has joined its group. The blocking
+ * function fails with INTERRUPTED after corral_interrupt(), and the member
+ * keeps trying to join. */
 CORRAL_API int corral_member_await(struct corral_member *member, int wait_ms,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_wait(struct corral_member *member, int wait_ms);
 
-/* Replaces the member's data. If the member has not joined yet, the data is
- * written when it joins. */
+/* Replaces the member's data. If the member is not currently in the group, the
+ * data is written when it joins. */
 CORRAL_API int corral_member_set(struct corral_member *member, const void *data,
                                  size_t len, corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_set_wait(struct corral_member *member,
@@ -57,8 +60,8 @@ CORRAL_API int corral_members_wait(struct corral *client, const char *path,
                                    struct corral_result **result);
 
 /* The events of a watched group. The existing members are reported first,
- * followed by each change. After a reconnect, only the differences from the
- * last reported membership are reported. */
+ * followed by each change. After a reconnect or a session renewal, only the
+ * differences from the last reported membership are reported. */
 enum corral_member_change {
     CORRAL_MEMBER_JOINED,
     CORRAL_MEMBER_LEFT,
@@ -91,6 +94,19 @@ CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
 CORRAL_API int corral_group_watch(struct corral *client, const char *path,
                                   corral_member_fn *fn, void *arg,
                                   struct corral_group **group);
+
+/* Returns the members that the group has reported so far, without contacting a
+ * server. The result contains the sorted names in `names`, and each member's
+ * `data` in parts. The caller must free *result with corral_result_free().
+ *
+ * *stale is true before CORRAL_MEMBERS_KNOWN, and from a disconnection or an
+ * error until the group has caught up. No event reports a change of this flag.
+ * result and stale may be NULL.
+ *
+ * This function is thread-safe. In the group's callback, the result already
+ * includes the change that is being reported. */
+CORRAL_API int corral_group_members(struct corral_group *group,
+                                    struct corral_result **result, bool *stale);
 
 /* Stops watching a group and frees the handle. Accepts NULL. */
 CORRAL_API void corral_group_destroy(struct corral_group *group);
