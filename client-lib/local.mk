@@ -51,7 +51,7 @@ client_sources = \
 	client-lib/history/moment_text.c client-lib/history/moment_text.h \
 	client-lib/multi.c \
 	client-lib/session/outbox.c client-lib/session/outbox.h \
-	client-lib/pinned.c client-lib/pinned.h \
+	client-lib/pinned.h \
 	client-lib/poll_loop.c \
 	client-lib/net/deadlines.c client-lib/net/deadlines.h \
 	client-lib/net/failover.c client-lib/net/failover.h \

@@ -446,9 +446,10 @@ static void set_next_acl(struct plan *plan)
         } else if (plan->expirations != client_expirations(plan->client)) {
             code = CORRAL_CONNECTION_LOSS;
         } else {
-            code = client_pinned_set_acl(
-                plan->client, step->path, &step->then->acl,
-                step->now->stat.aversion, on_acl_set, plan);
+            client_pin_requests(PIN_FINAL);
+            code = corral_set_acl(plan->client, step->path, &step->then->acl,
+                                  step->now->stat.aversion, on_acl_set, plan);
+            client_pin_requests(PIN_NONE);
         }
         if (code == CORRAL_OK) {
             return;

@@ -471,6 +471,20 @@ void queue_tickets_watch_predecessor(const struct queue_ticket *ticket)
     mem_free(path);
 }
 
+struct eviction {
+    struct corral *client;
+    const struct corral_op *ops;
+    size_t count;
+};
+
+static int send_eviction(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct eviction *eviction = arg;
+
+    return corral_multi(eviction->client, eviction->ops, eviction->count, done,
+                        done_arg);
+}
+
 /* Deletes those of the first `count` tickets that the observation included. The
  * multi fails if any of them is gone, which means that the consumers are making
  * progress or have been evicted already. The multi is never retried, because
@@ -490,7 +504,9 @@ static void send_evictions(const struct queue_tickets *set, size_t count)
             .type = CORRAL_OP_DELETE, .path = paths[n], .version = -1};
     }
     if (n > 0) {
-        (void)corral_multi(set->recipe->client, ops, n, ignore_result, NULL);
+        (void)retry_write_pipelined(
+            WRITE_ONCE, send_eviction, ignore_result,
+            &(struct eviction){set->recipe->client, ops, n});
     }
     while (n > 0) {
         mem_free(paths[--n]);

@@ -530,9 +530,10 @@ Test(resume, read_that_cannot_be_repeated_fails_alone_and_in_order)
 
 static int32_t send_pinned_write(int number)
 {
-    cr_assert_eq(
-        client_pinned_delete(a.client, "/n", number, on_done, &calls[number]),
-        CORRAL_OK);
+    client_pin_requests(PIN_RETRIED);
+    cr_assert_eq(corral_delete(a.client, "/n", number, on_done, &calls[number]),
+                 CORRAL_OK);
+    client_pin_requests(PIN_NONE);
     return expect_write(&a, number);
 }
 
