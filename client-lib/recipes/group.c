@@ -589,6 +589,7 @@ int corral_group_members(struct corral_group *group,
      * before the group's listener. */
     if (stale != NULL) {
         *stale = code != CORRAL_OK || group->view != VIEW_CURRENT ||
+                 corral_time_left_ms(group->recipe.client) <= 0 ||
                  corral_state(group->recipe.client) != CORRAL_STATE_CONNECTED;
     }
     if (result != NULL && code == CORRAL_OK) {
