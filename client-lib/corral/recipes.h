@@ -14,7 +14,8 @@
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
  * close its client. Destroying a recipe releases any lock or other resource
  * that the recipe holds, without waiting for the servers. The recipe's pending
- * calls fail with CORRAL_CLOSING. No callbacks run afterward.
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward, except for the
+ * callback of a pending guarded multi.
  *
  * Connection loss. A recipe retries each request until a server replies or the
  * call fails as described under "Outages" below. A retry never leaves a
@@ -35,7 +36,9 @@
  * holder time to stop, the recipe then keeps the znode of a lock, partition or
  * queue item for a third of the session timeout. To release a lock sooner,
  * destroy its handle. To release an item sooner, finish or return the item. A
- * partition is kept for the whole period unless you close the client.
+ * partition is kept for the whole period unless you close the client. With
+ * finish_after_lost, an item is kept until you finish or return it. An admitted
+ * member of a double barrier still counts in the LOST state.
  *
  * Outages. If the client's state becomes LOST, a blocking function stops
  * waiting, and any cleanup continues in the background. An interrupted write
@@ -50,6 +53,13 @@
  * more, even if wait_ms is shorter. You can therefore retry immediately, from a
  * loop or a callback. There is no pause when you release a lock, finish or
  * return an item, or when an asynchronous function returns an error.
+ *
+ * Session renewal. With renew_session (see corral.h), every handle survives an
+ * expired session, but held locks and items remain lost. As an exception to
+ * "Outages", a call that waits for a lock, item, barrier, membership or cache
+ * keeps waiting in the LOST state, unless wait_ms is 0. A former holder's plain
+ * writes succeed in the new session, so use corral_guarded_multi(). To stop a
+ * blocking wait, with or without renewal, call corral_interrupt().
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -296,8 +306,8 @@ CORRAL_API int corral_cache_create(struct corral *client, const char *path,
 /* Creates a cache on a new client after the session of an old cache (`earlier`)
  * has ended. The new client must have the same credentials as the old client.
  * The new cache starts with a copy of the old cache's znodes, and reports only
- * the differences from that copy. The caller must still destroy the old
- * cache. */
+ * the differences from that copy. The caller must still destroy the old cache.
+ * A client with renew_session does not need this function. */
 CORRAL_API int corral_cache_create_from(struct corral *client,
                                         struct corral_cache *earlier,
                                         corral_cache_fn *fn, void *arg,

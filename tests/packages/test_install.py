@@ -250,9 +250,12 @@ def test_all_examples_compile_as_their_comments_say():
 # The declarations that the fragments in docs/develop/recipes.md omit.
 AROUND = """#include <corral/recipes.h>
 #include <stdio.h>
+#include <unistd.h>
+int stopping;
+int run_job(const void *data, size_t len);
 corral_%s_fn changed;
 corral_cache_fn on_cache_event;
-corral_code_fn on_elected, on_failed, on_lost;
+corral_code_fn on_failed, on_lost;
 corral_done_fn on_leader;
 corral_member_fn on_member;
 void do_step(int step, int64_t token);
@@ -278,7 +281,8 @@ def recipe_sections() -> typing.Dict[str, str]:
     with open(os.path.join(SOURCE, 'docs', 'develop/recipes.md')) as f:
         sections = f.read().split('\n## ')[1:]
     return {section.split('\n')[0]: section for section in sections
-            if not section.startswith('Common behavior\n')}
+            if not section.startswith(('Common behavior\n',
+                                       'Shell patterns\n'))}
 
 
 def test_each_recipe_has_code_that_compiles() -> None:
