@@ -253,8 +253,12 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
         cli_notice(cli, "watching %s", path);
     }
     status = cli_stream_events(cli, cli_opt_number(args, 'n', 0));
-    (void)corral_remove_watches_wait(
-        client, path, CORRAL_WATCHES_ANY | CORRAL_WATCHES_LOCAL, &watch);
+    /* Only the shell keeps its session. Elsewhere, the removal would merely
+     * delay the exit during an outage. */
+    if (cli->shell) {
+        (void)corral_remove_watches_wait(
+            client, path, CORRAL_WATCHES_ANY | CORRAL_WATCHES_LOCAL, &watch);
+    }
     return status;
 }
 

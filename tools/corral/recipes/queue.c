@@ -272,6 +272,12 @@ static int release_item(struct worker *worker, struct corral_item *item,
     if (code == INT_MIN) {
         return cli_signal_exit_status(cli, cli->signal);
     }
+    if (worker->survives_loss && finish && code == CORRAL_CONNECTION_LOSS) {
+        cli_notice(cli,
+                   "cannot remove the finished item yet; it will be removed if "
+                   "the session survives, and may otherwise run again");
+        return CLI_OK;
+    }
     status =
         cli_fail(cli, code,
                  finish ? "queue take: cannot remove the item from the queue"
