@@ -21,6 +21,7 @@ struct queue_listing {
     corral_code_fn *revoke_done; /* may be NULL */
     void *arg;
     struct retry_writer writer;
+    char *maybe_revoked; /* the target of an unanswered write, or NULL */
     /* The index in parent_suffixes[] of the parent znode that is being
      * listed. */
     size_t at;
@@ -118,6 +119,7 @@ static void finish_listing(struct queue_listing *listing, int code)
         listing->revoke_done(listing->arg, code);
     }
     clear_paths(listing);
+    mem_free(listing->maybe_revoked);
     mem_free(listing);
 }
 
@@ -220,9 +222,12 @@ static void on_revoked(void *arg, enum write_outcome outcome,
 {
     struct queue_listing *listing = arg;
 
-    (void)outcome;
-    /* The holder has just left, so start over to find the next holder. */
-    if (result->code == CORRAL_NO_NODE) {
+    if (listing->writer.in_doubt && listing->maybe_revoked == NULL) {
+        listing->maybe_revoked = mem_copy_text(listing->paths[0]);
+    }
+    /* Start over if the holder has just left, or if a LeaderLatch may have
+     * joined during a disconnection. */
+    if (result->code == CORRAL_NO_NODE || outcome == WRITE_INTERRUPTED) {
         clear_paths(listing);
         retry_until_session_lost(listing->call.client, send_list_children,
                                  on_children_listed, listing);
@@ -276,6 +281,11 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                                                           .with_paths = true,
                                                           .retries = true},
                            on_contender_data, listing);
+    } else if (listing->maybe_revoked != NULL &&
+               (listing->count == 0 ||
+                strcmp(listing->paths[0], listing->maybe_revoked) != 0)) {
+        /* The holder has left, so do not revoke the successor too. */
+        finish_listing(listing, CORRAL_OK);
     } else if (listing->count == 0) {
         finish_listing(listing, CORRAL_NO_NODE);
     } else if (has_waiting_latch(listing)) {
@@ -283,9 +293,7 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                    "candidate (stop the leader instead)");
         finish_listing(listing, CORRAL_INVALID_STATE);
     } else {
-        listing->writer =
-            (struct retry_writer){.client = client, .until_lost = true};
-        retry_write(&listing->writer, WRITE_REPEATABLE, send_revoke, on_revoked,
+        retry_write(&listing->writer, WRITE_VERIFIED, send_revoke, on_revoked,
                     listing);
     }
 }
@@ -314,10 +322,12 @@ int corral_claim_line_wait(struct corral *client, const char *path,
 int corral_claim_revoke(struct corral *client, const char *path,
                         corral_code_fn *done, void *arg)
 {
-    struct queue_listing listing = {.call = {.client = client, .path = path},
-                                    .revokes = true,
-                                    .revoke_done = done,
-                                    .arg = arg};
+    struct queue_listing listing = {
+        .call = {.client = client, .path = path},
+        .revokes = true,
+        .revoke_done = done,
+        .writer = {.client = client, .until_lost = true},
+        .arg = arg};
 
     return path_call_start(&listing.call, sizeof(listing), send_list_children,
                            on_children_listed);

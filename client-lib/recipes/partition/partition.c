@@ -333,6 +333,9 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct corral_partition *partition = recipe;
     int code = result_code_for_state(state);
 
+    for (size_t i = 0; i < partition->count; i++) {
+        partition->shares[i].reconnected = true;
+    }
     if (code != CORRAL_OK) {
         partition_fail(partition, code);
     } else if (state == CORRAL_STATE_LOST) {

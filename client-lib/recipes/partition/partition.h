@@ -47,7 +47,8 @@ struct share {
     struct recipe_watch *watch;
     struct retry_writer writer; /* creates the znode, and then sets its data */
     struct retry *request;      /* verifies the znode after a lost reply */
-    int64_t czxid; /* the czxid of the created znode, or 0 if unknown */
+    int64_t czxid;    /* the czxid of the created znode, or 0 if unknown */
+    bool reconnected; /* the client's state has changed during this attempt */
     corral_code_fn *given;
     void *given_arg;
     /* The following fields are protected by the recipe's mutex. */

@@ -165,8 +165,8 @@ static int send_id_check(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct share *share = arg;
 
-    return corral_get(share->partition->recipe.client, share->path, NULL, done,
-                      done_arg);
+    return recipe_send_synced_read(share->partition->recipe.client, RECIPE_GET,
+                                   share->path, done, done_arg);
 }
 
 static void watch_created_node(struct share *share, int64_t czxid)
@@ -205,12 +205,14 @@ static void on_created(void *arg, enum write_outcome outcome,
     struct share *share = arg;
     int code = result->code;
 
-    if (code == CORRAL_OK) {
+    if (code == CORRAL_OK && !share->reconnected) {
         watch_created_node(share, result->stat->czxid);
-    } else if (code == CORRAL_NODE_EXISTS && outcome == WRITE_UNCERTAIN) {
+    } else if (code == CORRAL_OK ||
+               (code == CORRAL_NODE_EXISTS && outcome == WRITE_UNCERTAIN)) {
         /* Read the znode's data to find out whether an earlier attempt created
-         * it. The ephemeral owner is not sufficient, because one session may
-         * have joined the job twice. */
+         * it, or whether it was replaced before the reply was replayed. The
+         * ephemeral owner is not sufficient, because one session may have
+         * joined the job twice. */
         set_share_step(share, SHARE_CHECKING);
         retry_start(&share->request, &share->partition->recipe, send_id_check,
                     on_id_checked, share);
@@ -229,6 +231,7 @@ void share_acquire(struct share *share)
     struct recipe *recipe = &share->partition->recipe;
 
     share->czxid = 0;
+    share->reconnected = false;
     recipe_generate_id(share->id);
     set_share_step(share, SHARE_CREATING);
     share->writer =

@@ -24,7 +24,7 @@ from harness.programs import built_test
 from harness.proxy import Interrupter
 
 KINDS = 'lock', 'read', 'write', 'semaphore', 'leader'
-MULTI, SET_DATA = 14, 5
+CREATE2, MULTI, SET_DATA = 15, 14, 5
 DEADLINE_S = 30
 library.corral_code_name.restype = ctypes.c_char_p
 
@@ -331,10 +331,13 @@ def test_a_partition_member_rejoins(s: Server) -> None:
 def test_a_partition_member_does_not_overwrite_a_successor(s: Server) -> None:
     path = s.path()
     share = s.zk.create(path + '/shares/0', makepath=True)
+    version = 0
     with command(s, 'partition', '--data', 'mine', path, '1') as (_, link):
-        for replaced in True, False:
-            link.lose((SET_DATA,), deliver=False)
-            s.zk.delete(share, version=0)
+        s.wait_children(path + '/members', 1)
+        for lost, replaced in ((SET_DATA, True), (CREATE2, True),
+                               (SET_DATA, False), (CREATE2, False)):
+            link.lose((lost,), deliver=lost == CREATE2)
+            s.zk.delete(share, version=version)
             link.wait_for_loss()
             if replaced:
                 s.zk.delete(share)
@@ -343,7 +346,29 @@ def test_a_partition_member_does_not_overwrite_a_successor(s: Server) -> None:
                 s.zk.delete(znodes(s, path + '/members')[0])
             link.allow()
             s.wait_children(path + '/members', 1)
-        wait_for(lambda: s.zk.get(share)[0] == b'mine', "the member's data")
+            if not replaced:
+                wait_for(lambda: s.zk.get(share)[0] == b'mine', 'the data')
+                version = 1
+
+
+@each_server_if_long
+def test_an_interrupted_revocation_lists_the_queue_again(s: Server) -> None:
+    for change, status, data in (('none', 0, b'__REVOKE__'),
+                                 ('latch', 1, b''), ('successor', 0, b'')):
+        path = s.zk.create(s.path())
+        holder = s.zk.create(path + '/lock-', sequence=True)
+        with contextlib.closing(Link(s.address)) as link:
+            link.lose((SET_DATA,), deliver=change == 'successor')
+            revoke = Follower(Cli(link.hosts), 'revoke', path)
+            link.wait_for_loss()
+            if change == 'latch':
+                s.zk.create(path + '/latch-', sequence=True)
+            elif change == 'successor':
+                s.zk.delete(holder)
+                holder = s.zk.create(path + '/lock-', sequence=True)
+            link.allow()
+            equal(revoke.process.wait(DEADLINE_S), status)
+            equal(s.zk.get(holder)[0], data)
 
 
 if __name__ == '__main__':
