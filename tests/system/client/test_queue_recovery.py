@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import os
 import signal
+import tempfile
 from typing import Any, Callable, Iterator, List, Tuple
 
 from kazoo.security import make_digest_acl
@@ -82,8 +83,15 @@ def test_failing_and_crashing_commands_use_up_their_attempts(
             b'echo b$CORRAL_ATTEMPT; exit 127',
             b'echo c$CORRAL_ATTEMPT; kill -9 $$']
     zk.LockingQueue(path).put_all(jobs + [b'echo good'])
-    for missing in '/no/such/program', 'no-such-program':
+    for missing in '/no/such/program', 'no-such-program', '':
         cli(*take, '--', missing, status=127)
+    with tempfile.TemporaryDirectory() as directory:
+        script = directory + '/worker'
+        with open(script, 'wb') as file:
+            file.write(b'#!/bin/sh\r\n')
+        os.chmod(script, 0o700)
+        for unusable in directory, script:
+            cli(*take, '--', unusable, status=126)
     cli('queue', 'take', '--attempts', '2', path, '--', 'false', status=1)
     worker = Follower(cli, *take, '--', 'sh')
     equal(worker.line(), 'a2')

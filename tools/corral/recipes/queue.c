@@ -2,6 +2,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -332,6 +333,35 @@ static void return_unprocessed_items(struct cli *cli)
     }
 }
 
+static bool is_executable_file(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+           access(path, X_OK) == 0;
+}
+
+/* Also checks a script's interpreter, which CRLF line endings make invalid. */
+static bool can_start(const char *path)
+{
+    bool usable = is_executable_file(path);
+    FILE *file = usable ? fopen(path, "re") : NULL;
+    char line[256];
+
+    if (file == NULL) {
+        return usable;
+    }
+    if (fgets(line, sizeof(line), file) != NULL &&
+        strncmp(line, "#!", 2) == 0) {
+        char *name = line + 2 + strspn(line + 2, " \t");
+
+        name[strcspn(name, " \t\n")] = '\0';
+        usable = *name == '\0' || is_executable_file(name);
+    }
+    (void)fclose(file);
+    return usable;
+}
+
 /* Returns false if execvp() would certainly fail to start the program. */
 static bool is_executable(const char *name)
 {
@@ -339,7 +369,7 @@ static bool is_executable(const char *name)
     bool found = search == NULL;
 
     if (strchr(name, '/') != NULL) {
-        found = access(name, X_OK) == 0;
+        found = can_start(name);
         rest = NULL;
     }
     while (!found && rest != NULL) {
@@ -347,7 +377,7 @@ static bool is_executable(const char *name)
         char *path =
             text_printf("%s/%s", *directory == '\0' ? "." : directory, name);
 
-        found = access(path, X_OK) == 0;
+        found = can_start(path);
         mem_free(path);
     }
     mem_free(search);
@@ -379,7 +409,8 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
             cli,
             access(args->command[0], F_OK) == 0 ? CLI_NOT_EXECUTABLE
                                                 : CLI_NOT_FOUND,
-            "the command was not found or is not executable", args->command[0]);
+            "the command or its interpreter was not found or is not executable",
+            args->command[0]);
     }
     status = open_queue(cli, args->words[0], &options, &queue);
     if (status != CLI_OK) {
