@@ -17,7 +17,8 @@ struct corral_member; /* an opaque membership handle */
 
 /* Joins the group at path under the given name. If the member's znode is
  * deleted while the session is alive, it is re-created. If the client renews
- * an expired session, the member reports LOST and rejoins with the latest data.
+ * an expired session, the member reports LOST and rejoins with the latest data,
+ * as soon as quotas and the servers' free space allow it.
  * The caller must free *member with corral_member_leave().
  *
  * The optional changed callback receives these codes:

@@ -89,8 +89,12 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * If the client has the renew_session option and wait_ms is not 0, the call
  * keeps waiting instead of failing with LOST or SESSION_EXPIRED. The contender
  * normally keeps its position if the session survives. If its znode is gone,
- * the contender joins the end of the queue. A lock that was lost while it was
- * held stays lost until you acquire it again. */
+ * the contender joins the end of the queue, as soon as quotas and the servers'
+ * free space allow it.
+ *
+ * A lock that was lost while it was held stays lost until you acquire it again.
+ * You can do so once corral_claim_held() is false, even if the `changed`
+ * callback has yet to report that loss. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,

@@ -432,6 +432,7 @@ static void on_session_expired(void *recipe)
     if (member->made && member->step != MEMBER_LEFT) {
         stop_requests(member);
         member->step = MEMBER_RENEWING;
+        member->joining.waits_for_space = true;
         member->czxid = 0;
         member->expired_session = corral_session(member->recipe.client).id;
         on_session_state(member, CORRAL_STATE_LOST);

@@ -232,7 +232,8 @@ struct recipe_node_options {
     const char *name; /* contains a unique ID; excludes the sequence number */
     enum corral_kind kind;
     const struct corral_result *contents;
-    bool optional_data; /* Omit the data if it would exceed a quota. */
+    bool optional_data;   /* Omit the data if it would exceed a quota. */
+    bool waits_for_space; /* Retry after QUOTA_EXCEEDED. */
     /* If not NULL, the first attempt uses this name, which other contenders for
      * a lock share (see long_queue.h). shared_after_zxid is the pzxid of the
      * parent, which the caller has read beforehand. */

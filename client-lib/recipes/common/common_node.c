@@ -67,7 +67,7 @@ struct recipe_node {
     int deleting;    /* the number of individual deletions in progress */
     enum corral_kind kind;
     struct corral_result *contents;
-    bool optional_data;
+    bool optional_data, waits_for_space;
     int parents_tries;
     /* The number of times that listing the parent was denied while searching
      * for the znode in order to delete it. Determines the retry backoff. */
@@ -546,6 +546,10 @@ static void on_reply(void *arg, const struct corral_result *result)
     } else if (node->state == NODE_SEARCHING &&
                (code == CORRAL_OK || code == CORRAL_NO_NODE)) {
         search_children(node, result);
+    } else if (code == CORRAL_QUOTA_EXCEEDED && node->waits_for_space &&
+               !node->remove_requested) {
+        node->writer.waits_for_space = true;
+        handle_node_missing(node);
     } else {
         report_znode_failure(node, code);
     }
@@ -575,6 +579,7 @@ recipe_node_create(struct corral *client,
     node->kind = options->kind;
     node->contents = result_copy(options->contents);
     node->optional_data = options->optional_data;
+    node->waits_for_space = options->waits_for_space;
     node->done = done;
     node->arg = arg;
     enter_state(node, NODE_CREATING);
@@ -586,6 +591,7 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
 {
     CHECK(!node->remove_requested);
     node->remove_requested = true;
+    node->writer.waits_for_space = false;
     node->done = done;
     node->arg = arg;
     if (node->state == NODE_CREATED) {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/caller.h"
 #include "client-lib/pinned.h"
 #include "client-lib/wait.h"
 
@@ -35,6 +36,7 @@ struct retry {
     retry_write_fn *write_answer;
     enum write_policy policy;
     bool reply_lost; /* a failed attempt may have been applied */
+    bool warned;     /* the lack of space has been logged */
 };
 
 static void send_attempt(void *arg);
@@ -185,12 +187,27 @@ static bool leaves_doubt(int code)
            code == CORRAL_SESSION_MOVED || code == CORRAL_CLOSING;
 }
 
+/* Returns true if the write must wait for free space, and logs that once. */
+static bool waits_for_space(struct retry *retry, int code)
+{
+    bool waits =
+        code == CORRAL_QUOTA_EXCEEDED && retry->writer->waits_for_space;
+
+    if (waits && !retry->warned) {
+        retry->warned = true;
+        client_warn(retry->client, "waiting to re-create", "a recipe's znode",
+                    code);
+    }
+    return waits;
+}
+
 static void on_reply(void *arg, const struct corral_result *result)
 {
     struct retry *retry = arg;
-    bool may_resend = true;
+    bool may_resend = true, transient = recipe_may_retry(result->code);
 
     if (retry->slot != NULL && retry->writer != NULL) {
+        transient |= waits_for_space(retry, result->code);
         retry->reply_lost |=
             retry->refused == CORRAL_OK && leaves_doubt(result->code);
         retry->writer->in_doubt = retry->reply_lost;
@@ -198,7 +215,7 @@ static void on_reply(void *arg, const struct corral_result *result)
                      (retry->policy == WRITE_REPEATABLE ||
                       (retry->policy == WRITE_ONCE && !retry->reply_lost));
     }
-    if (retry->slot != NULL && recipe_may_retry(result->code) &&
+    if (retry->slot != NULL && transient &&
         !is_request_too_large(retry, result->code) && !must_give_up(retry)) {
         /* A closed client discards delayed functions. */
         bool closed = corral_state(retry->client) == CORRAL_STATE_CLOSED;

@@ -95,13 +95,16 @@ typedef void retry_write_fn(void *arg, enum write_outcome outcome,
                             const struct corral_result *result);
 
 /* Tracks a sequence of writes, of which at most one is pending. The owner sets
- * the first three fields, zeroes the others, and afterward only reads them. */
+ * the first four fields, zeroes the others, and afterward only reads them. */
 struct retry_writer {
     struct corral *client;
     struct recipe *recipe; /* referenced by a pending write; may be NULL */
     /* If true, the write gives up like retry_until_session_lost(), with the
      * outcome WRITE_CERTAIN if nothing was applied or else WRITE_UNCERTAIN. */
     bool until_lost;
+    /* If true, QUOTA_EXCEEDED is a transient error. Recipes set this field to
+     * restore their znodes after a renewal, and may clear it at any time. */
+    bool waits_for_space;
 
     struct retry *pending; /* pass its address to retry_stop() */
     /* True if an attempt of the latest write was submitted and has no reply, so

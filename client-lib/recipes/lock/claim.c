@@ -109,6 +109,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
         stop_contending(claim);
         claim_remove_node(claim, &claim->lease);
         claim_remove_node(claim, &claim->queue_node);
+        claim->requeued = true;
         start_joining(claim);
         return;
     }
@@ -672,6 +673,7 @@ void claim_handle_acquire(void *arg)
 
     CHECK(claim->state == CLAIM_IDLE);
     claim->request = *request;
+    claim->requeued = false;
     mem_free(request);
     claim->state = CLAIM_JOINING;
     if (claim->request.blocking && client_interrupted(client)) {

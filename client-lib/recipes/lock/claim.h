@@ -89,6 +89,7 @@ struct corral_claim {
     /* The remaining fields are used only on the client's thread. */
     enum claim_state state;
     struct claim_request request;
+    bool requeued; /* the acquire call has lost a position in the queue */
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;

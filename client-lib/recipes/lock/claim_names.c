@@ -70,6 +70,7 @@ struct recipe_node *claim_create_queue_node(struct corral_claim *claim,
                                           .name = name,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
                                           .contents = claim->contents,
+                                          .waits_for_space = claim->requeued,
                                           .optional_data = claim->default_data,
                                           .paired = claim_is_paired(claim)};
 
@@ -94,6 +95,7 @@ struct recipe_node *claim_create_lease_node(struct corral_claim *claim,
         .name = name,
         .kind = curator ? CORRAL_EPHEMERAL_SEQUENTIAL : CORRAL_EPHEMERAL,
         .contents = claim->contents,
+        .waits_for_space = claim->requeued,
         .optional_data = claim->default_data};
 
     recipe_generate_id(id);

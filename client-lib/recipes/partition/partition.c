@@ -302,6 +302,7 @@ static void join_member_list(void *arg)
     struct recipe_node_options options = {.parent = partition->members_path,
                                           .name = name,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
+                                          .waits_for_space = partition->renewed,
                                           .contents = partition->contents};
 
     recipe_generate_id(name);
@@ -354,6 +355,7 @@ static void on_session_expired(void *recipe)
     for (size_t i = 0; i < partition->count; i++) {
         share_forget_acquire(&partition->shares[i]);
     }
+    partition->renewed = partition->making.waits_for_space = true;
     partition->quota_known = false;
     leave_member_list(partition);
     join_member_list(partition);

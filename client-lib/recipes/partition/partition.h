@@ -66,6 +66,7 @@ struct corral_partition {
     corral_share_fn *changed;
     corral_code_fn *ended;
     void *arg;
+    bool renewed; /* the member has outlived a session */
 
     bool failed;                 /* the membership has failed permanently */
     struct recipe_node *node;    /* this member's znode */

@@ -144,6 +144,7 @@ static void on_data_stored(void *arg, enum write_outcome outcome,
 
 static void store_data(struct share *share)
 {
+    share->writer.waits_for_space = false;
     retry_write(&share->writer, WRITE_VERIFIED, send_data, on_data_stored,
                 share);
 }
@@ -235,7 +236,9 @@ void share_acquire(struct share *share)
     recipe_generate_id(share->id);
     set_share_step(share, SHARE_CREATING);
     share->writer =
-        (struct retry_writer){.client = recipe->client, .recipe = recipe};
+        (struct retry_writer){.client = recipe->client,
+                              .recipe = recipe,
+                              .waits_for_space = share->partition->renewed};
     retry_write(&share->writer, WRITE_REPEATABLE, send_create, on_created,
                 share);
 }

@@ -33,12 +33,14 @@ class Link(Interrupter):
     """A proxy that can close the latest session that it has relayed."""
 
     session, password = 0, b''
+    quota_errors = 0
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         if way == 'down' and data.startswith(struct.pack('>ii', 37, 0)):
             timeout, session = struct.unpack_from('>iq', data, 8)
             if timeout > 0:
                 self.session, self.password = session, data[24:40]
+        self.quota_errors += way == 'down' and struct.pack('>i', -125) in data
         return super()._pass(data, sink, way)
 
     def close_session(self) -> None:
@@ -369,6 +371,29 @@ def test_an_interrupted_revocation_lists_the_queue_again(s: Server) -> None:
             link.allow()
             equal(revoke.process.wait(DEADLINE_S), status)
             equal(s.zk.get(holder)[0], data)
+
+
+def test_rejoining_waits_for_free_space() -> None:
+    def owner() -> int:
+        stats = [s.zk.exists(name) for name in znodes(s, parent)]
+        return max([stat.ephemeralOwner for stat in stats if stat], default=0)
+
+    with Server('corral', ('enforceQuota=true',)) as s:
+        s.zk.create('/q/e/lock-', sequence=True, makepath=True)
+        for parent, words in (('/q/g', 'member join /q/g me'),
+                              ('/q/p/shares', 'partition /q/p 1'),
+                              ('/q/e', 'elect /q/e -- true')):
+            s.zk.ensure_path(parent)
+            with command(s, *words.split()) as (program, link):
+                wait_for(owner, 'the znode')
+                s.server.corral('quota', 'set', '/q', '-N', '1')
+                Cli(s.hosts)('--renew-session', 'lock', '/q/new', '--', 'true',
+                             status=9)
+                link.expire()
+                wait_for(lambda: link.quota_errors >= 5, 'the retries')
+                s.server.corral('quota', 'delete', '/q')
+                wait_for(lambda: owner() == link.session, 'the new znode')
+                equal(program.process.poll(), None)
 
 
 if __name__ == '__main__':
