@@ -302,6 +302,7 @@ static void join_member_list(void *arg)
     struct recipe_node_options options = {.parent = partition->members_path,
                                           .name = name,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
+                                          .waits_for_space = partition->renewed,
                                           .contents = partition->contents};
 
     recipe_generate_id(name);
@@ -333,6 +334,9 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct corral_partition *partition = recipe;
     int code = result_code_for_state(state);
 
+    for (size_t i = 0; i < partition->count; i++) {
+        partition->shares[i].reconnected = true;
+    }
     if (code != CORRAL_OK) {
         partition_fail(partition, code);
     } else if (state == CORRAL_STATE_LOST) {
@@ -351,6 +355,7 @@ static void on_session_expired(void *recipe)
     for (size_t i = 0; i < partition->count; i++) {
         share_forget_acquire(&partition->shares[i]);
     }
+    partition->renewed = partition->making.waits_for_space = true;
     partition->quota_known = false;
     leave_member_list(partition);
     join_member_list(partition);

@@ -24,7 +24,7 @@ from harness.programs import built_test
 from harness.proxy import Interrupter
 
 KINDS = 'lock', 'read', 'write', 'semaphore', 'leader'
-MULTI, SET_DATA = 14, 5
+CREATE2, MULTI, SET_DATA = 15, 14, 5
 DEADLINE_S = 30
 library.corral_code_name.restype = ctypes.c_char_p
 
@@ -33,12 +33,14 @@ class Link(Interrupter):
     """A proxy that can close the latest session that it has relayed."""
 
     session, password = 0, b''
+    quota_errors = 0
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         if way == 'down' and data.startswith(struct.pack('>ii', 37, 0)):
             timeout, session = struct.unpack_from('>iq', data, 8)
             if timeout > 0:
                 self.session, self.password = session, data[24:40]
+        self.quota_errors += way == 'down' and struct.pack('>i', -125) in data
         return super()._pass(data, sink, way)
 
     def close_session(self) -> None:
@@ -331,10 +333,13 @@ def test_a_partition_member_rejoins(s: Server) -> None:
 def test_a_partition_member_does_not_overwrite_a_successor(s: Server) -> None:
     path = s.path()
     share = s.zk.create(path + '/shares/0', makepath=True)
+    version = 0
     with command(s, 'partition', '--data', 'mine', path, '1') as (_, link):
-        for replaced in True, False:
-            link.lose((SET_DATA,), deliver=False)
-            s.zk.delete(share, version=0)
+        s.wait_children(path + '/members', 1)
+        for lost, replaced in ((SET_DATA, True), (CREATE2, True),
+                               (SET_DATA, False), (CREATE2, False)):
+            link.lose((lost,), deliver=lost == CREATE2)
+            s.zk.delete(share, version=version)
             link.wait_for_loss()
             if replaced:
                 s.zk.delete(share)
@@ -343,7 +348,52 @@ def test_a_partition_member_does_not_overwrite_a_successor(s: Server) -> None:
                 s.zk.delete(znodes(s, path + '/members')[0])
             link.allow()
             s.wait_children(path + '/members', 1)
-        wait_for(lambda: s.zk.get(share)[0] == b'mine', "the member's data")
+            if not replaced:
+                wait_for(lambda: s.zk.get(share)[0] == b'mine', 'the data')
+                version = 1
+
+
+@each_server_if_long
+def test_an_interrupted_revocation_lists_the_queue_again(s: Server) -> None:
+    for change, status, data in (('none', 0, b'__REVOKE__'),
+                                 ('latch', 1, b''), ('successor', 0, b'')):
+        path = s.zk.create(s.path())
+        holder = s.zk.create(path + '/lock-', sequence=True)
+        with contextlib.closing(Link(s.address)) as link:
+            link.lose((SET_DATA,), deliver=change == 'successor')
+            revoke = Follower(Cli(link.hosts), 'revoke', path)
+            link.wait_for_loss()
+            if change == 'latch':
+                s.zk.create(path + '/latch-', sequence=True)
+            elif change == 'successor':
+                s.zk.delete(holder)
+                holder = s.zk.create(path + '/lock-', sequence=True)
+            link.allow()
+            equal(revoke.process.wait(DEADLINE_S), status)
+            equal(s.zk.get(holder)[0], data)
+
+
+def test_rejoining_waits_for_free_space() -> None:
+    def owner() -> int:
+        stats = [s.zk.exists(name) for name in znodes(s, parent)]
+        return max([stat.ephemeralOwner for stat in stats if stat], default=0)
+
+    with Server('corral', ('enforceQuota=true',)) as s:
+        s.zk.create('/q/e/lock-', sequence=True, makepath=True)
+        for parent, words in (('/q/g', 'member join /q/g me'),
+                              ('/q/p/shares', 'partition /q/p 1'),
+                              ('/q/e', 'elect /q/e -- true')):
+            s.zk.ensure_path(parent)
+            with command(s, *words.split()) as (program, link):
+                wait_for(owner, 'the znode')
+                s.server.corral('quota', 'set', '/q', '-N', '1')
+                Cli(s.hosts)('--renew-session', 'lock', '/q/new', '--', 'true',
+                             status=9)
+                link.expire()
+                wait_for(lambda: link.quota_errors >= 5, 'the retries')
+                s.server.corral('quota', 'delete', '/q')
+                wait_for(lambda: owner() == link.session, 'the new znode')
+                equal(program.process.poll(), None)
 
 
 if __name__ == '__main__':
