@@ -81,9 +81,7 @@ const struct cli_command cli_recipe_commands[] = {
               "corral removes the first item and prints it. If --wait expires "
               "while no server is reachable, the exit status is 7. "
               "With --attempts, CORRAL_ATTEMPT contains the number of the "
-              "delivery, starting at 1. With --repeat and --renew-session, "
-              "corral terminates COMMAND if the item is lost, and then "
-              "continues with the next item.\n"},
+              "delivery, starting at 1.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
