@@ -11,6 +11,7 @@ leads in turn."""
 
 import contextlib
 import signal
+import time
 from typing import Callable, List
 
 from harness import named_tests, releases, zkwire
@@ -99,6 +100,22 @@ def test_writers_survive_leader_changes() -> None:
                 if e.leader() is not e.servers[0]:
                     move_leadership(e, e.servers[0])
                 stop_leader(e, number)
+
+
+def test_a_client_survives_an_election_after_all_servers_paused() -> None:
+    with Ensemble(config='maxSessionTimeout=90000').running() as e:
+        follower = wait_for(e.followers, 'a follower')[0]
+        with zkwire.open_session(follower.address, timeout=90000) as conn:
+            elections = follower.log_text().count('event=not_serving')
+            for member in e.servers:
+                member.pause()
+            time.sleep(3)  # This is longer than four leader timeouts.
+            follower.resume()
+            wait_for(lambda: follower.log_text().count('event=not_serving') >
+                     elections, 'the follower to abandon the leader')
+            for member in e.servers:
+                member.resume()
+            conn.must('create', path='/after')
 
 
 if __name__ == '__main__':

@@ -242,8 +242,9 @@ Test(replica_session_confirmation, a_connection_has_at_most_one_pending_ping)
 }
 
 /* Returns the time from the leader's last message until a connection with the
- * given session timeout is closed. */
-static int64_t closed_after_ms(int32_t timeout_ms)
+ * given session timeout is closed. The server is paused for the first pause_ms
+ * of that time. */
+static int64_t closed_after_ms(int32_t timeout_ms, uint32_t pause_ms)
 {
     struct test_client *client;
     struct txn opened;
@@ -256,6 +257,10 @@ static int64_t closed_after_ms(int32_t timeout_ms)
     opened.create_session.timeout_ms = timeout_ms;
     peers_deliver(&peers, &opened);
     since_ms = rig->now_ms;
+    if (pause_ms > 0) {
+        rig->now_ms += pause_ms;
+        rig_tick(rig, pause_ms / 20);
+    }
     while (!client->closed && rig->now_ms - since_ms < timeout_ms) {
         rig->now_ms += 20;
         rig_tick(rig, 0);
@@ -266,7 +271,7 @@ static int64_t closed_after_ms(int32_t timeout_ms)
 Test(replica_session_confirmation,
      leaderless_server_drops_a_client_within_a_third_of_its_timeout)
 {
-    int64_t ms = closed_after_ms(4000);
+    int64_t ms = closed_after_ms(4000, 0);
 
     cr_assert(ms > 1000 && ms <= 4000 / 3, "%d ms", (int)ms);
 }
@@ -274,7 +279,7 @@ Test(replica_session_confirmation,
 Test(replica_session_confirmation,
      client_with_a_long_timeout_is_dropped_after_four_leader_timeouts)
 {
-    int64_t ms = closed_after_ms(30000);
+    int64_t ms = closed_after_ms(30000, 0);
 
     cr_assert(ms > 2800 && ms <= 2900, "%d ms", (int)ms);
 }
@@ -283,5 +288,20 @@ Test(replica_session_confirmation,
      a_long_leader_timeout_does_not_delay_the_disconnect)
 {
     rig->config.zab.ticks_leader_timeout = 500;
-    cr_assert_leq(closed_after_ms(4000), 4000 / 3);
+    cr_assert_leq(closed_after_ms(4000, 0), 4000 / 3);
+}
+
+Test(replica_session_confirmation, leader_timeouts_are_counted_after_a_pause)
+{
+    int64_t ms = closed_after_ms(30000, 3000);
+
+    cr_assert(ms > 5800 && ms <= 5900, "%d ms", (int)ms);
+}
+
+Test(replica_session_confirmation,
+     a_pause_extends_the_wait_to_at_most_a_third_of_the_timeout)
+{
+    int64_t ms = closed_after_ms(12000, 3000);
+
+    cr_assert(ms > 3800 && ms <= 12000 / 3, "%d ms", (int)ms);
 }

@@ -214,11 +214,12 @@ Test(replica_role, no_ping_is_answered_when_the_session_may_be_gone)
     rig_expect(client, "");
 }
 
-/* Pauses the server for three seconds, and then runs ticks without messages. */
+/* Pauses the server for more than a third of the session timeout, and then runs
+ * ticks without messages. */
 static void pause_and_tick(int ticks)
 {
-    rig->now_ms += 3000;
-    rig_tick(rig, 150);
+    rig->now_ms += 3400;
+    rig_tick(rig, 170);
     for (int i = 0; i < ticks; i++) {
         rig->now_ms += 20;
         rig_tick(rig, 0);
@@ -236,6 +237,21 @@ Test(replica_role, after_a_pause_clients_stay_only_if_a_heartbeat_follows)
     cr_assert_not(client->closed);
     /* The server would read from its clients again after ten ticks. */
     pause_and_tick(9);
+    cr_assert(client->closed);
+}
+
+Test(replica_role, a_pause_before_the_last_heartbeat_does_not_extend_the_wait)
+{
+    struct test_client *client;
+
+    peers_follow(&peers, 2);
+    client = peers_connect(&peers, 1);
+    pause_and_tick(0);
+    peers_pass(&peers, 1000);
+    peers_lose_leader(&peers);
+    peers_pass(&peers, 2600);
+    cr_assert_not(client->closed);
+    peers_pass(&peers, 320);
     cr_assert(client->closed);
 }
 
