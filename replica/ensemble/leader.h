@@ -107,8 +107,8 @@ struct service {
      * quorum, or received a message from the leader under which it was
      * serving. */
     int64_t leader_contact_ms;
-    /* The time at which this server last resumed after a pause, or 0. */
-    int64_t resumed_ms;
+    /* How long this server has been paused or throttled since that contact. */
+    int64_t paused_ms;
     uint32_t ticks; /* Ticks since waiting clients were last checked. */
     /* The time until which a pause has postponed that check, or 0. */
     int64_t check_after_ms;

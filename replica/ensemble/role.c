@@ -48,7 +48,7 @@ void role_set_serving(struct replica *r, bool serving)
         .serving = serving,
         .leaderless_since_ms = serving ? 0 : r->now_ms,
         .leader_contact_ms = serving ? r->now_ms : r->service.leader_contact_ms,
-        .resumed_ms = r->service.resumed_ms,
+        .paused_ms = r->service.paused_ms,
     };
     effect_push(r, REPLICA_SERVING)->serving = serving;
     wake(r, WAIT_SERVING);
@@ -224,18 +224,17 @@ static void close_stalled_handshakes(struct replica *r)
  * expires. The limit therefore uses the configured leader timeout, and not the
  * timeout that elections currently use.
  *
- * A paused server cannot look for a leader, so the leader timeouts are counted
- * from the end of its last pause. The third of the session timeout is not,
- * because a leader may have been running in the meantime. */
+ * A paused server cannot hear from a leader, so the leader timeouts exclude the
+ * server's pauses. The third of the session timeout includes them, because a
+ * leader may have been running in the meantime. */
 static int64_t leaderless_limit_ms(const struct replica *r, int32_t timeout_ms)
 {
     const struct zab_config *zab = &r->config.zab;
     int64_t most = (int64_t)zab->ticks_leader_timeout * LEADERLESS_TIMEOUTS;
     int64_t least = (int64_t)zab->ticks_heartbeat * SILENT_HEARTBEATS;
     int64_t ticks = timeout_ms / 3 / TICK_MS - CHECK_INTERVAL_TICKS;
-    int64_t paused_ms = r->service.resumed_ms - r->service.leader_contact_ms;
 
-    most += paused_ms > 0 ? paused_ms / TICK_MS : 0;
+    most += r->service.paused_ms / TICK_MS;
     ticks = ticks > most ? most : ticks;
     return (ticks < least ? least : ticks) * TICK_MS;
 }
@@ -291,11 +290,12 @@ static bool hears_from_quorum(const struct replica *r)
  * which may have affected the leader too, the check waits for a heartbeat. The
  * server reads nothing from its clients during that time, so they only see a
  * slightly longer pause. Further pauses do not postpone the check again. */
-static bool check_is_due(struct replica *r, bool was_paused)
+static bool check_is_due(struct replica *r, uint32_t ticks_late)
 {
     struct service *service = &r->service;
 
-    if (service->serving && service->check_after_ms == 0 && was_paused) {
+    if (service->serving && service->check_after_ms == 0 &&
+        ticks_late > r->config.zab.ticks_leader_timeout / 2) {
         service->check_after_ms = r->now_ms + AFTER_PAUSE_MS;
     }
     if (++service->ticks < CHECK_INTERVAL_TICKS ||
@@ -307,17 +307,24 @@ static bool check_is_due(struct replica *r, bool was_paused)
     return true;
 }
 
+/* Adds missed ticks to paused_ms, and discards the pauses that preceded the
+ * last contact with a leader. Short pauses matter too, because a CPU limit
+ * pauses a busy server many times per second. */
+static void count_pause(struct replica *r, uint32_t ticks_late)
+{
+    int64_t silent_ms = r->now_ms - r->service.leader_contact_ms;
+    int64_t paused_ms = r->service.paused_ms + (int64_t)ticks_late * TICK_MS;
+
+    r->service.paused_ms = paused_ms < silent_ms ? paused_ms : silent_ms;
+}
+
 void role_tick(struct replica *r, uint32_t ticks_late)
 {
-    bool was_paused = ticks_late > r->config.zab.ticks_leader_timeout / 2;
-
-    if (was_paused) {
-        r->service.resumed_ms = r->now_ms;
-    }
     if (r->role.leading && hears_from_quorum(r)) {
         r->service.leader_contact_ms = r->now_ms;
     }
-    if (!check_is_due(r, was_paused)) {
+    count_pause(r, ticks_late);
+    if (!check_is_due(r, ticks_late)) {
         return;
     }
     /* The server can still be serving, because its leader timeout may be long

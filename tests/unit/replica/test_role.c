@@ -255,6 +255,23 @@ Test(replica_role, a_pause_before_the_last_heartbeat_does_not_extend_the_wait)
     cr_assert(client->closed);
 }
 
+Test(replica_role, short_pauses_also_extend_the_wait_for_a_leader)
+{
+    struct test_client *client;
+
+    peers_follow(&peers, 2);
+    client = peers_connect(&peers, 1);
+    peers_lose_leader(&peers);
+    for (int i = 0; i < 10; i++) {
+        rig->now_ms += 100;
+        rig_tick(rig, 4);
+    }
+    peers_pass(&peers, 2100);
+    cr_assert_not(client->closed);
+    peers_pass(&peers, 240);
+    cr_assert(client->closed);
+}
+
 Test(replica_role, repeated_pauses_do_not_keep_clients_without_a_leader)
 {
     struct test_client *client;
