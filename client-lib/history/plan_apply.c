@@ -539,6 +539,10 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
                    "and `changes` fields)");
         return CORRAL_INVALID_STATE;
     }
+    code = client_check_usable(client);
+    if (code != CORRAL_OK) {
+        return code;
+    }
     plan->client = client;
     plan->done = done;
     plan->arg = arg;
