@@ -17,7 +17,8 @@ struct waiter {
     sem_t done;
     atomic_int refs; /* held by the caller and by the callback */
     bool wants_result;
-    int code;
+    /* Atomic because ThreadSanitizer does not intercept sem_clockwait(). */
+    atomic_int code;
     void *value;
     void (*discard)(void *value);
     struct reason reason; /* the error message, if code is not OK */
