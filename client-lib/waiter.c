@@ -17,7 +17,7 @@ struct waiter {
     sem_t done;
     atomic_int refs; /* held by the caller and by the callback */
     bool wants_result;
-    /* Atomic because ThreadSanitizer does not intercept sem_clockwait(). */
+    /* Atomic because ThreadSanitizer does not intercept the timed wait. */
     atomic_int code;
     void *value;
     void (*discard)(void *value);
