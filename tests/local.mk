@@ -74,6 +74,7 @@ EXTRA_DIST += \
 	tests/bench/catchup.py \
 	tests/bench/compare.py \
 	tests/bench/failover.py \
+	tests/bench/groups.py \
 	tests/bench/idle_locks.py \
 	tests/bench/import.py \
 	tests/bench/instructions.py \
@@ -126,6 +127,7 @@ EXTRA_DIST += \
 	tests/chaos/powercut.py \
 	tests/chaos/recipe_campaign.py \
 	tests/chaos/recipes.py \
+	tests/chaos/recipes_renewal.py \
 	tests/chaos/recipes_check.py \
 	tests/chaos/recipes_faults.py \
 	tests/chaos/recipes_guard.py \

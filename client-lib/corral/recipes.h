@@ -14,7 +14,8 @@
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
  * close its client. Destroying a recipe releases any lock or other resource
  * that the recipe holds, without waiting for the servers. The recipe's pending
- * calls fail with CORRAL_CLOSING. No callbacks run afterward.
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward, except for the
+ * callback of a pending guarded multi.
  *
  * Connection loss. A recipe retries each request until a server replies or the
  * call fails as described under "Outages" below. A retry never leaves a
@@ -35,7 +36,9 @@
  * holder time to stop, the recipe then keeps the znode of a lock, partition or
  * queue item for a third of the session timeout. To release a lock sooner,
  * destroy its handle. To release an item sooner, finish or return the item. A
- * partition is kept for the whole period unless you close the client.
+ * partition is kept for the whole period unless you close the client. With
+ * finish_after_lost, an item is kept until you finish or return it. An admitted
+ * member of a double barrier still counts in the LOST state.
  *
  * Outages. If the client's state becomes LOST, a blocking function stops
  * waiting, and any cleanup continues in the background. An interrupted write
@@ -50,6 +53,13 @@
  * more, even if wait_ms is shorter. You can therefore retry immediately, from a
  * loop or a callback. There is no pause when you release a lock, finish or
  * return an item, or when an asynchronous function returns an error.
+ *
+ * Session renewal. With renew_session (see corral.h), every handle survives an
+ * expired session, but held locks and items remain lost. As an exception to
+ * "Outages", a call that waits for a lock, item, barrier, membership or cache
+ * keeps waiting in the LOST state, unless wait_ms is 0. A former holder's plain
+ * writes succeed in the new session, so use corral_guarded_multi(). To stop a
+ * blocking wait, with or without renewal, call corral_interrupt().
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -93,6 +103,10 @@ extern "C" {
  * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
  * item's handle while the call is pending. The handle is freed only if the
  * result is OK.
+ *
+ * The multi is never sent in a later session than the session that held the
+ * lock or the item. It is a request of the client, so done receives the result
+ * even if you destroy the lock's handle first.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was
@@ -146,7 +160,8 @@ struct corral_partition_options {
 /* Joins the job at path. The caller remains a member until it calls
  * corral_partition_leave(). options->count and options->changed are required.
  * If the client's state becomes LOST, the member loses its partitions, and
- * starts acquiring partitions again as soon as a server replies. */
+ * starts acquiring partitions again as soon as a server replies. If the client
+ * renews an expired session, the member rejoins, and `ended` is not called. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,
@@ -264,7 +279,8 @@ CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent
  * recursive watch. Such a watch can miss events while the client is
  * disconnected. After a reconnect, the cache therefore queries the history (see
- * history.h) to find the znodes that changed, or reloads the whole subtree. */
+ * history.h) to find the znodes that changed, or reloads the whole subtree. The
+ * same happens after a session renewal. Only the differences are reported. */
 struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
@@ -290,8 +306,8 @@ CORRAL_API int corral_cache_create(struct corral *client, const char *path,
 /* Creates a cache on a new client after the session of an old cache (`earlier`)
  * has ended. The new client must have the same credentials as the old client.
  * The new cache starts with a copy of the old cache's znodes, and reports only
- * the differences from that copy. The caller must still destroy the old
- * cache. */
+ * the differences from that copy. The caller must still destroy the old cache.
+ * A client with renew_session does not need this function. */
 CORRAL_API int corral_cache_create_from(struct corral *client,
                                         struct corral_cache *earlier,
                                         corral_cache_fn *fn, void *arg,
@@ -302,7 +318,8 @@ CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
 
 /* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
  * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
- * the cache is no longer updated. */
+ * the cache is no longer updated. The blocking function fails with INTERRUPTED
+ * after corral_interrupt(), and the cache keeps loading. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);

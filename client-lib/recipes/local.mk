@@ -2,6 +2,8 @@ recipes_sources = \
 	client-lib/recipes/barrier.c \
 	client-lib/recipes/barrier_list.c \
 	client-lib/recipes/barrier_list.h \
+	client-lib/recipes/barrier_steps.c \
+	client-lib/recipes/barrier_steps.h \
 	client-lib/recipes/cache/cache.c \
 	client-lib/recipes/cache/cache.h \
 	client-lib/recipes/cache/cache_feed.c \
@@ -14,7 +16,9 @@ recipes_sources = \
 	client-lib/recipes/lock/claim.c \
 	client-lib/recipes/lock/claim.h \
 	client-lib/recipes/lock/claim_api.c \
+	client-lib/recipes/lock/claim_limit.c \
 	client-lib/recipes/lock/claim_names.c \
+	client-lib/recipes/lock/claim_publish.c \
 	client-lib/recipes/lock/claim_queue.c \
 	client-lib/recipes/lock/claim_queue.h \
 	client-lib/recipes/lock/claim_remove.c \
@@ -32,6 +36,8 @@ recipes_sources = \
 	client-lib/recipes/subscription.c \
 	client-lib/recipes/group.c \
 	client-lib/recipes/guarded_multi.c \
+	client-lib/recipes/common/final_write.c \
+	client-lib/recipes/common/final_write.h \
 	client-lib/recipes/common/identity.c \
 	client-lib/recipes/leader_watch.c \
 	client-lib/recipes/common/identity.h \
@@ -48,7 +54,11 @@ recipes_sources = \
 	client-lib/recipes/partition/partition_share.c \
 	client-lib/recipes/queue/queue.c \
 	client-lib/recipes/queue/queue.h \
+	client-lib/recipes/queue/queue_attempts.c \
+	client-lib/recipes/queue/queue_attempts.h \
 	client-lib/recipes/queue/queue_item.c \
+	client-lib/recipes/queue/queue_item.h \
+	client-lib/recipes/queue/queue_item_query.c \
 	client-lib/recipes/queue/queue_order.c \
 	client-lib/recipes/queue/queue_order.h \
 	client-lib/recipes/queue/queue_put.c \

@@ -213,8 +213,9 @@ struct session {
 struct renewal {
     /* True from an expiration until the application learns of a new session. */
     bool pending;
-    int doublings;    /* the exponent of the backoff */
-    int64_t began_ms; /* when the latest renewal began */
+    bool inherits_zxid; /* last_zxid still comes from the expired session */
+    int doublings;      /* the exponent of the backoff */
+    int64_t began_ms;   /* when the latest renewal began */
 };
 
 struct conn {
@@ -354,8 +355,9 @@ int64_t early_move_due_ms(const struct corral *client);
 
 /* Queues the ZooKeeper connect request on a newly connected socket. */
 void handshake_begin(struct corral *client, int64_t now_ms);
-/* Handles the server's reply to the connect request. */
-void handshake_handle_reply(struct corral *client, struct slice frame);
+/* Handles the server's reply to the connect request. Returns true if the
+ * session has expired and the caller must call renewal_begin(). */
+bool handshake_handle_reply(struct corral *client, struct slice frame);
 /* Resends the credentials and asks for a replay if necessary. Then marks the
  * connection as established, restores the watches, and notifies the
  * application. */
@@ -371,6 +373,9 @@ void handshake_on_stale_close_reply(struct corral *client, struct slice frame);
 /* Abandons the session, which a server has reported as expired, and schedules
  * the creation of a new session. */
 void renewal_begin(struct corral *client);
+/* Handles the zxid of a reply. If the servers have lost data, lowers the last
+ * zxid, with which they would otherwise close the new session too. */
+void renewal_on_reply(struct conn *conn, uint64_t zxid);
 
 /* ---- credentials.c ------------------------------------------------------- */
 

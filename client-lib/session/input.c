@@ -503,7 +503,9 @@ static void on_frame(struct corral *client, struct slice frame)
     enum resume_notice notice;
 
     if (conn->phase == CONN_HANDSHAKE) {
-        handshake_handle_reply(client, frame);
+        if (handshake_handle_reply(client, frame)) {
+            renewal_begin(client);
+        }
         return;
     }
     if (link->closing_stale) {
@@ -522,6 +524,9 @@ static void on_frame(struct corral *client, struct slice frame)
     input_complete_withheld(client);
     notice =
         resume_observe(conn, &header, slice_after(frame, ZK_REPLY_HEADER_SIZE));
+    if (header.xid != ZK_XID_NOTIFICATION) {
+        renewal_on_reply(conn, header.zxid);
+    }
     if (notice == RESUME_MOVE_ADVISED) {
         link->advised_ms = link->heard_ms;
         monitor_on_advice(conn->monitor, link->heard_ms);

@@ -11,7 +11,9 @@
  *     LEASING     our lease is created        SETTLING
  *     SETTLING    our znodes have been read   HELD
  *
- * An error, a timeout, a release or a loss returns any state to IDLE.
+ * An error, a timeout, a release or a loss returns any state to IDLE. If the
+ * client renews its session, a waiting contender instead ignores LOST, and
+ * returns to JOINING or RECOVERING when its znode or its session is gone.
  *
  * A contender watches its own znodes as soon as it knows their names, because
  * deleting one of those znodes means that the lock is lost. For a semaphore,
@@ -21,16 +23,11 @@
  * long_queue.h describes how contenders avoid listing a long wait queue. */
 #include "client-lib/recipes/lock/claim.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/lock_wait.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/common/retry.h"
 #include "client-lib/recipes/lock/long_queue.h"
 
 /* How long an acquire call waits for a connection if the client's state is
@@ -50,30 +47,6 @@ static void fail_releases_if_lost(struct corral_claim *claim)
     }
 }
 
-/* Marks the lock as free in the state that other threads see. Returns false if
- * the application has already released the lock or started acquiring it
- * again. */
-static bool publish_lock_released(struct corral_claim *claim, int loss)
-{
-    struct claim_shared *shared = &claim->shared;
-    bool ours;
-
-    recipe_lock(&claim->recipe);
-    ours =
-        shared->ticket == claim->request.ticket && shared->phase != CLAIM_FREE;
-    if (ours) {
-        shared->phase = CLAIM_FREE;
-        shared->token = 0;
-        shared->loss = loss;
-    }
-    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
-        mem_free(shared->paths[i]);
-        shared->paths[i] = NULL;
-    }
-    recipe_unlock(&claim->recipe);
-    return ours;
-}
-
 static void unwatch_own_nodes(struct corral_claim *claim)
 {
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
@@ -83,9 +56,44 @@ static void unwatch_own_nodes(struct corral_claim *claim)
     }
 }
 
+/* Stops the contender's reads and watches, and withdraws the published paths.
+ */
+static void stop_contending(struct corral_claim *claim)
+{
+    recipe_timer_stop(&claim->recovery);
+    retry_stop(&claim->lock_wait);
+    retry_stop(&claim->size_writer.pending);
+    unwatch_own_nodes(claim);
+    recipe_unwatch(&claim->queue_watch);
+    recipe_unwatch(&claim->size);
+    recipe_unwatch(&claim->vacancy);
+    recipe_unwatch(&claim->handover);
+    recipe_lock(&claim->recipe);
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        mem_free(claim->shared.paths[i]);
+        claim->shared.paths[i] = NULL;
+    }
+    recipe_unlock(&claim->recipe);
+}
+
+static bool is_acquiring(const struct corral_claim *claim)
+{
+    return claim->state != CLAIM_IDLE && claim->state != CLAIM_HELD;
+}
+
+/* Returns true if an acquire call is pending that must not fail with LOST. */
+static bool waits_through_loss(const struct corral_claim *claim)
+{
+    return is_acquiring(claim) && claim->request.wait_ms != 0 &&
+           client_renews_session(claim->recipe.client);
+}
+
+static void start_joining(struct corral_claim *claim);
+
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
- * acquire call fails with code. cause describes why the lock was lost, as in
- * recipe_set_lost_error(). The caller must not use the claim afterward. */
+ * acquire call fails with code, or queues again if it waits through a loss.
+ * cause describes why the lock was lost, as in recipe_set_lost_error(). The
+ * caller must not use the claim afterward. */
 static void abandon_lock_with_cause(struct corral_claim *claim, int code,
                                     int cause)
 {
@@ -97,19 +105,21 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     if (claim->state == CLAIM_IDLE) {
         return;
     }
+    if (code == CORRAL_LOST && waits_through_loss(claim)) {
+        stop_contending(claim);
+        claim_remove_node(claim, &claim->lease);
+        claim_remove_node(claim, &claim->queue_node);
+        claim->requeued = true;
+        start_joining(claim);
+        return;
+    }
     /* Save the corral_reason() message, because the requests below may
      * overwrite it. */
     reason = reason_save();
-    ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
+    ours = claim_publish_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
-    recipe_timer_stop(&claim->recovery);
-    retry_stop(&claim->lock_wait);
-    unwatch_own_nodes(claim);
-    recipe_unwatch(&claim->queue_watch);
-    recipe_unwatch(&claim->size);
-    recipe_unwatch(&claim->vacancy);
-    recipe_unwatch(&claim->handover);
+    stop_contending(claim);
     /* An application that has already released the lock has stopped working. */
     if (held && ours && cause == CORRAL_LOST) {
         claim_remove_lost_node(claim);
@@ -198,24 +208,6 @@ static void on_own_node_data(void *arg, const struct corral_result *result)
     }
 }
 
-/* Marks the lock as held in the state that other threads see. Returns false if
- * the application has already called release, and that call is still queued. */
-static bool publish_lock_held(struct corral_claim *claim)
-{
-    struct claim_shared *shared = &claim->shared;
-    bool ours;
-
-    recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->request.ticket &&
-           shared->phase == CLAIM_REQUESTED;
-    if (ours) {
-        shared->phase = CLAIM_TAKEN;
-        shared->token = claim->czxid;
-    }
-    recipe_unlock(&claim->recipe);
-    return ours;
-}
-
 /* Completes an acquisition and notifies the caller. If one of the contender's
  * znodes has not been read yet, on_own_node_stat() calls this function again
  * later. The reads set the watches and provide the fencing token. */
@@ -235,7 +227,7 @@ static void complete_acquire(struct corral_claim *claim)
         abandon_lock(claim, CORRAL_LOST);
         return;
     }
-    if (!publish_lock_held(claim)) {
+    if (!claim_publish_held(claim)) {
         return;
     }
     claim->state = CLAIM_HELD;
@@ -305,49 +297,26 @@ static void watch_own_nodes(struct corral_claim *claim,
 
 /* ---- semaphore leases ---------------------------------------------------- */
 
-/* Checks that this client's limit on the number of leases matches the limit
- * that kazoo stores in the semaphore's znode. */
 static void on_lease_limit(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    char text[16] = "";
-    char *end = text;
-    long leases;
+    int code = claim_check_lease_limit(claim, result);
 
-    claim->size_missing = result->code == CORRAL_NO_NODE ||
-                          (result->code == CORRAL_OK && result->data_len == 0);
-    if (result->code != CORRAL_OK || result->data_len == 0 ||
-        result->data_len >= sizeof(text)) {
-        return;
-    }
-    memcpy(text, result->data, result->data_len);
-    leases = strtol(text, &end, 10);
-    if (*end == '\0' && leases != claim->leases) {
-        abandon_lock(
-            claim,
-            reason_bad_arguments(
-                "lease count mismatch: other clients use this semaphore with "
-                "%ld leases, not %d (all clients must specify the same number)",
-                leases, claim->leases));
+    if (code != CORRAL_OK) {
+        abandon_lock(claim, code);
     }
 }
 
 static void on_lease_created(void *arg, int code)
 {
     struct corral_claim *claim = arg;
-    char text[16];
-    int len;
 
     if (code != CORRAL_OK) {
         abandon_lock(claim, code);
         return;
     }
     if (claim->size_missing) {
-        /* Store the number of leases, so that kazoo clients can check their own
-         * setting against it. */
-        len = snprintf(text, sizeof(text), "%d", claim->leases);
-        (void)corral_set(claim->recipe.client, claim->lease_path, text,
-                         (size_t)len, 0, NULL, NULL);
+        claim_store_lease_limit(claim);
     }
     watch_own_nodes(claim, claim->lease);
     claim->state = CLAIM_SETTLING;
@@ -519,9 +488,12 @@ static void watch_predecessor(struct corral_claim *claim, const char *name)
     char *path = recipe_join_path(claim->queue_path, name);
     enum recipe_watch_kind kind = RECIPE_EXISTS;
 
-    if (claim->long_queue && !claim->handover_denied) {
-        recipe_watch(&claim->handover, client, RECIPE_GET, path, ignore_result,
-                     NULL);
+    if (claim_uses_handovers(claim) && !claim->handover_denied &&
+        lock_queue_parse_name(name).role == LOCK_ROLE_WRITER) {
+        /* Unlike exists, get leaves no watch behind if a guess is wrong. */
+        recipe_watch(&claim->handover, client,
+                     claim->long_queue ? RECIPE_GET : RECIPE_EXISTS, path,
+                     ignore_result, NULL);
         recipe_watch_disable_polling(claim->handover);
         recipe_watch_disable_renewal(claim->handover);
         kind = RECIPE_CHILDREN;
@@ -533,6 +505,7 @@ static void watch_predecessor(struct corral_claim *claim, const char *name)
 
 static void record_queue_length(struct corral_claim *claim, size_t length)
 {
+    claim->contended |= length > 1;
     claim->long_queue = length >= LONG_QUEUE_MIN;
     long_queue_remember(claim->recipe.client, claim->queue_path,
                         claim->long_queue);
@@ -636,7 +609,7 @@ static void join_wait_queue(struct corral_claim *claim)
 {
     struct corral *client = claim->recipe.client;
 
-    claim->size_missing = false;
+    claim->size_missing = claim->contended = false;
     if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
                     on_lease_limit, claim);
@@ -675,8 +648,13 @@ static void on_lock_wait_result(void *arg, const struct corral_result *result)
 static void start_joining(struct corral_claim *claim)
 {
     claim->state = CLAIM_JOINING;
-    if (claim->request.wait_ms == 0 &&
-        lock_wait_is_possible(claim->recipe.client)) {
+    if (corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
+        claim->state = CLAIM_RECOVERING;
+        if (!waits_through_loss(claim)) {
+            recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
+        }
+    } else if (claim->request.wait_ms == 0 &&
+               lock_wait_is_possible(claim->recipe.client)) {
         retry_start(&claim->lock_wait, &claim->recipe, send_lock_wait_query,
                     on_lock_wait_result, claim);
     } else {
@@ -695,8 +673,13 @@ void claim_handle_acquire(void *arg)
 
     CHECK(claim->state == CLAIM_IDLE);
     claim->request = *request;
+    claim->requeued = false;
     mem_free(request);
     claim->state = CLAIM_JOINING;
+    if (claim->request.blocking && client_interrupted(client)) {
+        reason_set("");
+        code = CORRAL_INTERRUPTED;
+    }
     if (code != CORRAL_OK) {
         abandon_lock(claim, code);
         return;
@@ -705,12 +688,7 @@ void claim_handle_acquire(void *arg)
         recipe_timer_set(&claim->timer,
                          recipe_timeout_ms(client, claim->request.wait_ms));
     }
-    if (corral_state(client) == CORRAL_STATE_LOST) {
-        claim->state = CLAIM_RECOVERING;
-        recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
-    } else {
-        start_joining(claim);
-    }
+    start_joining(claim);
 }
 
 /* Handles a release call on the client's thread. The call completes only after
@@ -747,7 +725,9 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct corral_claim *claim = recipe;
 
     if (state == CORRAL_STATE_LOST) {
-        abandon_lock(claim, CORRAL_LOST);
+        if (!waits_through_loss(claim)) {
+            abandon_lock(claim, CORRAL_LOST);
+        }
         fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
         claim_remove_lost_node(claim);
@@ -755,6 +735,25 @@ static void on_session_state(void *recipe, enum corral_state state)
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
         start_joining(claim);
+    }
+}
+
+static void on_session_expired(void *recipe)
+{
+    struct corral_claim *claim = recipe;
+
+    claim_remove_lost_node(claim);
+    if (claim->state != CLAIM_RECOVERING) {
+        abandon_lock(claim, CORRAL_LOST);
+    }
+}
+
+static void on_interrupted(void *recipe)
+{
+    struct corral_claim *claim = recipe;
+
+    if (is_acquiring(claim) && claim->request.blocking) {
+        abandon_lock(claim, CORRAL_INTERRUPTED);
     }
 }
 
@@ -778,5 +777,8 @@ static void claim_free(void *recipe)
     mem_free(claim);
 }
 
-const struct recipe_type claim_type = {
-    .state = on_session_state, .end = stop_lock_handle, .free = claim_free};
+const struct recipe_type claim_type = {.state = on_session_state,
+                                       .expired = on_session_expired,
+                                       .interrupted = on_interrupted,
+                                       .end = stop_lock_handle,
+                                       .free = claim_free};

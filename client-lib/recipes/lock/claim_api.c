@@ -101,6 +101,8 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->default_data = options.data == NULL;
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
+    c->size_writer =
+        (struct retry_writer){.client = client, .recipe = &c->recipe};
     settled_init(&c->removed, &c->recipe);
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);
@@ -147,11 +149,11 @@ static void forward_request(struct corral_claim *claim,
 /* Starts acquiring the lock. The lock's shared state is updated on the calling
  * thread, so that the caller's next call sees the change even if the client's
  * thread has not run yet. */
-int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
+static int start_acquire(struct corral_claim *claim, int wait_ms, bool blocking,
                          corral_code_fn *done, void *arg)
 {
     struct claim_request request = {
-        .wait_ms = wait_ms, .done = done, .arg = arg};
+        .wait_ms = wait_ms, .blocking = blocking, .done = done, .arg = arg};
     int code = recipe_check_handle(claim);
 
     if (code != CORRAL_OK) {
@@ -160,10 +162,13 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     recipe_lock(&claim->recipe);
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
-    } else if (claim->shared.phase != CLAIM_FREE) {
+    } else if (claim->shared.phase == CLAIM_REQUESTED ||
+               claim->shared.token != 0) {
         code = recipe_set_invalid_state_error(
             "the lock is already held or being acquired");
     } else {
+        /* corral_claim_token() can detect a loss before the state machine. */
+        claim->shared.loss_unreported |= claim->shared.phase == CLAIM_TAKEN;
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
         claim->shared.ticket++;
@@ -171,6 +176,12 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     }
     recipe_unlock(&claim->recipe);
     return code;
+}
+
+int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
+                         corral_code_fn *done, void *arg)
+{
+    return start_acquire(claim, wait_ms, false, done, arg);
 }
 
 int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
@@ -211,8 +222,8 @@ int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
     volatile int code = waiter_begin(&waiting, recipe_client(claim), false);
 
     if (code == CORRAL_OK) {
-        code = corral_claim_acquire(claim, wait_ms, waiter_complete_with_code,
-                                    waiting);
+        code = start_acquire(claim, wait_ms, true, waiter_complete_with_code,
+                             waiting);
     }
     pthread_cleanup_push(release_on_cancel, claim);
     code = waiter_wait_and_release(waiting, code, NULL);

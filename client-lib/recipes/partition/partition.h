@@ -41,14 +41,14 @@ struct share {
     char *name, *path;
     enum share_step step;
     char id[RECIPE_ID_SIZE]; /* identifies the current acquisition attempt */
-    int tries;   /* the number of create requests sent in this attempt */
     bool listed; /* held by some member according to the last listing */
     /* The order of acquisition. The newest partition is released first. */
     uint64_t acquire_order;
     struct recipe_watch *watch;
-    /* The current step's request, or the write of the holder's data. */
-    struct retry *request;
-    int64_t czxid; /* the czxid of the created znode, or 0 if unknown */
+    struct retry_writer writer; /* creates the znode, and then sets its data */
+    struct retry *request;      /* verifies the znode after a lost reply */
+    int64_t czxid;    /* the czxid of the created znode, or 0 if unknown */
+    bool reconnected; /* the client's state has changed during this attempt */
     corral_code_fn *given;
     void *given_arg;
     /* The following fields are protected by the recipe's mutex. */
@@ -66,6 +66,7 @@ struct corral_partition {
     corral_share_fn *changed;
     corral_code_fn *ended;
     void *arg;
+    bool renewed; /* the member has outlived a session */
 
     bool failed;                 /* the membership has failed permanently */
     struct recipe_node *node;    /* this member's znode */
@@ -79,7 +80,7 @@ struct corral_partition {
      * quota. */
     struct recipe_watch *taken;
     /* the request that creates the parent znode PATH/shares */
-    struct retry *making;
+    struct retry_writer making;
     bool taken_known;
     uint64_t acquire_count;
 };
@@ -119,6 +120,10 @@ void share_complete_give(struct share *share, int code);
 
 /* Cancels the acquisition of a partition, if one is in progress. */
 void share_cancel_acquire(struct share *share);
+
+/* Like share_cancel_acquire(), but deletes nothing, because the session has
+ * expired. */
+void share_forget_acquire(struct share *share);
 
 /* Releases a partition when the member's handle is destroyed, without reporting
  * SHARE_LOST. */

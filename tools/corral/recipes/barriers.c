@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
@@ -103,10 +104,77 @@ static bool is_connected(const void *client)
     return corral_time_left_ms(client) > 0;
 }
 
+/* Identifies the session in which the member was admitted. */
+struct admission {
+    struct cli *cli;
+    uint64_t expirations;
+};
+
+static void on_entered(void *arg, int code)
+{
+    struct admission *admission = arg;
+
+    admission->expirations = client_expirations(admission->cli->client);
+    cli_post_done_event(admission->cli, code);
+}
+
+/* Returns why the member no longer counts, or NULL if it may still count. */
+static const char *cause_of_loss(const struct admission *admission)
+{
+    const struct corral *client = admission->cli->client;
+
+    if (client_expirations(client) != admission->expirations) {
+        return "the session expired";
+    }
+    return corral_state(client) == CORRAL_STATE_AUTH_FAILED
+               ? "authentication failed"
+               : NULL;
+}
+
+/* Runs the command, and returns its exit status or CLI_LOST. The command keeps
+ * running during an outage, because the other members may still wait for it. */
+static int run_until_expired(struct cli *cli, const struct job_options *options,
+                             const struct admission *admission)
+{
+    struct supervisor supervisor;
+    struct job job;
+    int status;
+
+    if (cause_of_loss(admission) != NULL) {
+        return cli_error(
+            cli, CLI_LOST,
+            "barrier membership lost before the command could start");
+    }
+    supervisor_begin(&supervisor, cli, SUPERVISE_MEMBER);
+    status = job_start(&supervisor, options, &job);
+    if (status == CLI_OK) {
+        (void)supervisor_poll(&supervisor);
+        while (!job_is_done(&supervisor, &job)) {
+            const char *cause = cause_of_loss(admission);
+
+            if (cause != NULL && !job.lost) {
+                job_terminate_on_loss(&supervisor, &job);
+                (void)cli_error(cli, CLI_LOST,
+                                "barrier membership lost because %s; "
+                                "terminating the command",
+                                cause);
+            }
+            supervisor_wait(&supervisor);
+            cli_discard_events(cli);
+            (void)supervisor_poll(&supervisor);
+        }
+        status = job_finish(&supervisor, &job);
+        status = job.lost ? CLI_LOST : status;
+    }
+    supervisor_end(&supervisor);
+    return status;
+}
+
 /* Runs the command, if any, inside the entered barrier, and then leaves the
  * barrier together with the other participants. */
 static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
-                              struct corral_double_barrier *barrier)
+                              struct corral_double_barrier *barrier,
+                              const struct admission *admission)
 {
     const struct cli_holding holding = {
         .name = "barrier membership", .held = is_connected, .arg = cli->client};
@@ -116,7 +184,9 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
     int left;
 
     if (args->command != NULL) {
-        status = cli_run_while_held(cli, &holding, &options);
+        status = cli->renew_session
+                     ? run_until_expired(cli, &options, admission)
+                     : cli_run_while_held(cli, &holding, &options);
     }
     if (status == CLI_LOST) {
         return status;
@@ -136,6 +206,7 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
 int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
 {
     struct corral_double_barrier *barrier = NULL;
+    struct admission admission = {.cli = cli};
     int64_t count;
     int status, code;
     struct corral *client;
@@ -156,8 +227,8 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
                : corral_double_barrier_create(client, args->words[0],
                                               (int)count, &barrier);
     if (code == CORRAL_OK) {
-        code = corral_double_barrier_enter(barrier, args->wait_ms,
-                                           cli_post_done_event, cli);
+        code = corral_double_barrier_enter(barrier, args->wait_ms, on_entered,
+                                           &admission);
     }
     status = wait_for_barrier_op(cli, args, "barrier enter", code);
     if (status == CLI_OK && cli->shell && args->command == NULL) {
@@ -167,7 +238,7 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
         cli->barriers = entered;
         barrier = NULL;
     } else if (status == CLI_OK) {
-        status = run_inside_barrier(cli, args, barrier);
+        status = run_inside_barrier(cli, args, barrier, &admission);
     }
     corral_double_barrier_destroy(barrier);
     cli_signals_end_command(cli);

@@ -16,6 +16,9 @@ static const struct cli_option take_options[] = {
     {CLI_OPTION_REPEAT, "repeat",
      .help = "keep taking items until corral is interrupted, COMMAND fails or "
              "another error occurs"},
+    {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
+     .help = "move an item to the queue PATH/failed after N unsuccessful "
+             "deliveries; --repeat then continues if COMMAND fails"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option barrier_options[] = {
@@ -66,8 +69,8 @@ const struct cli_command cli_recipe_commands[] = {
      "Add an item to a queue.", put_options, 1, 2, cli_queue_put,
      .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
-     "[--wait DURATION] [--repeat] [--release-delay DURATION] PATH\n"
-     "       [-- COMMAND...]",
+     "[--wait DURATION] [--repeat] [--attempts N]\n"
+     "       [--release-delay DURATION] PATH [-- COMMAND...]",
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      cli_queue_take, CLI_RUNS,
      .example = "queue take --repeat /jobs -- ./worker",
@@ -76,7 +79,9 @@ const struct cli_command cli_recipe_commands[] = {
               "succeeds. If COMMAND fails or a signal terminates it, the item "
               "returns to its position in the queue. If you omit COMMAND, "
               "corral removes the first item and prints it. If --wait expires "
-              "while no server is reachable, the exit status is 7.\n"},
+              "while no server is reachable, the exit status is 7. "
+              "With --attempts, CORRAL_ATTEMPT contains the number of the "
+              "delivery, starting at 1.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
@@ -101,7 +106,11 @@ const struct cli_command cli_recipe_commands[] = {
               "exits, corral waits for all clients to leave. In the corral "
               "shell, you can\n"
               "omit COMMAND to stay in the barrier until you run 'barrier "
-              "leave'.\n"},
+              "leave'.\n"
+              "\nIf the servers are unreachable, corral terminates COMMAND "
+              "before the session can expire. With --renew-session, COMMAND "
+              "keeps running until a server reports the expiration, even if "
+              "the other clients have already left.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
@@ -115,12 +124,16 @@ const struct cli_command cli_recipe_commands[] = {
          "corral remains a member until you interrupt it or COMMAND exits. If "
          "the servers are unreachable or the session expires, COMMAND keeps "
          "running, and corral rejoins the group as soon as it can. If you omit "
-         "COMMAND, corral exits with status 7 when the session expires.\n"},
+         "COMMAND, corral exits with status 7 when the session expires, unless "
+         "you use --renew-session.\n"},
     {"member list", "[PATH]", "List the members of a group and their data.",
      NULL, 0, 1, cli_group_list, .example = "member list /workers",
      .notes = "Without PATH, this command is an alias of 'server list'.\n"},
     {"member watch", "PATH", "Stream the membership changes of a group.", NULL,
-     1, 1, cli_group_watch, CLI_CLIENT, .example = "member watch /workers"},
+     1, 1, cli_group_watch, CLI_CLIENT, .example = "member watch /workers",
+     .notes =
+         "If the session expires, corral exits with status 7. With "
+         "--renew-session, corral continues and prints the differences.\n"},
     {"partition",
      "[--data DATA] [--release-delay DURATION] PATH COUNT\n"
      "       [-- COMMAND...]",
@@ -131,8 +144,8 @@ const struct cli_command cli_recipe_commands[] = {
               "CORRAL_SHARE, and is restarted if it exits.\n"
               "\n"
               "If the session expires or is closed, corral stops all instances "
-              "of COMMAND and exits with status 7, so you should run corral "
-              "under a service manager that restarts it.\n"},
+              "of COMMAND and exits with status 7. With --renew-session, "
+              "corral stops the instances and rejoins the group instead.\n"},
     {"counter", "[--layout LAYOUT] PATH [NUMBER]",
      "Print a counter, optionally adding a number first.", counter_options, 1,
      2, run_counter, .example = "counter /visits 1"},
