@@ -24,7 +24,6 @@ base_libbase_a_SOURCES = \
 	base/mem.c base/mem.h \
 	base/mem_util.c \
 	base/parse.c base/parse.h \
-	base/pool.c base/pool.h \
 	base/prefetch.h \
 	base/portable.c base/portable.h \
 	base/prng.c base/prng.h \

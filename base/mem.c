@@ -9,13 +9,9 @@
 
 #include "base/check.h"
 
-#define PAGE ((uintptr_t)4096)
 #define HUGE_PAGE ((uintptr_t)1 << 21)
 #ifndef MADV_COLLAPSE /* Added in Linux 6.1, but missing from glibc 2.36. */
 #define MADV_COLLAPSE 25
-#endif
-#ifndef MADV_POPULATE_WRITE /* Added in Linux 5.14. */
-#define MADV_POPULATE_WRITE 23
 #endif
 
 void *mem_alloc(size_t size)
@@ -58,13 +54,4 @@ void mem_use_huge_pages(void *block, size_t size)
         /* Ignore errors, because this is only an optimization. */
         (void)madvise((void *)at, HUGE_PAGE, MADV_COLLAPSE);
     }
-}
-
-void mem_populate(void *block, size_t size)
-{
-    uintptr_t begin = (uintptr_t)block & ~(PAGE - 1);
-    uintptr_t end = ((uintptr_t)block + size) & ~(PAGE - 1);
-
-    /* Ignore errors, because this is only an optimization. */
-    (void)madvise((void *)begin, end - begin, MADV_POPULATE_WRITE);
 }

@@ -16,9 +16,6 @@ void mem_free(void *ptr); /* Frees an allocation. Accepts NULL. */
 /* Asks the kernel to back a large block with huge pages, which avoids most TLB
  * misses when the block is accessed randomly. */
 void mem_use_huge_pages(void *block, size_t size);
-/* Faults in all pages of a large block at once, for a block that will soon be
- * filled. The contents are preserved. */
-void mem_populate(void *block, size_t size);
 /* Returns a copy of a string, or NULL if text is NULL. The caller must free
  * it. */
 char *mem_copy_text(const char *text);

@@ -114,7 +114,7 @@ static void apply_create(struct apply_context *context, const struct txn *op,
 
     CHECK(parent != NULL);
     CHECK(tree_find_mutable(tree, path) == NULL);
-    node = node_create(tree->pool, path_name(path), op->create.data,
+    node = node_create(path_name(path), op->create.data,
                        op->create.ephemeral_owner);
     node->flags |= (uint16_t)(ZNODE_FRESH | quota_flags_for_path(path));
     node->czxid = tree->work.zxid;

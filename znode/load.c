@@ -190,10 +190,10 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     if (parent == NULL || node_is_ephemeral(parent)) {
         return ERR_CORRUPT;
     }
-    node = node_create(tree->pool, slice_after(path, slash), record->data,
+    node = node_create(slice_after(path, slash), record->data,
                        record->ephemeral_owner);
     if (node_is_ephemeral(node) && record->sequence != 0) {
-        node_destroy(tree->pool, node);
+        node_destroy(node);
         return ERR_CORRUPT;
     }
     copy_record_fields(tree, node, record, loaded_acl);

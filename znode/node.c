@@ -62,8 +62,7 @@ static size_t allocation_size(bool collect, size_t name_len, size_t capacity)
            name_len + capacity;
 }
 
-struct znode *node_create(struct pool *pool, struct slice name,
-                          struct slice data, uint64_t owner)
+struct znode *node_create(struct slice name, struct slice data, uint64_t owner)
 {
     enum zk_node_kind kind = zk_owner_kind(owner);
     bool collect = kind == ZK_NODE_CONTAINER || kind == ZK_NODE_TTL;
@@ -74,12 +73,12 @@ struct znode *node_create(struct pool *pool, struct slice name,
     if (capacity < CAPACITY_MIN) {
         capacity = CAPACITY_MIN;
     }
-    /* The pool rounds sizes up to a multiple of 8 bytes, so let the data grow
-     * into the padding. */
-    capacity = ((fixed + capacity + 7) & ~(size_t)7) - fixed;
+    /* The usable size of a block in glibc is 8 more than a multiple of 16, so
+     * let the data grow into the padding. */
+    capacity = ((fixed + capacity + 7) & ~(size_t)15) + 8 - fixed;
     CHECK(capacity <= UINT16_MAX);
     CHECK(name.len <= UINT32_MAX);
-    node = pool_alloc(pool, fixed + capacity);
+    node = mem_alloc(fixed + capacity);
     *node = (struct znode){.owner = owner,
                            .capacity = (uint16_t)capacity,
                            .flags = collect ? ZNODE_EXPIRABLE : 0};
@@ -92,14 +91,12 @@ struct znode *node_create(struct pool *pool, struct slice name,
     return node;
 }
 
-void node_destroy(struct pool *pool, struct znode *node)
+void node_destroy(struct znode *node)
 {
     if ((node->flags & ZNODE_DATA_OUTSIDE) != 0) {
         mem_free(*external_data_slot(node));
     }
-    pool_free(pool, node,
-              allocation_size((node->flags & ZNODE_EXPIRABLE) != 0,
-                              node->link.len, node->capacity));
+    mem_free(node);
 }
 
 size_t node_memory(const struct znode *node)

@@ -10,7 +10,6 @@
 #define CORRAL_ZNODE_NODE_H
 
 #include "base/hash_table.h"
-#include "base/pool.h"
 #include "proto/txn.h"
 #include "znode/tree.h"
 
@@ -76,10 +75,9 @@ struct znode {
 
 /* Allocates a znode and sets its name, data, owner and flags. All other fields
  * are zero. The caller must free the znode with node_destroy(). */
-struct znode *node_create(struct pool *pool, struct slice name,
-                          struct slice data, uint64_t owner);
+struct znode *node_create(struct slice name, struct slice data, uint64_t owner);
 /* Frees a znode, which must not be linked into any list. */
-void node_destroy(struct pool *pool, struct znode *node);
+void node_destroy(struct znode *node);
 void node_set_data(struct znode *node, struct slice data);
 /* Returns the number of bytes that are allocated for the znode and its data. */
 size_t node_memory(const struct znode *node);

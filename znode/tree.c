@@ -10,8 +10,9 @@
 
 /* Approximate size of a node with small data. */
 #define EXPECTED_SIZE ((size_t)256)
-/* The approximate memory per znode in the hash table and the dirty list. */
-#define NODE_OVERHEAD 24
+/* The approximate memory per znode in the hash table, the dirty list and the
+ * allocator's header. */
+#define NODE_OVERHEAD 32
 
 static const struct zk_acl open_acl[] = {
     {ZK_PERM_ALL,
@@ -105,7 +106,7 @@ static void create_builtin_znode(struct tree *tree, struct slice path,
         parent = tree_find_mutable(tree, path_parent(path));
         name = path_name(path);
     }
-    node = node_create(tree->pool, name, (struct slice){path.ptr, 0}, 0);
+    node = node_create(name, (struct slice){path.ptr, 0}, 0);
     node->flags |= ZNODE_BUILTIN | ZNODE_FRESH;
     node->aversion = aversion;
     node->acl_id = acl_table_ref(&tree->acls, acl, 1);
@@ -136,7 +137,6 @@ struct tree *tree_create(uint64_t hash_seed)
 
     tree->hash_seed = hash_seed;
     tree->budget = &tree->own_budget;
-    tree->pool = pool_create();
     hash_table_init(&tree->nodes);
     acl_table_init(&tree->acls, hash_seed);
     ephemerals_init(&tree->ephemerals, hash_seed);
@@ -158,8 +158,7 @@ struct budget *tree_budget(const struct tree *tree)
     return tree->budget;
 }
 
-static void free_nodes(struct pool *pool, struct hash_table *nodes, size_t *at,
-                       size_t max)
+static void free_nodes(struct hash_table *nodes, size_t *at, size_t max)
 {
     enum { BATCH = 256 };
     struct hash_link *links[BATCH];
@@ -168,7 +167,7 @@ static void free_nodes(struct pool *pool, struct hash_table *nodes, size_t *at,
     do {
         count = hash_table_drain(nodes, at, links, min_size(max, BATCH));
         for (size_t i = 0; i < count; i++) {
-            node_destroy(pool, znode_from_link(links[i]));
+            node_destroy(znode_from_link(links[i]));
         }
         max -= count;
     } while (count > 0 && max > 0);
@@ -181,7 +180,7 @@ bool tree_free_replaced_znodes(struct tree *tree, size_t max)
     if (retired == NULL) {
         return true;
     }
-    free_nodes(tree->pool, &retired->nodes, &retired->at, max);
+    free_nodes(&retired->nodes, &retired->at, max);
     if (retired->at == hash_table_drain_end(&retired->nodes)) {
         tree->retired = retired->next;
         hash_table_deinit(&retired->nodes);
@@ -202,7 +201,7 @@ void tree_destroy(struct tree *tree)
     }
     cursors_invalidate_all(tree);
     ephemerals_deinit(&tree->ephemerals);
-    free_nodes(tree->pool, &tree->nodes, &at, SIZE_MAX);
+    free_nodes(&tree->nodes, &at, SIZE_MAX);
     hash_table_deinit(&tree->nodes);
     /* With SIZE_MAX, this frees every znode of the replaced trees. */
     (void)tree_free_replaced_znodes(tree, SIZE_MAX);
@@ -215,7 +214,6 @@ void tree_destroy(struct tree *tree)
     buf_deinit(&tree->load_last);
     buf_deinit(&tree->load_parent_path);
     buf_deinit(&tree->scratch);
-    pool_destroy(tree->pool);
     mem_free(tree);
 }
 
@@ -376,7 +374,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
         fences_node_removed(tree, node);
     }
     node_unlink_child(node);
-    node_destroy(tree->pool, node);
+    node_destroy(node);
 }
 
 void tree_advance_child_counters(struct tree *tree, struct znode *node,

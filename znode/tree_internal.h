@@ -39,7 +39,6 @@ struct tree {
     uint64_t hash_seed;
     struct budget *budget; /* own_budget, unless tree_set_budget() was called */
     struct budget own_budget;
-    struct pool *pool;       /* allocates the current and the retired znodes */
     struct hash_table nodes; /* all znodes including the root, keyed by path */
     struct znode *root, *quota_root;
     uint64_t data_size, digest;

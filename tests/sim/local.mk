@@ -103,7 +103,7 @@ simfs_ldflags = $(simfs_wrapped:%=-Wl,--wrap=%)
 
 # Redirects the functions that meter_wrap.c measures.
 meter_ldflags = -Wl,--wrap=memcmp,--wrap=memcpy,--wrap=memmove \
-	-Wl,--wrap=hash_bytes,--wrap=pool_alloc,--wrap=pool_free \
+	-Wl,--wrap=hash_bytes \
 	-Wl,--wrap=mem_alloc,--wrap=mem_zalloc,--wrap=mem_realloc,--wrap=mem_free
 
 check_PROGRAMS += tests/corral-sim

@@ -1,7 +1,6 @@
 /* The functions that the linker's --wrap option substitutes for those in
  * meter_ldflags (local.mk). Each reports to the running meter, and calls the
  * original function. */
-#include "base/pool.h"
 #include "base/slice.h"
 #include "tests/sim/meter.h"
 
@@ -92,25 +91,6 @@ WRAP(void, mem_free, void *block)
 {
     (void)meter_remove_block(block);
     __real_mem_free(block);
-}
-
-/* Counts the blocks of a pool instead of its regions, because the unused part
- * of a region occupies no physical memory. */
-WRAP(void *, pool_alloc, struct pool *pool, size_t size)
-{
-    struct meter *meter = meter_running;
-    void *block;
-
-    meter_running = NULL;
-    block = __real_pool_alloc(pool, size);
-    meter_running = meter;
-    return count_block(meter, block, size);
-}
-
-WRAP(void, pool_free, struct pool *pool, void *block, size_t size)
-{
-    (void)meter_remove_block(block);
-    __real_pool_free(pool, block, size);
 }
 
 /* In the fuzz build, the compiler reports every comparison of two integers.

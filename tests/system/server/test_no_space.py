@@ -137,8 +137,7 @@ def test_writes_are_rejected_before_the_cgroup_runs_out_of_memory() -> None:
                   limit // 2 // MB)
             with zkwire.open_session(server.address, timeout_s=60) as conn:
                 equal(fill(conn, 100000, limit, 16), zkwire.SYSTEM_ERROR)
-                # The remaining znodes split the free memory into pieces that
-                # are too small for the regions that hold small znodes.
+                # The remaining znodes keep the heap from shrinking at the top.
                 full = server.rss_bytes()
                 for name in Cli(server.hosts)('ls', '/fill').split():
                     if int(name) % 8 != 0:

@@ -11,7 +11,6 @@ tests_unit_base_SOURCES = \
 	tests/unit/base/test_log.c \
 	tests/unit/base/test_map.c \
 	tests/unit/base/test_parse.c \
-	tests/unit/base/test_pool.c \
 	tests/unit/base/test_text_file.c \
 	tests/unit/base/test_tools.c
 tests_unit_base_CFLAGS = $(test_cflags)

@@ -6,6 +6,7 @@
 #include "fixture.h"
 
 #include "base/mem.h"
+#include "base/portable.h"
 #include "znode/watch.h"
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -109,6 +110,7 @@ Test(znode_memory, memory_of_deleted_znodes_is_returned_to_the_system)
         }
         buf_deinit(&list);
     }
+    portable_trim_heap(); /* The server does this when the tree has shrunk. */
     if (MEASURES) {
         cr_assert_lt(resident_kb() - empty_kb, full_kb / 3);
     }
