@@ -8,6 +8,10 @@
  * record, and in each call of tree_free_old_znodes(). */
 #define FREED_PER_RECORD 4
 #define FREED_PER_SLICE 1024
+/* A large record frees a znode for every this many bytes. Znodes are freed in
+ * random order, so large records cannot reuse the memory until nearly the whole
+ * replaced tree is gone. */
+#define BYTES_PER_FREED 32
 
 void tree_load_begin(struct tree *tree)
 {
@@ -37,6 +41,7 @@ void tree_load_begin(struct tree *tree)
     tree->load_parent = NULL;
     buf_clear(&tree->load_last);
     tree_create_builtin(tree);
+    tree->unload_next = tree->root;
     tree->loading = true;
 }
 
@@ -171,7 +176,8 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     }
     tree->loading = true;
     /* Free a few znodes of the replaced tree. Later calls free the rest. */
-    (void)tree_free_replaced_znodes(tree, FREED_PER_RECORD);
+    (void)tree_free_replaced_znodes(
+        tree, max_size(FREED_PER_RECORD, record->data.len / BYTES_PER_FREED));
     while (slash > 0 && path.ptr[slash - 1] != '/') {
         slash--;
     }
@@ -219,4 +225,31 @@ void tree_load_end(struct tree *tree)
 bool tree_free_old_znodes(struct tree *tree)
 {
     return tree_free_replaced_znodes(tree, FREED_PER_SLICE);
+}
+
+bool tree_unload_next(struct tree *tree, struct buf *list)
+{
+    struct znode *node = tree->unload_next;
+    struct znode_record record;
+
+    CHECK(tree->loading);
+    if (node == NULL) {
+        return false;
+    }
+    if ((node->flags & ZNODE_FRESH) == 0) {
+        tree_fill_znode_record(tree, node, &tree->scratch, &record);
+        record_put_znode(list, &record);
+    }
+    tree->unload_next =
+        (struct znode *)(uintptr_t)znode_walk_next(tree->root, node);
+    /* Keep a parent until the paths of all its descendants have been built. */
+    while (node->children_count == 0 && (node->flags & ZNODE_BUILTIN) == 0) {
+        struct znode *parent = node->parent;
+
+        hash_table_remove(&tree->nodes, &node->link);
+        node_unlink_child(node);
+        node_destroy(node);
+        node = parent;
+    }
+    return true;
 }

@@ -270,6 +270,11 @@ int tree_load_acl(struct tree *tree, const struct acl_record *record);
 /* Frees a batch of the znodes that tree_load_begin() discarded. Returns false
  * if more remain. */
 bool tree_free_old_znodes(struct tree *tree);
+/* Converts a tree that is being loaded back into records, parents first, and
+ * frees the znodes as it proceeds. Each call appends at most one record to
+ * list. Returns false if no znode is left. After the first call, the only other
+ * valid operations are tree_load_begin() and tree_destroy(). */
+bool tree_unload_next(struct tree *tree, struct buf *list);
 /* Finishes loading and computes the usage of all quotas. */
 void tree_load_end(struct tree *tree);
 

@@ -42,6 +42,7 @@ struct tree {
     struct hash_table nodes; /* all znodes including the root, keyed by path */
     struct znode *root, *quota_root;
     uint64_t data_size, digest;
+    struct znode *unload_next; /* the position of tree_unload_next() */
     uint64_t nodes_memory; /* the sum of node_memory() of the current znodes */
     struct acl_table acls;
     bool inline_acls; /* see tree_keep_acls_inline() */

@@ -2,9 +2,10 @@
  * (docs/internals/zab.md#restoring-a-backup). restore_apply.c applies the
  * resulting log records on every server.
  *
- * Nothing is proposed until the whole backup has arrived. The records are kept
- * in memory and are also loaded into a separate tree. That tree detects invalid
- * records, and provides the digest for the checkpoint's marker. */
+ * Nothing is proposed until the whole backup has arrived. The records are
+ * loaded into a separate tree, which detects invalid records and provides the
+ * digest for the checkpoint's marker. That tree is converted back into records
+ * as they are proposed, so the leader holds only one copy of the backup. */
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -43,11 +44,13 @@ struct restore {
     /* The tree being restored, a discarded tree that is being freed, or
      * NULL. */
     struct tree *tree;
-    struct buf rest;     /* The received bytes of an incomplete record. */
-    zxid_t last;         /* The highest zxid in the received znodes. */
-    struct ring parts;   /* The parts that remain to propose (struct blob *). */
-    struct buf part;     /* The records that follow `parts`. */
-    uint64_t bytes;      /* The total size of the received records. */
+    struct buf rest;   /* The received bytes of an incomplete record. */
+    zxid_t last;       /* The highest zxid in the received znodes. */
+    struct ring parts; /* The parts that remain to propose (struct blob *). */
+    struct buf part;   /* The records that follow `parts`. */
+    uint64_t bytes;    /* The total size of the received records. */
+    /* The memory, the digest and the znode count of the received tree. */
+    uint64_t tree_bytes, digest, znodes;
     bool begun;          /* True once the first part has been proposed. */
     bool has_redactions; /* True once the redactions have been added. */
     bool ended;          /* True once the last part has been proposed. */
@@ -157,11 +160,25 @@ static void queue_record(struct replica *r, struct slice raw)
         finish_part(restore);
     }
     buf_append(&restore->part, raw);
-    restore->bytes += raw.len;
+}
+
+/* Converts znodes of the received tree into records until a part is complete or
+ * no znode is left. */
+static void prepare_next_part(struct replica *r)
+{
+    struct restore *restore = r->restore;
+    struct buf record = {0};
+
+    while (restore->parts.count == 0 && !restore->has_redactions &&
+           tree_unload_next(restore->tree, &record)) {
+        queue_record(r, buf_bytes(&record));
+        buf_clear(&record);
+    }
+    buf_deinit(&record);
 }
 
 /* Validates a record. If the znode is to be restored, adds it to the tree and
- * queues the record's bytes (raw), so that the tree and the parts agree.
+ * counts the record's bytes (raw).
  * Ephemeral znodes are rejected, because a restore closes all sessions. */
 static int add_record(struct replica *r, const struct record_entry *entry,
                       struct slice raw)
@@ -195,7 +212,7 @@ static int add_record(struct replica *r, const struct record_entry *entry,
         path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))) {
         return 0;
     }
-    queue_record(r, raw);
+    restore->bytes += raw.len;
     return tree_load(restore->tree, &znode);
 }
 
@@ -232,8 +249,9 @@ static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
     if (!add_records(r, complete)) {
         return ZK_BAD_ARGUMENTS;
     }
+    restore->tree_bytes = tree_memory(restore->tree);
     if (status_disk_low(r) ||
-        !space_restore_fits(r, restore->tree, restore->bytes) ||
+        !space_restore_fits(r, restore->tree_bytes, restore->bytes) ||
         disk_lacks_space(r, DISK_FACTOR * restore->bytes)) {
         return ZK_QUOTA_EXCEEDED;
     }
@@ -295,6 +313,10 @@ static enum frame_outcome begin_proposing(struct replica *r, struct conn *conn,
     }
     restore->request = disk_add_pending_request(r, conn, frame);
     r->role.restoring = true;
+    restore->digest = tree_digest(restore->tree);
+    restore->znodes = tree_count(restore->tree);
+    prepare_next_part(r);
+    budget_yield(&r->budget);
     return FRAME_HANDLED;
 }
 
@@ -330,6 +352,11 @@ static void add_redactions(struct replica *r)
     struct buf records = {0};
     struct slice list, rest;
 
+    /* Load the remaining znodes into an empty tree. The digest and the count
+     * are sums, in which the built-in znodes must not be included twice. */
+    tree_load_begin(r->restore->tree);
+    r->restore->digest -= tree_digest(r->restore->tree);
+    r->restore->znodes -= tree_count(r->restore->tree);
     redactions_copy_to_tree(r, r->restore->tree, &records);
     for (list = rest = buf_bytes(&records); record_next(&rest, &entry) == 0;
          list = rest) {
@@ -352,6 +379,7 @@ static void propose_next_part(struct replica *r)
                          ZK_OP_MULTI);
     blob_unref(records);
     restore->begun = true;
+    prepare_next_part(r);
 }
 
 /* Proposes the log record that commits the restore. */
@@ -364,9 +392,9 @@ static void propose_last_part(struct replica *r)
 
     epoch_table_append(&marker.epochs, marker.zxid, propose_next_epoch_tag(r));
     add_config_znode(r, marker.zxid, &list);
-    marker.tree_digest = tree_digest(restore->tree);
+    marker.tree_digest = restore->digest + tree_digest(restore->tree);
     /* tree_count() counts the root twice. */
-    marker.znode_count = tree_count(restore->tree) - 1;
+    marker.znode_count = restore->znodes + tree_count(restore->tree) - 1;
     members_record_encode(r, &list, &marker);
     record_put_marker(&list, &marker);
     replica_log(r, REPLICA_WARN, "restore",
@@ -404,6 +432,9 @@ void restore_propose(struct replica *r)
 
     if (code != ZK_OK) {
         complete_restore(r, code);
+    } else if (!space_restore_fits(r, r->restore->tree_bytes,
+                                   r->restore->bytes)) {
+        complete_restore(r, ZK_QUOTA_EXCEEDED);
     } else if (r->restore->parts.count > 0) {
         propose_next_part(r);
     } else if (!r->restore->has_redactions) {

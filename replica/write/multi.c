@@ -77,7 +77,7 @@ void large_multi_continue(struct replica *r)
         multi->preparing = true;
         propose_init_context(r, &multi->origin, &multi->context);
         multi->context.disk_low = status_disk_low(r);
-        multi->context.memory_low = space_tree_is_full(r, r->tree);
+        multi->context.memory_low = space_tree_is_full(r);
         multi->context.memory_exhausted = space_ceiling_is_reached(r);
         prep_begin(r->prep, &multi->request, &multi->context, multi->arena,
                    &multi->txn);

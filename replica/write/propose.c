@@ -387,8 +387,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     exempt = is_exempt_from_limits(r, origin, request);
     disk_low = status_disk_low(r) && !exempt;
-    memory_low =
-        exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r, r->tree);
+    memory_low = exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r);
     if (disk_low || memory_low) {
         size_t failed = first_op_adding_data(request);
 

@@ -32,41 +32,50 @@ void space_update_limit(struct replica *r)
     }
 }
 
-bool space_tree_is_full(const struct replica *r, const struct tree *tree)
+bool space_tree_is_full(const struct replica *r)
 {
-    return r->space.limit != 0 && tree_memory(tree) >= r->space.limit;
+    return r->space.limit != 0 && tree_memory(r->tree) >= r->space.limit;
+}
+
+static uint64_t ceiling_of(uint64_t limit)
+{
+    return limit == 0 ? UINT64_MAX
+                      : limit + limit / CEILING_SHARE + CEILING_EXTRA_BYTES;
 }
 
 bool space_ceiling_is_reached(const struct replica *r)
 {
-    uint64_t limit = r->space.limit;
-
-    return limit != 0 && tree_memory(r->tree) >= limit + limit / CEILING_SHARE +
-                                                     CEILING_EXTRA_BYTES;
+    return tree_memory(r->tree) >= ceiling_of(r->space.limit);
 }
 
-/* Every server holds the current tree and the records, and the leader also
- * holds the restored tree. The leader does not know how much memory another
- * voter has, and assumes that a lower limit is half of that memory, as it is by
- * default. */
-bool space_restore_fits(const struct replica *r, const struct tree *restored,
+/* Returns the memory that a voter with this limit has for a restore. The leader
+ * does not know the voter's memory, and assumes that the limit is the default.
+ */
+static uint64_t restore_memory_of(uint64_t limit)
+{
+    return limit + limit / 2;
+}
+
+/* Every server holds the current tree and the backup, which is gradually
+ * converted between records and znodes. The restored tree may exceed the limit,
+ * because a full tree does so too. */
+bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes)
 {
-    const struct space *space = &r->space;
-    uint64_t max = r->config.restore_memory_max;
-    uint64_t on_learner = tree_memory(r->tree) + records_bytes;
+    uint64_t limit = r->space.limit, max = r->config.restore_memory_max;
+    uint64_t needed = tree_memory(r->tree) +
+                      (tree_bytes > records_bytes ? tree_bytes : records_bytes);
 
-    return !space_tree_is_full(r, restored) &&
-           (max == 0 || on_learner + tree_memory(restored) <= max) &&
-           (space->limit == r->config.tree_memory_max ||
-            on_learner <= space->limit + space->limit / 2);
+    return tree_bytes < ceiling_of(limit) && (max == 0 || needed <= max) &&
+           (limit == r->config.tree_memory_max ||
+            needed <= restore_memory_of(limit));
 }
 
 void space_log_rejection(struct replica *r)
 {
     struct space *space = &r->space;
 
-    if (!space_tree_is_full(r, r->tree) ||
+    if (!space_tree_is_full(r) ||
         (space->logged_ms != 0 &&
          r->now_ms - space->logged_ms < MEMORY_LOG_MS)) {
         return;

@@ -21,13 +21,13 @@ struct space {
  * and when the server becomes the leader. */
 void space_update_limit(struct replica *r);
 /* Returns true if the tree has reached the limit that is in effect. */
-bool space_tree_is_full(const struct replica *r, const struct tree *tree);
+bool space_tree_is_full(const struct replica *r);
 /* Returns true if the tree is so far above the limit that the writes that are
  * normally exempt (small ACLs and locks of queue items) must fail too. */
 bool space_ceiling_is_reached(const struct replica *r);
 /* Returns true if the voters have enough memory for a restore that has produced
- * the tree `restored` from records_bytes of records. */
-bool space_restore_fits(const struct replica *r, const struct tree *restored,
+ * a tree of tree_bytes from records_bytes of records. */
+bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes);
 /* Logs that a write was rejected, if the cause is the memory limit. The message
  * is rate-limited. */

@@ -441,15 +441,6 @@ Test(replica_restore, a_restore_without_enough_disk_space_is_rejected)
     cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
 }
 
-Test(replica_restore, a_backup_that_exceeds_the_memory_limit_is_rejected)
-{
-    put("/new", 1, 0);
-    rig.replica->config.tree_memory_max = rig_view(&rig).tree_memory + 1;
-    rig_pass(&rig, 20);
-    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
-    cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
-}
-
 /* Returns a path that makes a znode and its record about 10 kB large. */
 static const char *long_path(void)
 {
@@ -468,17 +459,40 @@ static const char *upload_small_backup(void)
     return answer(restore(ZK_RESTORE_RECORDS));
 }
 
+/* A full tree exceeds the limit, and its backup must still be accepted. */
+Test(replica_restore, a_backup_far_above_the_memory_limit_is_rejected)
+{
+    struct buf path = {0};
+
+    rig.replica->config.tree_memory_max = rig_view(&rig).tree_memory + 1;
+    rig_pass(&rig, 20);
+    cr_assert_str_eq(upload_small_backup(), "");
+    for (int i = 0; i < 110; i++) {
+        buf_clear(&path);
+        buf_printf(&path, "%s%d", long_path(), i);
+        if (i % 55 == 0) {
+            buf_clear(&records);
+        }
+        put(buf_text(&path), 1, 0);
+        if (i % 55 == 54) {
+            cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)),
+                             i < 55 ? "" : " -125");
+        }
+    }
+    buf_deinit(&path);
+}
+
 Test(replica_restore,
-     restore_fails_unless_both_trees_and_the_backup_fit_in_leader_memory)
+     restore_fails_unless_the_tree_and_the_backup_fit_in_leader_memory)
 {
     struct replica_config *config = &rig.replica->config;
 
     rig_make(&rig, client, long_path(), "");
     config->tree_memory_max = 15000;
     rig_pass(&rig, 20);
-    config->restore_memory_max = 30000;
+    config->restore_memory_max = 20000;
     cr_assert_str_eq(upload_small_backup(), " -125");
-    config->restore_memory_max = 35000;
+    config->restore_memory_max = 25000;
     cr_assert_str_eq(upload_small_backup(), "");
 }
 
@@ -488,7 +502,7 @@ Test(replica_restore,
     rig_make(&rig, client, long_path(), "");
     rig.replica->space.limit = 13000;
     cr_assert_str_eq(upload_small_backup(), " -125");
-    rig.replica->space.limit = 15000;
+    rig.replica->space.limit = 15500;
     cr_assert_str_eq(upload_small_backup(), "");
 }
 

@@ -211,8 +211,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                              "restore: not enough disk space on the leader or "
                              "on a majority of the servers, or not enough "
                              "memory; nothing was replaced (the backup must "
-                             "fit into treeMemoryMax, and the leader needs "
-                             "memory for the current znodes and two copies of "
+                             "fit into treeMemoryMax, and each server needs "
+                             "memory for the current znodes and for "
                              "the backup)");
         case CORRAL_UNIMPLEMENTED:
             return cli_error(
