@@ -100,3 +100,8 @@ void http_set_handler_memory(struct http_request *request, size_t bytes)
     request->kept = bytes;
     http_account_request_memory(request);
 }
+
+size_t http_memory_max(const struct http *http)
+{
+    return http->settings.memory_max;
+}

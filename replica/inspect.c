@@ -116,7 +116,7 @@ void inspect_server(const struct replica *replica,
         .client_advice = advice_get(replica),
         .disk_sync_latency_ms = zab_sync_latency_ms(replica->zab),
         .tree_memory = tree_memory(replica->tree),
-        .tree_memory_max = replica->config.tree_memory_max,
+        .tree_memory_max = space_local_limit(replica),
         .limits_open = tree_quotas_count(replica->tree) > 0 &&
                        prep_anyone_may_set_quotas(
                            replica->tree, replica->config.administrators),
@@ -545,11 +545,6 @@ const struct tree *inspect_tree(const struct replica *replica)
 uint64_t inspect_tree_memory(const struct replica *replica)
 {
     return tree_memory(replica->tree);
-}
-
-uint64_t inspect_tree_memory_max(const struct replica *replica)
-{
-    return replica->config.tree_memory_max;
 }
 
 const struct zab *inspect_zab(const struct replica *replica)

@@ -117,10 +117,9 @@ void inspect_server(const struct replica *replica,
  * one connection would free. */
 size_t inspect_client_memory(const struct replica *replica);
 size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
-/* These functions return the values of the same name in struct inspect_server,
- * and are cheap enough to call on every tick. */
+/* Returns the memory of the tree. This function is cheap enough to call on
+ * every tick. */
 uint64_t inspect_tree_memory(const struct replica *replica);
-uint64_t inspect_tree_memory_max(const struct replica *replica);
 /* Returns the hash of the connection's identity for fair queuing, or 0 if the
  * connection does not exist. */
 uint64_t inspect_conn_identity(const struct replica *replica, uint64_t conn_id);

@@ -10,6 +10,7 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
+#define AMPLE_BUFFER_BYTES ((uint64_t)32 * 1024 * 1024)
 #define ARENA_SIZE ((size_t)64 * 1024)
 #define TEXTS_SIZE 1024
 
@@ -33,6 +34,15 @@ static void config_copy(struct replica *r, const struct replica_config *config)
         r->config.slice_units = SLICE_UNITS;
     }
     CHECK(r->config.slice_units >= 4);
+    if (config->writes_memory_max == 0) {
+        r->config.writes_memory_max = UINT64_MAX;
+    }
+    if (config->checkpoint_memory_max == 0) {
+        r->config.checkpoint_memory_max = AMPLE_BUFFER_BYTES;
+    }
+    if (config->missed_events_memory_max == 0) {
+        r->config.missed_events_memory_max = AMPLE_BUFFER_BYTES;
+    }
     if (slice_is_absent(config->members_text)) {
         /* The text becomes the data of a znode, which must not be absent. */
         r->config.members_text = SLICE_LITERAL("");
@@ -75,6 +85,7 @@ static struct replica *create_replica(const struct replica_config *config,
     r->zab = zab;
     r->tree = tree;
     tree_set_budget(tree, &r->budget);
+    space_update_limit(r);
     long_lists_init(r);
     r->prep = prep_create(r->tree, seed_from_entropy(config, 1));
     r->sessions = sessions;
@@ -282,6 +293,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     role_tick(r, input->ticks_late);
     lock_wait_tick(r);
     update_disk_state(r);
+    space_set_pressure(r, input->memory_pressure);
     space_update_limit(r);
     status_tick(r);
     backup_tick(r);

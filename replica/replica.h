@@ -43,6 +43,10 @@ struct replica_config {
     /* The memory that the trees and the records of a restore may use together,
      * in bytes. 0 means that there is no limit. */
     uint64_t restore_memory_max;
+    /* The memory for the uncommitted writes of all servers, for the changes in
+     * one checkpoint, and for missed watch events, in bytes. 0 selects the size
+     * for a server with ample memory. */
+    uint64_t writes_memory_max, checkpoint_memory_max, missed_events_memory_max;
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];
@@ -185,6 +189,13 @@ enum replica_sasl_outcome {
 /* The number of bytes that precede the frame in replica_input.frame_blob. */
 #define REPLICA_FRAME_HEADROOM ((size_t)16)
 
+/* How close the measured memory of the process is to memoryMax. */
+enum memory_pressure {
+    MEMORY_PRESSURE_NONE,
+    MEMORY_PRESSURE_HIGH,     /* New data may only replace deleted data. */
+    MEMORY_PRESSURE_CRITICAL, /* No data may be added. */
+};
+
 struct replica_input {
     enum replica_input_type type;
     int64_t now_ms;  /* The monotonic clock. */
@@ -203,6 +214,7 @@ struct replica_input {
     /* For REPLICA_TICK, the longest round-trip time to a connected voter, or 0
      * if unknown. */
     uint32_t round_trip_ms;
+    enum memory_pressure memory_pressure; /* For REPLICA_TICK. */
     bool checkpoint_blocked; /* For REPLICA_TICK, as in struct zab_input. */
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */

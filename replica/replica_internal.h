@@ -49,7 +49,7 @@
 /* The limit on the total size of the requests that are waiting for a result
  * from the leader. A single request may take the total over this limit. The
  * limit keeps a stalled disk or busy learners from exhausting the leader's
- * memory. */
+ * memory. A small server uses a lower limit (space.requests_max). */
 #define WAITS_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* The limit on the number of znodes that the waiting requests may delete
  * recursively. Without it, a client could queue many seconds of work on the
@@ -243,6 +243,13 @@ static inline bool disk_lacks_space(const struct replica *r, uint64_t bytes)
     return r->server.disk.low ||
            (bytes > 0 && r->server.disk.reserve_bytes > 0 &&
             r->server.disk.free_bytes < r->server.disk.reserve_bytes + bytes);
+}
+
+/* Returns true if the leader has memory for another proposal of any size. */
+static inline bool proposals_fit_in_memory(const struct replica *r)
+{
+    return zab_undelivered_bytes(r->zab) + r->route.queued_bytes <
+           r->config.writes_memory_max;
 }
 
 /* Returns true if fair queuing is active because several identities are using

@@ -17,8 +17,8 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
-#include "server/clients/machine_memory.h"
 #include "server/config/config.h"
+#include "server/config/memory.h"
 #include "server/config/sharing.h"
 #include "server/log/audit.h"
 #include "server/maintenance/other_server.h"
@@ -30,12 +30,6 @@
 #include "server/process/crash_record.h"
 #include "server/process/operator.h"
 
-/* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
-#define BACKLOG_SHARE 8
-/* By default, the tree may use up to 1/TREE_SHARE of the usable memory. */
-#define TREE_SHARE 2
-/* A restore may use up to this many quarters of the usable memory. */
-#define RESTORE_QUARTERS 3
 #define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
@@ -215,6 +209,20 @@ static struct slice slice_or_null(const char *text)
     return text != NULL ? slice_from_text(text) : (struct slice){NULL, 0};
 }
 
+static void fill_memory_limits(const struct config *config,
+                               struct replica_config *replica)
+{
+    struct memory_budget budget = memory_budget_get(config);
+
+    replica->tree_memory_max = budget.tree;
+    replica->restore_memory_max = budget.restore;
+    replica->writes_memory_max = budget.writes;
+    replica->backlog_max = budget.backlog;
+    replica->checkpoint_memory_max = budget.checkpoint;
+    replica->replay_bytes = (uint32_t)budget.replay;
+    replica->missed_events_memory_max = budget.missed_events;
+}
+
 static void fill_replica_config(const struct config *config,
                                 struct replica_config *replica)
 {
@@ -222,11 +230,7 @@ static void fill_replica_config(const struct config *config,
 #define REPLICA_TEXT(name) replica->name = slice_or_null(config->name);
 #include "proto/config_keys.def"
     replica->multi_read = net_multi_read_limits(config);
-    replica->backlog_max = memory_usable() / BACKLOG_SHARE;
-    replica->restore_memory_max = memory_usable() / 4 * RESTORE_QUARTERS;
-    if (replica->tree_memory_max == 0) {
-        replica->tree_memory_max = memory_usable() / TREE_SHARE;
-    }
+    fill_memory_limits(config, replica);
     fill_random(replica->entropy, sizeof(replica->entropy));
     replica->zab.fed = config_uses_observer_master(config);
     replica->zab.observers_fed = config->observer_port != 0;
@@ -318,6 +322,7 @@ static int open_store(const struct config *config, bool replaced,
         .log_dir = config->log_dir,
         .segment_size = config->segment_size,
         .reserve_size = config->disk_reserve,
+        .checkpoint_bytes = (size_t)memory_budget_get(config).checkpoint,
         .sync = config->force_sync,
         .archive = config->archive_dir != NULL,
         .history = config->history_bytes != 0,

@@ -20,6 +20,7 @@
 #include "replica/inspect.h"
 #include "replica/replica.h"
 #include "server/config/config.h"
+#include "server/config/memory.h"
 #include "server/history/history.h"
 #include "store/chapters.h"
 #include "store/store.h"
@@ -42,9 +43,8 @@ enum {
     STORE_WAIT_MS = 5, /* retry delay while the store starts a new chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
-    /* The memory limit for pending queries. Large queries may use only half of
-     * the limit, so that they cannot crowd out ordinary queries. */
-    PENDING_BYTES_MAX = 16 << 20,
+    /* Large queries may use only half of the memory for pending queries, so
+     * that they cannot crowd out ordinary queries. */
     LARGE_QUERY_BYTES = 8 << 10,
 };
 
@@ -82,7 +82,7 @@ struct history_thread {
     pthread_t thread;
     struct mailbox queries, replies;
     struct event answered, overdue;
-    size_t unanswered, pending_bytes;
+    size_t unanswered, pending_bytes, pending_max;
     atomic_uint_fast64_t zxid;
     pthread_mutex_t mutex;
     struct history_status status; /* protected by the mutex */
@@ -430,6 +430,8 @@ history_thread_start(struct event_base *base, const struct config *config,
     }
     CHECK(getrandom(&options.hash_seed, sizeof(options.hash_seed), 0) ==
           sizeof(options.hash_seed));
+    thread->pending_max = (size_t)memory_budget_get(config).history_queries;
+    options.index_memory = (size_t)memory_budget_get(config).history_index;
     thread->history = history_open(&options);
     history_status(thread->history, &thread->status);
     mailbox_init(&thread->queries);
@@ -518,8 +520,8 @@ static bool has_memory_for_query(const struct history_thread *thread,
                                  const struct history_client_query *question)
 {
     return thread->pending_bytes < (question->frame.len > LARGE_QUERY_BYTES
-                                        ? PENDING_BYTES_MAX / 2
-                                        : PENDING_BYTES_MAX);
+                                        ? thread->pending_max / 2
+                                        : thread->pending_max);
 }
 
 void history_thread_submit(struct history_thread *thread,

@@ -34,6 +34,7 @@ server_libserver_a_SOURCES = \
 	server/log/log_writer.c server/log/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \
 	server/loop_internal.h server/loop_status.c \
+	server/memory_monitor.c server/memory_monitor.h \
 	server/members.c server/members.h \
 	server/members_file.c \
 	server/members_trust.c server/members_trust.h \

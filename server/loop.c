@@ -42,8 +42,6 @@
 #include "server/shutdown.h"
 #include "server/web.h"
 
-/* The heap is trimmed when the tree has shrunk by 1/TRIM_SHARE of its limit. */
-#define TRIM_SHARE 8
 #define TICK_MS 20
 /* Limits on the work done in one wake-up of the event loop. */
 #define FRAMES_MAX 4096
@@ -222,20 +220,20 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
-/* Returns the memory of deleted znodes to the system. New znodes of other sizes
- * may not be able to reuse that memory, so the process could otherwise run out
- * of memory while the tree is within its limit. */
-static void release_deleted_memory(struct loop *loop)
+/* Measures the memory, and adjusts the clients' limits to the result. */
+static enum memory_pressure check_memory(struct loop *loop, int64_t now_ms)
 {
-    uint64_t used = inspect_tree_memory(loop->replica);
+    struct memory_counts counts = {.tree_bytes =
+                                       inspect_tree_memory(loop->replica),
+                                   .sockets = net_client_count(loop->clients)};
+    struct net_memory clients;
 
-    if (used > loop->tree_memory_peak) {
-        loop->tree_memory_peak = used;
-    } else if (loop->tree_memory_peak - used >
-               inspect_tree_memory_max(loop->replica) / TRIM_SHARE) {
-        portable_trim_heap();
-        loop->tree_memory_peak = used;
-    }
+    net_client_get_memory_usage(loop->clients, &clients);
+    counts.client_bytes = clients.held;
+    memory_monitor_update(&loop->memory, &counts, now_ms);
+    net_client_set_memory_limits(loop->clients, loop->memory.clients_max,
+                                 loop->memory.connections_max);
+    return loop->memory.pressure;
 }
 
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
@@ -251,6 +249,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     detect_suspend(loop, now_ms);
     input.ticks_suspended = take_suspended_ticks(loop);
     input.checkpoint_blocked = watchdog_checkpoint_is_blocked(loop->watchdog);
+    input.memory_pressure = check_memory(loop, now_ms);
     input.round_trip_ms = net_peer_round_trip_ms(loop->peers);
     if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =
@@ -268,7 +267,6 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     }
     service_status_update(&loop->service_status, loop->replica, loop->peers,
                           loop->migrate != NULL, loop->now_ms);
-    release_deleted_memory(loop);
 }
 
 static void on_disk_done(void *arg, struct store_result *results, size_t count)
@@ -531,6 +529,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
 
     loop->ready = ready;
     loop->ready_arg = arg;
+    memory_monitor_init(&loop->memory, loop->config);
     CHECK(event_add(&loop->tick, &every) == 0);
     loop->suspend.tick_due_ms = clock_monotonic_ms() + TICK_MS;
     loop->suspend.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
@@ -561,6 +560,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
         signals_handle_last(loop->base);
     }
     watchdog_stop(loop->watchdog);
+    memory_monitor_deinit(&loop->memory);
     if (has_migrated(loop)) {
         write_new_cluster_id(loop);
     }

@@ -10,6 +10,7 @@
 #include "server/deferred_timer.h"
 #include "server/log/slow_steps.h"
 #include "server/loop.h"
+#include "server/memory_monitor.h"
 #include "server/process/oracle.h"
 #include "server/process/service_status.h"
 #include "server/process/waiting.h"
@@ -59,8 +60,7 @@ struct loop {
 
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* the most recent clock readings */
-    /* the most memory that the tree has used since the heap was last trimmed */
-    uint64_t tree_memory_peak;
+    struct memory_monitor memory;
     struct step_timer steps;
     struct suspend_state suspend;
     struct waiting waiting;

@@ -28,6 +28,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .client_port = net_client_port(loop->clients),
         .clients = net_client_count(loop->clients),
         .clients_full = net_client_is_full(loop->clients),
+        .memory = loop->memory,
         .disk_free_bytes = space.free_bytes,
         .disk_queued = disk_queued(loop->disk),
         .disk_slow = disk_slow_batches(loop->disk),

@@ -22,6 +22,7 @@
 #include "server/archive.h"
 #include "server/boot.h"
 #include "server/config/config.h"
+#include "server/config/machine_memory.h"
 #include "server/import/import.h"
 #include "server/join/join.h"
 #include "server/log/audit.h"
@@ -68,10 +69,15 @@ static void raise_fd_limit(void)
 
 /* Configures malloc with two arenas, one for the event loop and one for the
  * disk threads. Blocks of up to 1 MB stay on the heap after they are freed,
- * because frames and replies of that size recur. */
+ * because frames and replies of that size recur. A very small server cannot
+ * afford the resulting fragmentation. */
 static void tune_malloc(void)
 {
-    portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
+    if (memory_usable() < (uint64_t)200 * 1024 * 1024) {
+        portable_tune_heap(2, 512 * 1024, 2 * 1024 * 1024);
+    } else {
+        portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
+    }
 }
 
 /* Returns true if the required hash algorithms are available, and prints an

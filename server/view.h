@@ -7,6 +7,7 @@
 #include "proto/peer.h"
 #include "server/archive.h" /* archive_get_counts() */
 #include "server/history/status.h"
+#include "server/memory_monitor.h"
 #include "server/process/waiting.h"
 #include "store/store.h"
 
@@ -61,6 +62,7 @@ struct loop_view {
     size_t clients;    /* number of client connections */
     bool clients_full; /* the client ports refuse new connections */
     struct net_memory client_memory;
+    struct memory_monitor memory;
     const struct net_disconnects *disconnects;
     struct store_stats store;
     struct history_status history;

@@ -22,18 +22,15 @@
 #include "server/api_access.h"
 #include "server/certificates.h"
 #include "server/clients/clients.h"
-#include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
+#include "server/config/memory.h"
 #include "server/process/operator.h"
 #include "server/web_connect.h"
 
 /* The nice value of the HTTP threads, which gives clients priority over
  * monitoring on a busy machine. */
 #define NICE 10
-/* httpMemoryMax defaults to 1/MEMORY_SHARE of the usable memory. Clients may
- * use a quarter, and the data tree needs the rest. */
-#define MEMORY_SHARE 8
 /* The memory used by one HTTP API session, including its buffers. */
 #define SESSION_MEMORY ((size_t)256 * 1024)
 /* The upper limit on a request body. It is large because 'corral migrate' sends
@@ -65,8 +62,7 @@ struct web {
 
 static size_t http_memory_limit(const struct config *config)
 {
-    return memory_limit(config->http_memory_max, MEMORY_SHARE,
-                        config->reply_size_max);
+    return memory_budget_get(config).http;
 }
 
 /* Returns the size limit for request bodies. It is normally twice the largest

@@ -12,9 +12,9 @@
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
-/* The size at which the buffered records of an incoming checkpoint are moved to
- * a temporary file. Even under the heaviest ordinary load, a checkpoint is
- * smaller than this. */
+/* The default size at which the buffered records of an incoming checkpoint are
+ * moved to a temporary file. Even under the heaviest ordinary load, a
+ * checkpoint is smaller than this. */
 #define SPILL_BYTES ((size_t)40 << 20)
 /* A restart replays the log at about one microsecond per transaction. To bound
  * the replay time even if few znodes change, a delta is written after TXNS_MIN
@@ -35,7 +35,8 @@ int checkpoint_open(struct checkpoint *checkpoint, struct store_fs *fs,
     *checkpoint = (struct checkpoint){
         .fs = fs,
         .live.generation = generation,
-        .spill_bytes = SPILL_BYTES,
+        .spill_bytes = fs->checkpoint_bytes == 0 ? SPILL_BYTES
+                                                 : fs->checkpoint_bytes / 4 * 5,
         .garbage = true,
     };
     memcpy(checkpoint->live.dir, dir, strlen(dir) + 1);

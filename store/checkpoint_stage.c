@@ -16,7 +16,7 @@
 
 #define DIR_PREFIX "checkpoint"
 enum { NAME_SIZE = 32, COLLECT_FILES = 8 };
-/* Out-of-order records are written to a delta when they reach this size. */
+/* Out-of-order records are written to a delta at this size at the latest. */
 #define CHANGES_MAX ((size_t)32 << 20)
 
 /* Returns the generation in a name of the form "checkpoint.GENERATION", or 0 if
@@ -193,7 +193,9 @@ int checkpoint_stage_records(struct checkpoint *checkpoint,
             slice_make(begin, (size_t)(records.ptr - begin)));
         begin = records.ptr;
     }
-    if (err == ERR_NOT_FOUND && stage->changes.list.len >= CHANGES_MAX) {
+    if (err == ERR_NOT_FOUND &&
+        stage->changes.list.len >=
+            min_size(CHANGES_MAX, checkpoint->spill_bytes)) {
         return write_staged_delta(checkpoint);
     }
     return err == ERR_NOT_FOUND ? 0 : err;

@@ -25,6 +25,9 @@ struct store_options {
     uint64_t segment_size;
     /* The size of the reserve file in each directory, or 0 for none. */
     uint64_t reserve_size;
+    /* The size of the largest checkpoint that must be sorted in memory, or 0
+     * for the default. */
+    size_t checkpoint_bytes;
     bool sync; /* False skips all syncs (forceSync=no). */
     /* Verify the data without creating a lock file or modifying anything. */
     bool read_only;

@@ -25,6 +25,7 @@ struct store_fs_counters {
 
 struct store_fs {
     bool sync, read_only;
+    size_t checkpoint_bytes; /* A copy of store_options.checkpoint_bytes. */
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     /* The first error message, or an empty string. */
     char failure[STORE_ERROR_SIZE];

@@ -42,7 +42,7 @@ uint32_t zab_epoch_accepted(const struct zab *zab)
     return zab->epochs.accepted;
 }
 
-bool zab_window_full(const struct zab *zab)
+static uint64_t undelivered_count(const struct zab *zab)
 {
     uint64_t inflight = 0;
 
@@ -51,7 +51,24 @@ bool zab_window_full(const struct zab *zab)
     } else if (zxid_epoch(zab->logged) == zab->epochs.current) {
         inflight = zxid_counter(zab->logged);
     }
-    return inflight >= zab->config.proposals_inflight_max;
+    return inflight;
+}
+
+bool zab_window_full(const struct zab *zab)
+{
+    return undelivered_count(zab) >= zab->config.proposals_inflight_max;
+}
+
+uint64_t zab_undelivered_bytes(const struct zab *zab)
+{
+    const struct proposal_cache *cache = &zab->proposal_cache;
+    size_t count = min_size((size_t)undelivered_count(zab), cache->count);
+
+    if (count == 0) {
+        return 0;
+    }
+    return cache->bytes -
+           proposal_cache_at(cache, cache->count - count)->bytes_before;
 }
 
 bool zab_can_propose(const struct zab *zab)

@@ -318,6 +318,8 @@ bool zab_can_propose(const struct zab *zab);
 /* Returns true if the number of undelivered proposals has reached
  * proposals_inflight_max. */
 bool zab_window_full(const struct zab *zab);
+/* Returns the total size of the undelivered proposals of the leader's epoch. */
+uint64_t zab_undelivered_bytes(const struct zab *zab);
 /* Returns the zxid that the next ZAB_IN_PROPOSE will be assigned. */
 zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);

@@ -10,6 +10,8 @@ enum {
     CACHE_LIST_MAX = 4 << 20,
     /* the maximum size of all sessions' cached lists, in bytes */
     CACHE_TOTAL_MAX = 32 << 20,
+    /* the lists may also use at most this fraction of the listener's memory */
+    CACHE_SHARE = 4,
 };
 
 void child_list_free(struct child_list *names)
@@ -40,7 +42,9 @@ bool child_cache_store(struct api_session *session, struct child_list *names)
 
     api_children_drop_cache(session);
     if (size > CACHE_LIST_MAX ||
-        session->gateway->child_cache_bytes + size > CACHE_TOTAL_MAX) {
+        session->gateway->child_cache_bytes + size >
+            min_size(CACHE_TOTAL_MAX,
+                     http_memory_max(session->gateway->http) / CACHE_SHARE)) {
         return false;
     }
     session->names = names;

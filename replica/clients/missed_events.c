@@ -9,11 +9,10 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* The maximum memory for deferred actions (struct note), per connection and in
- * total. Once half of either limit is used, only notes with the action
- * RECONNECT are added. */
+/* The maximum memory for deferred actions (struct note) per connection. Once
+ * half of this limit or of missed_events_memory_max is used, only notes with
+ * the action RECONNECT are added. */
 #define CONN_BYTES_MAX ((size_t)128 * 1024)
-#define TOTAL_BYTES_MAX ((size_t)32 * 1024 * 1024)
 #define CONNS_PER_TICK 256
 
 enum action { SEND_EVENT, RESTORE_WATCH, RECONNECT };
@@ -140,7 +139,8 @@ static bool note_fits_limits(const struct replica *r,
     size_t size = sizeof(struct note) + path.len;
 
     return backlog->bytes + size <= CONN_BYTES_MAX / fraction &&
-           r->missed.bytes + size <= TOTAL_BYTES_MAX / fraction;
+           r->missed.bytes + size <=
+               r->config.missed_events_memory_max / fraction;
 }
 
 /* Adds a deferred action (a note) to the connection's backlog. If memory is

@@ -21,6 +21,7 @@ struct ordered_reply {
 /* The state of the STATUS messages that learners send to the leader
  * (status.c). */
 struct status {
+    bool urgent;        /* True if a STATUS must be sent on the next tick. */
     struct buf touched; /* The live sessions to report in the next STATUS. */
     uint32_t number;    /* The number of the next STATUS, starting at 1. */
     uint32_t ticks;     /* Ticks since the last STATUS. */

@@ -66,7 +66,7 @@ static void send_status(struct replica *r)
         msg->status.disk_low = r->server.disk_low;
         msg->status.lazy = r->status.lazy;
         identities_fill_status(r, msg);
-        msg->status.tree_memory_max = r->config.tree_memory_max;
+        msg->status.tree_memory_max = space_local_limit(r);
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
             peer_attach_payload(
@@ -81,6 +81,7 @@ static void send_status(struct replica *r)
     /* While the disk is low, keep reporting so that the leader also learns when
      * it recovers. */
     r->status.due = r->server.disk_low;
+    r->status.urgent = false;
 }
 
 static void keep_alive_if_stalled(struct replica *r, struct conn *conn)
@@ -168,12 +169,12 @@ void status_tick(struct replica *r)
     if (may_have_watchers(r)) {
         r->status.watched_ms = r->now_ms;
     }
-    if (++r->status.ticks < STATUS_TICKS) {
+    if (++r->status.ticks < STATUS_TICKS && !r->status.urgent) {
         return;
     }
     r->status.ticks = 0;
-    if (r->status.touched.len > 0 || r->status.due || r->server.disk_low ||
-        r->status.lazy != accepts_delayed_commits(r) ||
+    if (r->status.touched.len > 0 || r->status.due || r->status.urgent ||
+        r->server.disk_low || r->status.lazy != accepts_delayed_commits(r) ||
         r->identities.requests.for_status != IDENTITY_NONE) {
         send_status(r);
     }

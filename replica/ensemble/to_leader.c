@@ -18,7 +18,7 @@ bool to_leader_is_ready(const struct replica *r)
  * drops the link of a learner that has too many. */
 bool to_leader_has_capacity(const struct replica *r)
 {
-    return r->waits.bytes < WAITS_BYTES_MAX &&
+    return r->waits.bytes < r->space.requests_max &&
            r->waits.removals < WAITS_REMOVALS_MAX &&
            (r->role.leading ||
             r->waits.entries.count < r->config.outstanding_max) &&

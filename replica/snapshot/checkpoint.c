@@ -21,8 +21,9 @@
  * thread, which is this value times config.slice_units. With the default
  * setting, a part is about 1 MB. */
 #define PART_BYTES_PER_UNIT 256
-/* Collection pauses while this many parts are waiting for the disk thread. */
-#define PARTS_UNWRITTEN_MAX 16
+/* Collection pauses while the disk thread has an unwritten part for every this
+ * many bytes of config.checkpoint_memory_max, and at least two parts. */
+#define MEMORY_PER_PART ((uint64_t)2 * 1024 * 1024)
 
 /* Returns true if the log has grown enough to require a checkpoint. The log is
  * purged only after a checkpoint, and could otherwise fill a small disk. */
@@ -79,7 +80,9 @@ void checkpoint_start(struct replica *r)
 
 bool checkpoint_waits_for_disk(const struct replica *r)
 {
-    bool full = r->checkpoint.parts_unwritten >= PARTS_UNWRITTEN_MAX;
+    bool full = r->checkpoint.parts_unwritten > 1 &&
+                r->checkpoint.parts_unwritten * MEMORY_PER_PART >=
+                    r->config.checkpoint_memory_max;
 
     if (r->staged.phase != RESTORE_STAGING) {
         return full || r->checkpoint.seq != 0;

@@ -423,7 +423,8 @@ bool restore_proposal_due(const struct replica *r)
      * all earlier transactions must be applied before the last parts. */
     in_flight = zab_last_logged_zxid(r->zab) - r->zxid_delivered;
     return in_flight == 0 ||
-           (r->restore->parts.count > 0 && in_flight < PARTS_IN_FLIGHT_MAX);
+           (r->restore->parts.count > 0 && in_flight < PARTS_IN_FLIGHT_MAX &&
+            proposals_fit_in_memory(r));
 }
 
 void restore_propose(struct replica *r)

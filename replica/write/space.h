@@ -14,10 +14,18 @@ struct space {
     uint64_t reported[MEMBERS_MAX];
     /* The limit that is in effect, and the ID of the server that has set it. */
     uint64_t limit, limited_by;
+    uint64_t pressure_limit; /* The limit that memory pressure has imposed. */
+    /* This server's share of the memory for uncommitted writes. Never 0. */
+    size_t requests_max;
     int64_t logged_ms; /* The time at which a rejection was last logged. */
 };
 
-/* Recomputes the limit that is in effect. Call this function on every tick,
+/* Lowers this server's limit to about the size of the tree for as long as the
+ * process is short of memory. */
+void space_set_pressure(struct replica *r, enum memory_pressure pressure);
+/* Returns this server's limit, which learners report to the leader. */
+uint64_t space_local_limit(const struct replica *r);
+/* Recomputes the limits that are in effect. Call this function on every tick,
  * and when the server becomes the leader. */
 void space_update_limit(struct replica *r);
 /* Returns true if the tree has reached the limit that is in effect. */

@@ -117,6 +117,30 @@ static void add_traffic_metrics(const struct inspect_server *server,
     }
 }
 
+static void add_memory_metrics(const struct memory_monitor *memory,
+                               struct metrics *to)
+{
+    const struct memory_budget *budget = &memory->budget;
+
+    metric(to, METRIC_corral_memory_max_bytes, budget->total);
+    metric(to, METRIC_corral_memory_used_bytes, memory->used);
+    metric(to, METRIC_corral_memory_pressure, memory->pressure);
+    metric(to, METRIC_corral_memory_connections_max_bytes,
+           memory->connections_max);
+    metric(to, METRIC_corral_memory_http_max_bytes, budget->http);
+    metric(to, METRIC_corral_memory_writes_max_bytes, budget->writes);
+    metric(to, METRIC_corral_memory_backlog_max_bytes, budget->backlog);
+    metric(to, METRIC_corral_memory_checkpoint_max_bytes, budget->checkpoint);
+    metric(to, METRIC_corral_memory_replay_max_bytes, budget->replay);
+    metric(to, METRIC_corral_memory_missed_events_max_bytes,
+           budget->missed_events);
+    metric(to, METRIC_corral_memory_history_index_max_bytes,
+           budget->history_index);
+    metric(to, METRIC_corral_memory_history_queries_max_bytes,
+           budget->history_queries);
+    metric(to, METRIC_corral_memory_restore_max_bytes, budget->restore);
+}
+
 static void add_resource_metrics(const struct admin_job *job,
                                  const struct inspect_server *server,
                                  struct metrics *to)
@@ -142,6 +166,7 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, METRIC_disk_sync_latency_ms, server->disk_sync_latency_ms);
     metric(to, METRIC_tree_memory_bytes, server->tree_memory);
     metric(to, METRIC_tree_memory_max_bytes, server->tree_memory_max);
+    add_memory_metrics(&job->view.memory, to);
     metric(to, METRIC_lost_writes, stats->lost != 0 ? 1 : 0);
     metric(to, METRIC_disk_ops_queued, job->view.disk_queued);
     metric(to, METRIC_checkpoints, server->checkpoints);

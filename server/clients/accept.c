@@ -36,7 +36,8 @@ static void set_accepting(struct net_client *net, bool on)
 
 bool net_client_is_full(const struct net_client *net)
 {
-    return net->count - net->operators_count >= net->count_max;
+    return net->count - net->operators_count >= net->count_max ||
+           net->fixed_bytes >= net->fixed_bytes_max;
 }
 
 /* Handles running out of file descriptors. Uses the reserved descriptor to
@@ -68,6 +69,10 @@ static const char *check_connection_limits(const struct net_client *net,
 {
     uint32_t address_max = net->config->conns_per_address_max;
 
+    if (net->fixed_bytes >= net->fixed_bytes_max) {
+        return "too many connections for the memory (raise memoryMax or set "
+               "maxCnxns)";
+    }
     if (net_client_is_full(net)) {
         return "too many connections";
     }
@@ -106,6 +111,9 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
     conn->address = address;
     conn->sock->from = (struct net_from){address->key, port};
     conn->sock->protocol = protocol;
+    conn->fixed_bytes =
+        protocol == SOCKET_PLAIN ? PLAIN_CONN_BYTES : TLS_CONN_BYTES;
+    net->fixed_bytes += conn->fixed_bytes;
     if (protocol != SOCKET_PLAIN) {
         conn->sock->context = tls_context_copy(net->certificates.context);
     }

@@ -83,6 +83,7 @@ static void free_conn(struct net_client *net, struct client_conn *conn)
     list_remove(&conn->work);
     free_slot(net, conn->id);
     net->count--;
+    net->fixed_bytes -= conn->fixed_bytes;
     net->operators_count -= conn->is_operator;
     conn->io_thread->count--;
     net->closing_bytes -= conn->closing_bytes;
@@ -451,6 +452,12 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     input.opened.internal = conn->internal;
     input.opened.is_operator = conn->is_operator;
     conn->opened = true;
+    if (conn->fixed_bytes == TLS_CONN_BYTES &&
+        conn->sock->protocol == SOCKET_PLAIN) {
+        /* The port allows TLS, but the client does not use it. */
+        net->fixed_bytes -= TLS_CONN_BYTES - PLAIN_CONN_BYTES;
+        conn->fixed_bytes = PLAIN_CONN_BYTES;
+    }
     loop_input(net->loop, &input);
     if (conn->io_thread->handshakes_only) {
         conn->io_thread->count--;

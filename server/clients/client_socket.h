@@ -46,11 +46,11 @@ struct net_address {
 struct net_total {
     atomic_size_t held;   /* memory held for clients (see memory.c) */
     atomic_size_t unsent; /* output that has not been sent yet */
-    size_t held_max;
+    atomic_size_t held_max;
     uint32_t multi_read_max; /* the size limit of a multiRead request */
     /* While `unsent` exceeds this limit, the server does not read from
      * connections that have unsent output, and starts no new admin dump. */
-    size_t unsent_max;
+    atomic_size_t unsent_max;
     /* Time at which the connection limit last caused a client to be refused, or
      * 0 if it never has. */
     atomic_int_least64_t full_ms;

@@ -102,9 +102,13 @@ size_t net_client_threads(const struct net_client *net);
 const struct thread_pulse *net_client_pulse(const struct net_client *net,
                                             size_t thread);
 size_t net_client_count(const struct net_client *net);
-/* Returns true if the client ports refuse new connections because of maxCnxns
- * or the file descriptor limit. */
+/* Returns true if the client ports refuse new connections because of maxCnxns,
+ * the memory limit or the file descriptor limit. */
 bool net_client_is_full(const struct net_client *net);
+/* Sets the limits on the memory that is held for clients and on the fixed
+ * memory of their connections. maxCnxns overrides the second limit. */
+void net_client_set_memory_limits(struct net_client *net, size_t held_max,
+                                  size_t connections_max);
 void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory);
 const struct net_disconnects *

@@ -23,6 +23,11 @@ struct net_word {
     struct admin_job *job; /* NULL until the command starts executing */
 };
 
+/* The memory of an idle connection, including the session and the kernel's
+ * socket. */
+#define PLAIN_CONN_BYTES (5 * 1024)
+#define TLS_CONN_BYTES (32 * 1024)
+
 struct client_conn {
     uint64_t id; /* serial << NET_SLOT_BITS | slot */
     /* The hash of the client's identity as of the last reply, or 0 before the
@@ -41,6 +46,7 @@ struct client_conn {
     size_t closing_bytes;
     /* output bytes queued since the socket last reported how much is unsent */
     size_t unreported_output;
+    uint16_t fixed_bytes; /* included in net_client.fixed_bytes */
     bool internal : 1;    /* created by net_client_adopt() */
     bool is_operator : 1; /* a client of the operator socket */
     bool opened : 1;
@@ -133,6 +139,9 @@ struct net_client {
     uint64_t last_recipient;
     struct conn_slots slots;
     size_t count, count_max;
+    /* the estimated memory that the connections use even while they are idle */
+    size_t fixed_bytes, fixed_bytes_max;
+    size_t full_share; /* the value of total.held_max while memory is ample */
     size_t operators_count; /* included in count, but exempt from count_max */
     struct map addresses;
     /* connections with buffered frames ready for the replica */

@@ -7,7 +7,6 @@ server_clients_sources = \
 	server/clients/client_conn.c \
 	server/clients/channel.c server/clients/channel.h \
 	server/clients/listen.c \
-	server/clients/machine_memory.c server/clients/machine_memory.h \
 	server/clients/memory.c \
 	server/clients/refusals.c \
 	server/clients/round_robin.c server/clients/round_robin.h \

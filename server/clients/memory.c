@@ -2,14 +2,11 @@
  * requests, buffered frames, subscriptions, and unread replies and watch
  * events. When the limit is exceeded, the connections that hold the most memory
  * are closed, with a preference for idle ones. */
+#include "server/config/memory.h"
 #include "base/clock.h"
 #include "server/clients/clients_internal.h"
-#include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 
-/* The default limit is the usable memory divided by this number. The data tree
- * needs the rest. */
-#define MEMORY_DIVISOR 4
 /* Upper bound for the limit on the total unsent output. */
 #define UNSENT_MAX ((size_t)256 * 1024 * 1024)
 /* When the memory limit is exceeded, connections are closed until usage is
@@ -37,16 +34,23 @@ static size_t connection_memory(const struct net_client *net,
            loop_client_memory(net->loop, conn->id);
 }
 
+static bool is_active(const struct net_client *net,
+                      const struct client_conn *conn, int64_t now_ms)
+{
+    int64_t moved_ms =
+        atomic_load_explicit(&conn->sock->last_io_ms, memory_order_relaxed);
+
+    return now_ms - moved_ms < ACTIVE_MS ||
+           loop_client_has_job(net->loop, conn->id);
+}
+
 static unsigned size_class(const struct net_client *net,
                            const struct client_conn *conn, size_t held,
                            int64_t now_ms)
 {
-    int64_t moved_ms =
-        atomic_load_explicit(&conn->sock->last_io_ms, memory_order_relaxed);
     unsigned bits;
 
-    if (now_ms - moved_ms < ACTIVE_MS ||
-        loop_client_has_job(net->loop, conn->id)) {
+    if (is_active(net, conn, now_ms)) {
         held /= ACTIVE_DIVISOR;
     }
     if (held < 4) {
@@ -58,8 +62,7 @@ static unsigned size_class(const struct net_client *net,
 
 static size_t client_memory_limit(const struct config *config)
 {
-    return memory_limit(config->client_memory_max, MEMORY_DIVISOR,
-                        config->reply_size_max);
+    return memory_budget_get(config).clients;
 }
 
 /* A request may use an eighth of the memory limit and its reply three quarters,
@@ -83,14 +86,20 @@ struct multi_read_limits net_multi_read_limits(const struct config *config)
     };
 }
 
+void net_client_set_memory_limits(struct net_client *net, size_t held_max,
+                                  size_t connections_max)
+{
+    net->total.held_max = held_max;
+    net->total.unsent_max = min_size(held_max / 2, UNSENT_MAX);
+    net->fixed_bytes_max =
+        net->config->conns_max != 0 ? SIZE_MAX : connections_max;
+}
+
 void net_memory_init(struct net_client *net)
 {
-    struct net_total *total = &net->total;
-
-    total->held_max = client_memory_limit(net->config);
-    total->multi_read_max = net_multi_read_limits(net->config).request_max;
-    total->unsent_max =
-        total->held_max / 2 < UNSENT_MAX ? total->held_max / 2 : UNSENT_MAX;
+    net->total.multi_read_max = net_multi_read_limits(net->config).request_max;
+    net->full_share = client_memory_limit(net->config);
+    net_client_set_memory_limits(net, net->full_share, SIZE_MAX);
 }
 
 /* Returns the memory held for all clients, excluding connections that are
@@ -154,6 +163,28 @@ static size_t close_for_memory(struct net_client *net, struct client_conn *conn,
     return held;
 }
 
+/* Returns true if a single large request or reply in transit explains the
+ * excess. A reduced limit must still admit such a frame, because a client may
+ * have to list many znodes in order to delete them. */
+static bool excess_is_one_frame(const struct net_client *net, size_t held,
+                                int64_t now_ms)
+{
+    size_t min = max_size(held - net->total.held_max, held / 2);
+    /* A growing buffer can be twice as large as its contents. */
+    size_t max = 2 * (size_t)net->config->reply_size_max;
+
+    for (size_t i = 0; i < net->slots.used; i++) {
+        const struct client_conn *conn = net->slots.conns[i];
+        size_t bytes =
+            can_close_for_memory(conn) ? connection_memory(net, conn) : 0;
+
+        if (bytes >= min) {
+            return bytes <= max && is_active(net, conn, now_ms);
+        }
+    }
+    return false;
+}
+
 void net_memory_enforce_limit(struct net_client *net)
 {
     size_t held = total_client_memory(net);
@@ -165,6 +196,9 @@ void net_memory_enforce_limit(struct net_client *net)
         return;
     }
     now_ms = clock_monotonic_ms();
+    if (held <= net->full_share && excess_is_one_frame(net, held, now_ms)) {
+        return;
+    }
     wanted =
         held - net->total.held_max + net->total.held_max / HEADROOM_DIVISOR;
     last = find_cutoff_class(net, wanted, now_ms);

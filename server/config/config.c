@@ -18,6 +18,7 @@
 #include "server/config/config_internal.h"
 #include "server/config/secrets.h"
 
+#define MEMORY_MIN (UINT64_C(32) << 20)
 #define OUTPUT_SPARE (16 * 1024 * 1024)
 #define REPLY_SIZE_MIN (16U * 1024 * 1024)
 #define REPLY_SPARE (1024U * 1024)
@@ -448,6 +449,12 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
     config_collect_shared(parser);
     override_data_dir(parser);
     check_dependent_keys(parser);
+    if (config->memory_max != 0 && config->memory_max < MEMORY_MIN) {
+        config_error(parser, config_key_line_number(parser, "memoryMax"),
+                     "memoryMax must be 0 or at least 32M");
+    }
+    config->replay_bytes_given =
+        config_key_line_number(parser, "replayBufferSize") != 0;
     set_derived_defaults(config);
     if (parser->ignored.len > 0) {
         config->ignored = text_copy(buf_bytes(&parser->ignored));

@@ -62,6 +62,7 @@ struct config {
      * 0.0.0.0, before a membership change replaced the line. */
     bool own_was_any;
     bool reply_size_given, output_max_given; /* false if the default applies */
+    bool replay_bytes_given;
     bool bootstrap;
     /* The id from the myid file. A standalone server uses 1 in session ids and
      * shows 0 in the output of conf. */

@@ -8,6 +8,8 @@ server_config_sources = \
 	server/config/jaas.c server/config/jaas.h \
 	server/config/keeper_features.c \
 	server/config/keys.c \
+	server/config/machine_memory.c server/config/machine_memory.h \
+	server/config/memory.c server/config/memory.h \
 	server/config/prefix.c \
 	server/config/report.c \
 	server/config/rules.c server/config/rules.h \

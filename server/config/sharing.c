@@ -25,7 +25,7 @@ static const char *const classes[] = {
         "metricsProvider.httpHost metricsProvider.httpPort "
         "server.N group.N weight.N peerType dynamicConfigFile joinEnsemble "
         "migrateFrom.server.N migrateFrom.passwordFile "
-        "clientThreads clientMemoryMax httpMemoryMax "
+        "clientThreads memoryMax clientMemoryMax httpMemoryMax "
         "logLevel logFile audit.file",
     [CONFIG_SHARED] =
         /* Timeouts. */

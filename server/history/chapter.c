@@ -258,7 +258,8 @@ static void open_index(struct chapter *chapter,
                        chapter->scope != NULL ? CHAPTER_SCRATCH
                                               : CHAPTER_INDEX);
     chapter->is_new = file_dir_bytes(path, NULL) == 0;
-    chapter->index = index_open(path, identity, indexing->hash_seed);
+    chapter->index =
+        index_open(path, identity, indexing->hash_seed, indexing->index_memory);
     index_set_scope(chapter->index, chapter->scope);
     owner_inherit_from_parent(path);
     if (!chapter->is_new && index_progress(chapter->index)->has_base == 0) {

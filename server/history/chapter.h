@@ -62,6 +62,7 @@ struct indexing_context {
     struct segments *segments;
     struct chapters *store;
     struct change_listener listener;
+    size_t index_memory; /* See index_open(). */
     uint64_t hash_seed;
     int64_t now_ms;
     uint64_t rebuilds;

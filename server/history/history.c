@@ -39,6 +39,7 @@ struct history *history_open(const struct history_options *options)
         .segments = &sources->retention.segments,
         .store = options->store,
         .listener = {subscribers_record_change, &history->subscribers},
+        .index_memory = options->index_memory,
         .hash_seed = options->hash_seed,
         .in_advance = options->index_in_advance};
     sources->skip_acl = options->skip_acl;

@@ -29,7 +29,8 @@ struct history_options {
     /* The result of store_chapters(), which must outlive the history. */
     struct chapters *store;
     uint64_t bytes_max;
-    uint32_t days_max; /* The maximum age in days, or 0 for no limit. */
+    uint32_t days_max;   /* The maximum age in days, or 0 for no limit. */
+    size_t index_memory; /* See index_open(). */
     uint64_t hash_seed;
     zxid_t startup_zxid; /* The last zxid in the store when it was opened. */
     /* Called when a subscription is added or expires. May be NULL. */

@@ -18,7 +18,6 @@
 
 #define INDEX_FORMAT 6
 #define FILTER_BITS 10 /* Bloom filter bits per key. */
-#define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define READER_CACHE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 /* The smallest open file limit that LevelDB accepts. It is sufficient because
@@ -359,7 +358,8 @@ static void caches_deinit(struct index *index)
 void index_trim(struct index *index, bool grows)
 {
     index_flush(index);
-    if (arena_used(index->arena) > (grows ? CACHE_BYTES : READER_CACHE_BYTES)) {
+    if (arena_used(index->arena) >
+        (grows ? index->cache_max : READER_CACHE_BYTES)) {
         caches_deinit(index);
         caches_init(index);
     }
@@ -370,7 +370,7 @@ void index_flush_if_large(struct index *index)
 {
     uint64_t has_base = index->progress.has_base;
 
-    if (index->batch_bytes > INDEX_WRITE_BUFFER_BYTES) {
+    if (index->batch_bytes > index->batch_max) {
         index->progress.has_base = 0;
         index_trim(index, true);
         index->progress.has_base = has_base;
@@ -421,7 +421,8 @@ static void read_progress(struct index *index, struct slice head)
     }
 }
 
-struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
+struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed,
+                         size_t memory)
 {
     const uint64_t head[] = {INDEX_FORMAT, identity};
     struct index *index = MEM_NEW(struct index);
@@ -429,18 +430,22 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
 
     (void)snprintf(index->dir, sizeof(index->dir), "%s", dir);
     index->hash_seed = hash_seed;
+    /* The batch and LevelDB's two write buffers each use an eighth. By default,
+     * the cache holds about 120,000 znodes and the tail 40,000 changes. */
+    index->batch_max = memory == 0 ? INDEX_WRITE_BUFFER_BYTES : memory / 8;
+    index->cache_max = 3 * index->batch_max;
+    index->tail.bytes_max = 2 * index->batch_max;
     index->compressed = true;
     index->disk_faults = atomic_load(&disk_faults);
     caches_init(index);
-    index->blocks = leveldb_cache_create_lru(BLOCK_CACHE_BYTES);
+    index->blocks = leveldb_cache_create_lru(index->batch_max / 4);
     index->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);
     index->options = leveldb_options_create();
     leveldb_options_set_filter_policy(index->options, index->filter);
     leveldb_options_set_create_if_missing(index->options, 1);
     leveldb_options_set_paranoid_checks(index->options, 1);
     leveldb_options_set_cache(index->options, index->blocks);
-    leveldb_options_set_write_buffer_size(index->options,
-                                          INDEX_WRITE_BUFFER_BYTES);
+    leveldb_options_set_write_buffer_size(index->options, index->batch_max);
     leveldb_options_set_max_open_files(index->options, OPEN_FILES);
     index->reading = leveldb_readoptions_create();
     leveldb_readoptions_set_verify_checksums(index->reading, 1);

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "server/history/scope.h"
 
+/* The default size of the write buffer. */
 #define INDEX_WRITE_BUFFER_BYTES ((size_t)8 << 20)
 
 struct index;
@@ -144,9 +145,10 @@ struct time_search {
 
 /* Opens the index in dir, creating it if necessary. `identity` identifies the
  * chapter, and an index with a different identity is treated as corrupt. Never
- * returns NULL, so the caller must check index_error(). */
-struct index *index_open(const char *dir, uint64_t identity,
-                         uint64_t hash_seed);
+ * returns NULL, so the caller must check index_error(). `memory` is the
+ * approximate total size of the buffers and caches, or 0 for the default. */
+struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed,
+                         size_t memory);
 /* Declares that the index is a path index with this scope, which must outlive
  * the index. A lookup outside the scope then makes the index fail, instead of
  * returning a wrong result. */

@@ -33,9 +33,6 @@ enum key_kind {
  * of index_consume_work_count(). */
 #define WORK_LOOKUP 1024
 #define WORK_CACHED 32
-/* The size limit of the cache, which is enough for about 120,000 znodes with
- * short paths. */
-#define CACHE_BYTES ((size_t)24 << 20)
 
 /* The cached state of a znode after the last indexed change. */
 struct cached_node {
@@ -64,6 +61,7 @@ struct child_search {
 /* ---- index_tail.c: an in-memory copy of the most recent changes. */
 struct index_tail {
     bool on;
+    size_t bytes_max; /* Above this size, the older half is discarded. */
     struct change_position after;
     struct tail_change *changes;
     size_t count, capacity;
@@ -99,7 +97,7 @@ struct index {
     leveldb_iterator_t *seeker, *walker;
     uint64_t batches;
     bool dirty; /* True if the batch contains unflushed changes. */
-    size_t batch_bytes;
+    size_t batch_bytes, batch_max;
     uint64_t bytes_written;
     /* True if the batch or the database contains a long key. */
     bool has_long_key;
@@ -119,6 +117,7 @@ struct index {
     /* The znode and ACL caches, which include everything in the unflushed
      * batch. */
     struct arena *arena;
+    size_t cache_max; /* The size limit of the arena. */
     struct map nodes, acls_by_number, acls_by_bytes;
     struct cached_node *changed;
     struct arena *peeked_acl; /* Holds the result of index_peek_acl(). */

@@ -118,7 +118,8 @@ const struct zk_acl *index_acl(struct index *index, uint64_t acl, size_t *count)
 const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
                                     size_t *count)
 {
-    return find_acl(index, acl, arena_used(index->arena) <= CACHE_BYTES, count);
+    return find_acl(index, acl, arena_used(index->arena) <= index->cache_max,
+                    count);
 }
 
 /* Inverts all bits of a position. Keys contain inverted positions, so that a
@@ -319,7 +320,7 @@ enum node_state index_latest_node(struct index *index, struct slice path,
 
     /* Stop adding to a full cache, because the ancestors of one deep path can
      * require many times the size of the cache. */
-    if (arena_used(index->arena) > CACHE_BYTES &&
+    if (arena_used(index->arena) > index->cache_max &&
         find_cached_node(index, path) == NULL) {
         latest = read_latest_node(index, path);
     } else {

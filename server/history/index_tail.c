@@ -4,10 +4,6 @@
 #include "base/mem.h"
 #include "server/history/index_internal.h"
 
-/* When the cache exceeds this size, its older half is discarded. That leaves at
- * least about 40,000 changes. */
-#define TAIL_BYTES ((size_t)16 << 20)
-
 struct tail_change {
     struct change_position position;
     /* The offset in tail.paths at which this change's path ends. */
@@ -43,7 +39,8 @@ void tail_add(struct index_tail *tail, struct slice path,
     if (!tail->on) {
         return;
     }
-    if (tail->count * sizeof(*tail->changes) + tail->paths.len > TAIL_BYTES) {
+    if (tail->count * sizeof(*tail->changes) + tail->paths.len >
+        tail->bytes_max) {
         discard_older_half(tail);
     }
     tail->changes = mem_grow(tail->changes, &tail->capacity, tail->count + 1,

@@ -9,6 +9,8 @@ secret: corral
 storage:
   size: 10Gi
   class: null # Uses the cluster's default storage class.
+# If you set limits.memory, each server sizes its buffers to stay within that
+# limit. Without a limit, a server may use all the memory of its node.
 resources:
   requests:
     cpu: 100m

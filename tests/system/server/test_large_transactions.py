@@ -20,7 +20,8 @@ def test_multis_of_a_disconnected_client_are_audited_within_the_memory_limit(
     count = 30
     # The invalid path saves the leader the work of preparing the multis.
     multi = table.multi('check', ['?'] * 55000)
-    with Ensemble(5, config=CONFIG) as ensemble:
+    # A server that knew its real limit would forward only a few multis.
+    with Ensemble(5, config=CONFIG + 'memoryMax=8G\n') as ensemble:
         if not uses_asan(CORRALD):  # AddressSanitizer reserves terabytes.
             for member in ensemble.servers:
                 member.prefix = ['prlimit', '--data=%d' % MEMORY_LIMIT]

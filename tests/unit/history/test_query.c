@@ -134,7 +134,7 @@ Test(history_query, index_scan_spans_cached_and_evicted_changes)
     char dir[128];
 
     (void)snprintf(dir, sizeof(dir), "%s/other", past.dir);
-    index = index_open(dir, 1, 1);
+    index = index_open(dir, 1, 1, 0);
     cr_assert_not(index_walk_from(index, position_after(0), &found));
     for (zxid_t zxid = 1; zxid <= COUNT; zxid++) {
         buf_clear(&path);

@@ -680,3 +680,15 @@ Test(replica_sessions, handover_completes_during_an_epoch_change)
     rig_expect_log(rig, "disk_low_hand_over to=2");
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }
+
+Test(replica_sessions, a_request_larger_than_the_memory_share_is_sent_alone)
+{
+    struct test_client *client;
+
+    rig->config.writes_memory_max = 100;
+    peers_follow(&peers, 2);
+    client = peers_connect(&peers, 1);
+    rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
+    rig_send(rig, client, request_create("/b", "", ZK_PERSISTENT));
+    cr_assert_eq(rig->replica->waits.entries.count, 1);
+}

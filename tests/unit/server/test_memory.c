@@ -5,7 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/clients/machine_memory.h"
+#include "server/config/config.h"
+#include "server/config/machine_memory.h"
+#include "server/config/memory.h"
 
 static char root[64];
 
@@ -81,9 +83,40 @@ Test(server_memory, usable_memory_does_not_exceed_physical_memory)
                            (uint64_t)sysconf(_SC_PAGESIZE));
 }
 
+#define MIB (UINT64_C(1) << 20)
+
 Test(server_memory, default_memory_limit_exceeds_the_largest_reply)
 {
-    cr_expect_eq(memory_limit(7, 4, 1 << 20), 7);
-    cr_expect_eq(memory_limit(0, 1, 0), memory_usable());
-    cr_expect_gt(memory_limit(0, UINT64_MAX, 1 << 20), 1 << 20);
+    struct config config = {.memory_max = 32 * MIB, .reply_size_max = 65 * MIB};
+
+    cr_expect_gt(memory_budget_get(&config).clients, 65 * MIB);
+    cr_expect_gt(memory_budget_get(&config).http, 65 * MIB);
+}
+
+Test(server_memory, keys_override_their_shares)
+{
+    struct config config = {.tree_memory_max = 5,
+                            .client_memory_max = 6,
+                            .http_memory_max = 7,
+                            .replay_bytes_given = true};
+    struct memory_budget budget = memory_budget_get(&config);
+
+    cr_expect_eq(budget.total, memory_usable());
+    cr_expect_eq(budget.tree, 5);
+    cr_expect_eq(budget.clients, 6);
+    cr_expect_eq(budget.clients_min, 6);
+    cr_expect_eq(budget.http, 7);
+    cr_expect_eq(budget.replay, 0);
+}
+
+Test(server_memory, a_full_tree_can_be_restored_without_memory_pressure)
+{
+    for (uint64_t total = 64 * MIB; total < MIB * MIB; total += total / 3) {
+        struct config config = {.memory_max = total};
+        struct memory_budget budget = memory_budget_get(&config);
+
+        cr_expect_geq(budget.tree, total / 2);
+        cr_expect_geq(budget.restore, budget.tree + budget.writes);
+        cr_expect_lt(budget.restore, total - budget.margin);
+    }
 }

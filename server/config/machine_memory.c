@@ -1,5 +1,5 @@
 /* Finds the memory limit of this process. */
-#include "server/clients/machine_memory.h"
+#include "server/config/machine_memory.h"
 
 #include <errno.h>
 #include <stdbool.h>
@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #define PATH_SIZE 4096
-#define HEADROOM_MIN ((uint64_t)4 * 1024 * 1024)
 
 static uint64_t min_limit(uint64_t a, uint64_t b)
 {
@@ -113,17 +112,4 @@ uint64_t memory_usable(void)
         max = min_limit(max, limit.rlim_cur);
     }
     return min_limit(max, memory_cgroup_max(""));
-}
-
-uint64_t memory_limit(uint64_t given, uint64_t share, uint64_t reply_max)
-{
-    uint64_t least_max = reply_max + HEADROOM_MIN,
-             max = memory_usable() / share;
-
-    if (given != 0) {
-        return given;
-    }
-    /* Even in a small container, leave enough memory for one reply of the
-     * maximum size. */
-    return max > least_max ? max : least_max;
 }

@@ -1,0 +1,144 @@
+/* Compares the measured memory of the process with memoryMax. */
+#include "server/memory_monitor.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/portable.h"
+
+/* The kernel's memory for an idle socket, which a cgroup also counts. */
+#define SOCKET_BYTES 4096
+/* The next measurement is due when growth at this rate could have used up the
+ * free memory, so a server with ample memory rarely measures. */
+#define GROWTH_BYTES_PER_MS (UINT64_C(4) << 20)
+#define MEASURE_MS_MAX 1000
+/* The heap is trimmed when the tree has shrunk by 1/TRIM_SHARE of its limit, or
+ * by half plus TRIM_BYTES. */
+#define TRIM_SHARE 8
+#define TRIM_BYTES (UINT64_C(4) << 20)
+/* While memory is short but steady, the pause between trims is TRIM_PAUSE_MS
+ * plus TRIM_PAUSE_FACTOR times the duration of the last trim. */
+#define TRIM_PAUSE_MS 100
+#define TRIM_PAUSE_FACTOR 50
+
+static uint64_t subtract_or_zero(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+void memory_monitor_init(struct memory_monitor *monitor,
+                         const struct config *config)
+{
+    *monitor = (struct memory_monitor){
+        .budget = memory_budget_get(config),
+        .fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC),
+    };
+}
+
+void memory_monitor_deinit(struct memory_monitor *monitor)
+{
+    if (monitor->fd >= 0) {
+        (void)close(monitor->fd); /* The file was only read. */
+        monitor->fd = -1;
+    }
+}
+
+/* Returns the memory that the kernel cannot reclaim, or 0 if it is unknown. */
+static uint64_t measure(const struct memory_monitor *monitor, size_t sockets)
+{
+    enum { VIRTUAL, RESIDENT, FILE_BACKED, FIELDS };
+    uint64_t pages[FIELDS];
+    char text[128] = "", *at = text;
+
+    if (pread(monitor->fd, text, sizeof(text) - 1, 0) <= 0) {
+        return 0;
+    }
+    for (int i = VIRTUAL; i < FIELDS; i++) {
+        pages[i] = strtoull(at, &at, 10);
+    }
+    return subtract_or_zero(pages[RESIDENT], pages[FILE_BACKED]) *
+               (uint64_t)sysconf(_SC_PAGESIZE) +
+           (uint64_t)sockets * SOCKET_BYTES;
+}
+
+static bool must_trim(const struct memory_monitor *monitor, uint64_t tree_bytes,
+                      int64_t now_ms)
+{
+    const struct memory_budget *budget = &monitor->budget;
+
+    if (monitor->tree_peak - tree_bytes >
+        lesser(budget->tree / TRIM_SHARE,
+               monitor->tree_peak / 2 + TRIM_BYTES)) {
+        return true;
+    }
+    if (now_ms >= monitor->trim_due_ms) {
+        return monitor->used > budget->total - budget->margin / 3 * 4;
+    }
+    /* Skip the pause if free pages could otherwise cause a rejection. */
+    return monitor->used > budget->total - budget->margin &&
+           monitor->used - monitor->used_min > budget->margin / TRIM_SHARE;
+}
+
+static void derive_limits(struct memory_monitor *monitor,
+                          const struct memory_counts *counts)
+{
+    const struct memory_budget *budget = &monitor->budget;
+    /* Count the clients' memory as available, so that slow readers are
+     * disconnected instead of causing writes to fail. */
+    uint64_t available =
+        subtract_or_zero(budget->total + counts->client_bytes, monitor->used);
+    uint64_t clients = lesser(
+        budget->clients, subtract_or_zero(available, budget->margin / 6 * 5));
+
+    monitor->clients_max =
+        clients > budget->clients_min ? clients : budget->clients_min;
+    /* Connections may borrow half of the memory that the tree does not use. */
+    monitor->connections_max =
+        budget->connections +
+        subtract_or_zero(budget->total - budget->margin * 2,
+                         counts->tree_bytes) /
+            2;
+    if (available >= budget->margin) {
+        monitor->pressure = MEMORY_PRESSURE_NONE;
+    } else if (available >= budget->margin / 4 * 3) {
+        monitor->pressure = MEMORY_PRESSURE_HIGH;
+    } else {
+        monitor->pressure = MEMORY_PRESSURE_CRITICAL;
+        monitor->connections_max = budget->connections;
+    }
+}
+
+void memory_monitor_update(struct memory_monitor *monitor,
+                           const struct memory_counts *counts, int64_t now_ms)
+{
+    uint64_t spare;
+
+    if (counts->tree_bytes > monitor->tree_peak) {
+        monitor->tree_peak = counts->tree_bytes;
+    }
+    if (now_ms < monitor->measure_due_ms) {
+        return;
+    }
+    monitor->used = measure(monitor, counts->sockets);
+    monitor->used_min = lesser(monitor->used_min, monitor->used);
+    if (must_trim(monitor, counts->tree_bytes, now_ms)) {
+        portable_trim_heap();
+        monitor->trim_due_ms =
+            now_ms + TRIM_PAUSE_MS +
+            TRIM_PAUSE_FACTOR * (clock_monotonic_ms() - now_ms);
+        monitor->tree_peak = counts->tree_bytes;
+        monitor->used = monitor->used_min = measure(monitor, counts->sockets);
+    }
+    derive_limits(monitor, counts);
+    spare = subtract_or_zero(monitor->budget.total - monitor->budget.margin,
+                             monitor->used);
+    monitor->measure_due_ms =
+        now_ms + (int64_t)lesser(spare / GROWTH_BYTES_PER_MS, MEASURE_MS_MAX);
+}
