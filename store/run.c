@@ -192,25 +192,39 @@ int run_verify(struct store_fs *fs, const struct run *run)
     return first_err;
 }
 
-int run_cursor_next(struct run_cursor *cursor)
+/* Shrinks a block that has just been read, so that it ends with its last key.
+ */
+static void drop_last_value(struct run_cursor *cursor)
 {
+    const uint8_t *block = cursor->block.data, *last;
+    struct slice list = cursor->rest;
     struct record_entry entry;
-    const uint8_t *begin;
-    int err;
+    struct buf kept = {0};
+    size_t key_at;
 
-    while (cursor->rest.len == 0) {
-        if (cursor->next >= cursor->run->size) {
-            cursor->entry = (struct run_entry){0};
-            return 0;
+    do {
+        last = list.ptr;
+        if (record_next(&list, &entry) != 0) {
+            return; /* parse_entry() will report the error. */
         }
-        err =
-            read_block(cursor->fs, cursor->run, &cursor->next, &cursor->block);
-        if (err != 0) {
-            return err;
-        }
-        cursor->rest = slice_after(buf_bytes(&cursor->block), RUN_BLOCK_HEADER);
+    } while (list.len > 0);
+    if (slice_is_absent(entry.value) || entry.key.len == 0) {
+        return;
     }
-    begin = cursor->rest.ptr;
+    key_at = (size_t)(entry.key.ptr - block);
+    buf_append(&kept, slice_make(block, key_at + entry.key.len));
+    cursor->rest = slice_make(kept.data + RUN_BLOCK_HEADER,
+                              (size_t)(last - cursor->rest.ptr));
+    cursor->dropped_key = slice_make(kept.data + key_at, entry.key.len);
+    buf_deinit(&cursor->block);
+    cursor->block = kept;
+}
+
+static int parse_entry(struct run_cursor *cursor)
+{
+    const uint8_t *begin = cursor->rest.ptr;
+    struct record_entry entry;
+
     if (record_next(&cursor->rest, &entry) != 0) {
         return store_fs_report_corruption(cursor->fs, cursor->run->path,
                                           cursor->next,
@@ -222,6 +236,56 @@ int run_cursor_next(struct run_cursor *cursor)
         .deleted = slice_is_absent(entry.value),
     };
     return 0;
+}
+
+int run_cursor_next(struct run_cursor *cursor)
+{
+    while (cursor->rest.len == 0) {
+        int err;
+
+        if (cursor->dropped_key.len > 0) {
+            cursor->entry = (struct run_entry){.key = cursor->dropped_key};
+            cursor->dropped_key.len = 0;
+            return 0;
+        }
+        if (cursor->block_max != 0 && cursor->block.len > cursor->block_max) {
+            buf_deinit(&cursor->block);
+        }
+        if (cursor->next >= cursor->run->size) {
+            cursor->entry = (struct run_entry){0};
+            return 0;
+        }
+        cursor->block_offset = cursor->next;
+        err =
+            read_block(cursor->fs, cursor->run, &cursor->next, &cursor->block);
+        if (err != 0) {
+            return err;
+        }
+        cursor->rest = slice_after(buf_bytes(&cursor->block), RUN_BLOCK_HEADER);
+        if (cursor->block_max != 0 && cursor->block.len > cursor->block_max) {
+            drop_last_value(cursor);
+        }
+    }
+    return parse_entry(cursor);
+}
+
+int run_cursor_load(struct run_cursor *cursor)
+{
+    uint64_t at = cursor->block_offset;
+    int err;
+
+    if (cursor->entry.raw.len > 0) {
+        return 0;
+    }
+    err = read_block(cursor->fs, cursor->run, &at, &cursor->block);
+    if (err != 0) {
+        return err;
+    }
+    cursor->rest = slice_after(buf_bytes(&cursor->block), RUN_BLOCK_HEADER);
+    do {
+        err = parse_entry(cursor);
+    } while (err == 0 && cursor->rest.len > 0);
+    return err;
 }
 
 int run_cursor_open(struct run_cursor *cursor, struct store_fs *fs,

@@ -58,7 +58,14 @@ int run_verify(struct store_fs *fs, const struct run *run);
 struct run_cursor {
     struct store_fs *fs;
     struct run *run;
-    uint64_t next; /* The file offset of the next block. */
+    uint64_t next;         /* The file offset of the next block. */
+    uint64_t block_offset; /* The file offset of the current block. */
+    /* If not 0, a larger block is kept without its last value, which is the
+     * only one that can be large. See run_cursor_load(). */
+    size_t block_max;
+    /* The key of the entry whose value was dropped, until the cursor reaches
+     * that entry. */
+    struct slice dropped_key;
     struct buf block;
     struct slice rest; /* The unread part of the current block. */
     /* The current entry. Its key is empty at the end of the run. */
@@ -69,6 +76,9 @@ struct run_cursor {
 int run_cursor_open(struct run_cursor *cursor, struct store_fs *fs,
                     struct run *run);
 int run_cursor_next(struct run_cursor *cursor);
+/* Reads the current entry again if only its key was kept because of block_max.
+ */
+int run_cursor_load(struct run_cursor *cursor);
 void run_cursor_close(struct run_cursor *cursor);
 
 /* ---- run_merge.c: iterates over several runs in key order, and returns only

@@ -3,6 +3,11 @@
 #include "base/mem.h"
 #include "store/run.h"
 
+/* The minimum memory for the blocks of all cursors. */
+#define BLOCKS_BYTES ((size_t)4 << 20)
+/* A block of up to this size is always kept whole. */
+#define SMALL_BLOCK_BYTES ((size_t)128 << 10)
+
 /* Returns true if the cursor at heap position a sorts before the one at
  * position b. For equal keys, the newer run comes first. */
 static bool comes_before(const struct run_merge *merge, size_t a, size_t b)
@@ -78,7 +83,8 @@ static int skip_current_key(struct run_merge *merge)
     }
 }
 
-static int skip_deleted(struct run_merge *merge)
+/* Moves to the next entry that must be returned, and loads its value. */
+static int settle_on_entry(struct run_merge *merge)
 {
     int err = 0;
 
@@ -86,12 +92,16 @@ static int skip_deleted(struct run_merge *merge)
            merge->cursors[merge->heap[0]].entry.deleted) {
         err = skip_current_key(merge);
     }
-    return err;
+    return err != 0 || merge->left == 0
+               ? err
+               : run_cursor_load(&merge->cursors[merge->heap[0]]);
 }
 
 int run_merge_open(struct run_merge *merge, struct store_fs *fs,
                    struct run *const *runs, size_t count)
 {
+    size_t memory = max_size(2 * fs->checkpoint_bytes, BLOCKS_BYTES);
+
     *merge = (struct run_merge){
         .cursors = MEM_ARRAY(struct run_cursor, count),
         .heap = MEM_ARRAY(size_t, count),
@@ -99,8 +109,13 @@ int run_merge_open(struct run_merge *merge, struct store_fs *fs,
     };
     for (size_t i = 0; i < count; i++) {
         struct run_cursor *cursor = &merge->cursors[merge->count++];
-        int err = run_cursor_open(cursor, fs, runs[i]);
+        int err;
 
+        *cursor = (struct run_cursor){
+            .fs = fs,
+            .run = run_ref(runs[i]),
+            .block_max = max_size(memory / count, SMALL_BLOCK_BYTES)};
+        err = run_cursor_next(cursor);
         if (err != 0) {
             return err;
         }
@@ -111,7 +126,7 @@ int run_merge_open(struct run_merge *merge, struct store_fs *fs,
     for (size_t i = merge->left; i-- > 0;) {
         sift_down(merge, i);
     }
-    return skip_deleted(merge);
+    return settle_on_entry(merge);
 }
 
 const struct run_entry *run_merge_entry(const struct run_merge *merge)
@@ -123,7 +138,7 @@ int run_merge_next(struct run_merge *merge)
 {
     int err = skip_current_key(merge);
 
-    return err != 0 ? err : skip_deleted(merge);
+    return err != 0 ? err : settle_on_entry(merge);
 }
 
 void run_merge_close(struct run_merge *merge)

@@ -193,10 +193,11 @@ static void remember_acl_record(struct base_loader *loader, uint64_t id)
         return; /* Only a corrupt file repeats a key. */
     }
     acl = ARENA_NEW(loader->acls_arena, struct base_acl, 1);
-    *acl = (struct base_acl){.run = cursor->run,
-                             .offset = cursor->next - cursor->rest.len -
-                                       cursor->entry.raw.len,
-                             .size = cursor->entry.raw.len};
+    *acl = (struct base_acl){
+        .run = cursor->run,
+        .offset = cursor->block_offset +
+                  (size_t)(cursor->entry.raw.ptr - cursor->block.data),
+        .size = cursor->entry.raw.len};
     map_add_number(&loader->acls, &acl->link, id);
 }
 
@@ -257,7 +258,7 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
         &loader->merge.cursors[loader->merge.heap[0]];
     struct slice raw = cursor->entry.raw;
     struct data_location block = {.file = cursor->run->number,
-                                  .offset = cursor->next - cursor->block.len,
+                                  .offset = cursor->block_offset,
                                   .kind = LOCATION_RUN,
                                   .run_kind = cursor->run->kind};
     struct znode_record record;

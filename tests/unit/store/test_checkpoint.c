@@ -700,3 +700,56 @@ Test(store_checkpoint, cleanup_warns_once_if_its_merge_does_not_fit)
     cr_assert_eq(warnings, 1);
     log_set_sink(NULL, NULL);
 }
+
+Test(store_checkpoint, reader_does_not_hold_a_large_value_of_every_file)
+{
+    enum { FILES = 12 };
+    static uint8_t data[600000];
+    struct checkpoint_files *live;
+    struct run_merge merge;
+    const struct run_entry *entry;
+    unsigned large = 0;
+
+    bench_open(&bench);
+    put_range(&bench, E1 + 1, E1 + FILES);
+    live = &bench.store->checkpoint.live;
+    /* Each file adds a znode and overwrites the znode of the previous file. */
+    for (unsigned i = 0; i < FILES; i++) {
+        struct buf list = {0};
+
+        memset(data, (int)i, sizeof(data));
+        for (unsigned k = i; k <= i + 1; k++) {
+            char path[] = {'/', (char)('a' + k)};
+
+            record_put_znode(
+                &list,
+                &(struct znode_record){.path = slice_make(path, 2),
+                                       .data = slice_make(data, sizeof(data))});
+        }
+        record_put_marker(&list, &(struct marker_record){.zxid = E1 + 1 + i,
+                                                         .znode_count = i + 2});
+        bench.store->checkpoint.merge_space = 0;
+        cr_assert_eq(checkpoint_write(&bench.store->checkpoint, E1 + 1 + i,
+                                      buf_bytes(&list)),
+                     0);
+        buf_deinit(&list);
+    }
+    cr_assert_eq(live->count, FILES);
+    cr_assert_eq(run_merge_open(&merge, &bench.store->fs, live->runs, FILES),
+                 0);
+    while ((entry = run_merge_entry(&merge)) != NULL) {
+        size_t held = 0;
+
+        for (size_t i = 0; i < FILES; i++) {
+            held += merge.cursors[i].block.capacity;
+        }
+        cr_assert_lt(held, 3 * sizeof(data));
+        if (entry->raw.len > sizeof(data)) {
+            cr_assert_eq(entry->raw.ptr[1000], min_size(large, FILES - 1));
+            large++;
+        }
+        cr_assert_eq(run_merge_next(&merge), 0);
+    }
+    cr_assert_eq(large, FILES + 1);
+    run_merge_close(&merge);
+}
