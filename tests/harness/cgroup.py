@@ -3,8 +3,9 @@
 import contextlib
 import os
 import tempfile
-from typing import List
+from typing import Iterator, List
 
+from harness import named_tests
 from harness.checks import wait_for
 
 
@@ -48,3 +49,18 @@ class Cgroup:
     def remove(self) -> None:
         wait_for(lambda: not self.read('cgroup.procs'), 'an empty cgroup')
         os.rmdir(self.path)
+
+
+@contextlib.contextmanager
+def memory_cgroup(size: int) -> Iterator[Cgroup]:
+    if 'asan' in os.environ.get('CORRAL_BUILD', ''):
+        raise named_tests.Skip('the sanitizer multiplies the memory usage')
+    try:
+        cgroup = Cgroup()
+    except OSError as error:
+        raise named_tests.Skip('cannot create a cgroup: %s' % error)
+    try:
+        cgroup.leave_room(size)
+        yield cgroup
+    finally:
+        cgroup.remove()

@@ -2,15 +2,12 @@
 """A server that is low on disk space or memory rejects writes that add data,
 with an error that every client survives."""
 
-import contextlib
 import itertools
 import json
-import os
 import tempfile
-from typing import Iterator
 
 from harness import named_tests, zkwire
-from harness.cgroup import Cgroup
+from harness.cgroup import memory_cgroup
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
@@ -108,21 +105,6 @@ def test_writes_are_rejected_when_any_voter_reaches_its_tree_memory_limit(
         equal(Cli(small.hosts).result('create', '/new')[0], 9)
         Cli(small.hosts)('deleteall', '/fill')
         Cli(other.hosts)('create', '/new')
-
-
-@contextlib.contextmanager
-def memory_cgroup(size: int) -> Iterator[Cgroup]:
-    if 'asan' in os.environ.get('CORRAL_BUILD', ''):
-        raise named_tests.Skip('the sanitizer multiplies the memory usage')
-    try:
-        cgroup = Cgroup()
-    except OSError as error:
-        raise named_tests.Skip('cannot create a cgroup: %s' % error)
-    try:
-        cgroup.leave_room(size)
-        yield cgroup
-    finally:
-        cgroup.remove()
 
 
 def test_writes_are_rejected_before_the_cgroup_runs_out_of_memory() -> None:

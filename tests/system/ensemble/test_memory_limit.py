@@ -1,0 +1,307 @@
+#!/usr/bin/python3
+"""Servers with default settings stay within the memory of their cgroups."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import re
+import resource
+import ssl
+import zlib
+from pathlib import Path
+from typing import Any, Dict, Iterator, List, Sequence, Tuple
+
+from harness import named_tests, zkwire
+from harness.certificates import Authority
+from harness.cgroup import memory_cgroup
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Member
+
+MB = 1 << 20
+LARGE = 1000000
+DEADLINE_S = 120
+# These settings only keep a busy machine from causing timeouts.
+CONFIG = 'leaderTimeoutMs=10000\nsyncLimit=15\nmaxSessionTimeout=600000\n'
+NUMBERS = itertools.count()
+
+
+def connect(server: Member) -> zkwire.Conn:
+    return zkwire.open_session(server.address, timeout_s=DEADLINE_S,
+                               timeout=600000)
+
+
+def metric(server: Member, name: str) -> int:
+    return int(wait_for(lambda: server.metrics().get('zk_' + name), name,
+                        DEADLINE_S))
+
+
+def value_of(path: str, size: int) -> bytes:
+    return zlib.crc32(path.encode()).to_bytes(4, 'big') * (size // 4)
+
+
+class Limited:
+    """An ensemble in cgroups, and the znodes that it has acknowledged."""
+
+    def __init__(self, stack: contextlib.ExitStack, count: int, size_mb: int,
+                 config: str) -> None:
+        self.size = size_mb * MB
+        self.cgroups = [stack.enter_context(memory_cgroup(self.size))
+                        for _ in range(count)]
+        self.ensemble = stack.enter_context(
+            Ensemble(count, config=CONFIG + config))
+        self.servers: List[Member] = self.ensemble.servers
+        self.backup = os.path.join(self.ensemble.directory, 'backup')
+        self.sizes: Dict[str, int] = {}
+        authority = Authority(self.ensemble.directory)
+        certificate = authority.issue('server')
+        self.tls = ssl.create_default_context(cafile=authority.file)
+        self.tls.load_cert_chain(certificate)
+        self.tls_ports = {s: self.ensemble.ports.take() for s in self.servers}
+        for server, cgroup in zip(self.servers, self.cgroups):
+            server.prefix = cgroup.enter
+            server.config += (
+                'secureClientPort=%d\nsecureClientPortAddress=127.0.0.1\n'
+                'ssl.keyStore.location=%s\nssl.trustStore.location=%s\n' %
+                (self.tls_ports[server], certificate, authority.file))
+        self.ensemble.start().wait_serving()
+
+    def fill(self, size: int, total: int = 1 << 40) -> List[str]:
+        """Creates znodes until they use total bytes or the memory is full."""
+        created: List[str] = []
+        with connect(self.servers[0]) as conn:
+            while len(created) * (size + 180) < total:
+                paths = ['/n%d' % next(NUMBERS)
+                         for _ in range(max(1, 500000 // (size + 180)))]
+                code = conn.ask('multi', ops=[
+                    ('create', {'path': path, 'data': value_of(path, size)})
+                    for path in paths]).body['results'][0]
+                if code[0] == -1:
+                    equal(code[1], zkwire.SYSTEM_ERROR)
+                    break
+                created += paths
+        self.sizes.update(dict.fromkeys(created, size))
+        return created
+
+    def delete(self, paths: Sequence[str]) -> None:
+        with connect(self.servers[0]) as conn:
+            for at in range(0, len(paths), 1000):
+                conn.must('multi', ops=[('delete', {'path': path})
+                                        for path in paths[at:at + 1000]])
+        for path in paths:
+            del self.sizes[path]
+
+    def burst(self, paths: Sequence[str], depth: int) -> List[Any]:
+        """Overwrites large znodes through all servers at once. Returns the
+        error codes, with None for a closed connection."""
+        def write(number: int) -> List[Any]:
+            with contextlib.suppress(ConnectionError), \
+                    zkwire.Conn(servers[number % len(servers)].address,
+                                DEADLINE_S) as conn:
+                if not conn.handshake(timeout=600000):
+                    return [None]
+                for i in range(depth):
+                    path = paths[(number * depth + i) % len(paths)]
+                    conn.send_request(conn.next_xid(), 'setData', path=path,
+                                      data=value_of(path, LARGE))
+                replies = [conn.read_reply() for _ in range(depth)]
+                return [reply and reply.err for reply in replies]
+            return [None]
+
+        servers = [server for server in self.servers if server.mode()]
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            return sum(pool.map(write, range(4 * len(servers))), [])
+
+    def open_slow_readers(self, stack: contextlib.ExitStack, server: Member,
+                          path: str) -> None:
+        for _ in range(self.size // MB // 3):
+            conn = stack.enter_context(connect(server))
+            with contextlib.suppress(ConnectionError):
+                for _ in range(16):
+                    conn.send_request(conn.next_xid(), 'getData', path=path)
+
+    def open_tls_sessions(self, stack: contextlib.ExitStack,
+                          server: Member) -> None:
+        """Opens sessions until the server refuses, and then closes enough of
+        them for the other clients of the test."""
+        _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+        conns = []
+        with contextlib.suppress(ConnectionError, ssl.SSLError):
+            while True:
+                conn = stack.enter_context(zkwire.Conn(
+                    (server.host, self.tls_ports[server]), DEADLINE_S))
+                conn.sock = self.tls.wrap_socket(conn.sock,
+                                                 server_hostname=server.host)
+                conn.send(zkwire.connect(timeout=600000))
+                conns.append(conn)
+        server.wait_log('too many connections')
+        assert len(conns) > 2 * self.size // MB, len(conns)
+        assert all(conn.read_connect_response() for conn in conns)
+        for conn in conns[::10]:
+            conn.send_request(1, 'closeSession')
+        for conn in conns[::10]:
+            equal(conn.read_reply().err, 0)
+            conn.close()
+
+    def run(self, *words: str) -> str:
+        return str(self.ensemble.leader().corral('-t', '100s', *words))
+
+    def restore(self, sizes: Dict[str, int]) -> None:
+        self.run('restore', '--yes', self.backup)
+        self.sizes = dict(sizes)
+        self.check('a restore')
+
+    def check(self, after: str) -> None:
+        """Checks that every server is alive and has the acknowledged data."""
+        equal(sum(cgroup.kills() for cgroup in self.cgroups), 0, after)
+        self.ensemble.wait_serving(DEADLINE_S)
+        peaks = []
+        for server in self.servers:
+            wait_for(lambda: self.has_data(server), after, DEADLINE_S)
+            status = Path('/proc/%d/status' % server.pid).read_text()
+            peaks.append(int(re.findall(r'VmHWM:\s*(\d+)', status)[0]) >> 10)
+        print('peak MB of %d after %s: %s' % (self.size // MB, after, peaks))
+
+    def has_data(self, server: Member) -> bool:
+        """Returns False if the server closes the connection, as it does while
+        it replaces the tree."""
+        assert server.alive(), server
+        with contextlib.suppress(ConnectionError), \
+                zkwire.Conn(server.address, DEADLINE_S) as conn:
+            if not conn.handshake():
+                return False
+            conn.must('sync', path='/')
+            names = conn.must('getChildren', path='/').body['names']
+            equal(len(names), len(self.sizes) + 1)
+            for path in list(self.sizes)[::len(self.sizes) // 10 + 1]:
+                data = conn.must('getData', path=path).body['data']
+                assert data == value_of(path, self.sizes[path]), path
+            return True
+        return False
+
+
+@contextlib.contextmanager
+def limited(count: int, size_mb: int, config: str = '') -> Iterator[Limited]:
+    with contextlib.ExitStack() as stack:
+        yield Limited(stack, count, size_mb, config)
+
+
+def fill_and_back_up(group: Limited,
+                     size: int) -> Tuple[List[str], Dict[str, int]]:
+    paths = group.fill(size)
+    assert len(paths) * (size + 200) > group.size * 0.48, len(paths)
+    group.run('backup', '--rate', '0', group.backup)
+    group.check('a backup of a full tree')
+    return paths, dict(group.sizes)
+
+
+def check_all_loads(count: int, size_mb: int, depth: int) -> None:
+    with limited(count, size_mb) as group:
+        paths, full = fill_and_back_up(group, LARGE)
+        group.delete(paths[-4:])
+        del paths[-4:]
+        codes = group.burst(paths, depth)
+        equal(set(codes), {0})
+        acknowledged = len(codes)
+        group.check('a burst')
+
+        leader, follower = (group.ensemble.leader(),
+                            group.ensemble.followers()[0])
+        with contextlib.ExitStack() as stack, \
+                concurrent.futures.ThreadPoolExecutor(2) as pool:
+            group.open_tls_sessions(stack, leader)
+            group.open_slow_readers(stack, leader, paths[0])
+            zxid = leader.info(DEADLINE_S)['Zxid']
+            follower.kill()
+            follower.wipe()
+            follower.start()
+            jobs = [pool.submit(group.run, 'backup', '--rate', '0',
+                                group.backup + '2'),
+                    pool.submit(group.run, 'ls', '/', '--at', zxid)]
+            codes = group.burst(paths, depth)
+            assert 0 in codes
+            assert set(codes) <= {0, None, zkwire.SYSTEM_ERROR}, codes
+            for job in jobs:
+                job.result()
+            follower.wait_serving(DEADLINE_S)
+        group.check('all loads together')
+        with connect(follower) as conn:
+            stats = [conn.must('exists', path=p).body['stat'] for p in paths]
+        assert sum(stat['version'] for stat in stats) >= \
+            acknowledged + codes.count(0)
+
+        assert 'not enough memory' in leader.corral(
+            '-t', '100s', 'restore', '--yes', group.backup, status=1)
+        group.check('a rejected restore')
+        group.delete(paths)
+        group.restore(full)
+
+
+def check_fragmentation(count: int, size_mb: int) -> None:
+    """Leaves a znode in every page, so that only the measured memory shows
+    that large znodes no longer fit."""
+    with limited(count, size_mb) as group:
+        small = group.fill(800)
+        group.delete([path for i, path in enumerate(small) if i % 4])
+        large = group.fill(100000)
+        assert metric(group.servers[0], 'tree_memory_bytes') < \
+            len(small) * 950
+        group.ensemble.leader().wait_log('event=memory_low')
+        group.check('fragmentation')
+        # The clients' reduced share must still admit a large reply.
+        with connect(group.servers[0]) as conn:
+            conn.must('multiRead', ops=[('getData', {'path': large[0]})] * 90)
+        group.delete(large[len(large) // 2:])
+        wait_for(lambda: group.fill(800, MB), 'an accepted write', DEADLINE_S)
+        group.check('deletions')
+
+
+def test_three_small_servers_survive_all_loads() -> None:
+    check_all_loads(3, 128, 6)
+
+
+def test_measured_memory_stops_growth_until_znodes_are_deleted() -> None:
+    check_fragmentation(1, 128)
+
+
+def test_a_write_may_be_larger_than_every_buffer() -> None:
+    with limited(3, 128, 'jute.maxbuffer=8000000\n') as group:
+        equal(len(group.fill(6 * LARGE, 18 * LARGE)), 3)
+        group.run('backup', '--rate', '0', group.backup)
+        group.restore(group.sizes)
+
+
+def test_a_full_tree_of_small_znodes_can_be_restored_and_replaced() -> None:
+    named_tests.require_long()
+    with limited(3, 128) as group:
+        paths, full = fill_and_back_up(group, 20)
+        group.delete(paths)
+        group.restore(full)
+        follower = group.ensemble.followers()[-1]
+        follower.kill()
+        group.delete(paths)
+        group.fill(LARGE)
+        follower.start()
+        group.check('a snapshot of large znodes')
+
+
+def test_the_capacity_of_512_mb() -> None:
+    named_tests.require_long()
+    with limited(1, 512) as group:
+        group.fill(16384, 137 * MB)
+        group.run('backup', '--rate', '0', group.backup)
+        group.restore(group.sizes)
+        group.fill(16384)
+        assert sum(group.sizes.values()) > 305 * MB
+
+
+def test_every_size_survives_all_loads() -> None:
+    named_tests.require_long()
+    for size_mb, count in itertools.product((128, 256, 512), (3, 5)):
+        check_all_loads(count, size_mb, 16)
+        check_fragmentation(count, size_mb)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
