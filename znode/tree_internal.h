@@ -39,10 +39,10 @@ struct tree {
     uint64_t hash_seed;
     struct budget *budget; /* own_budget, unless tree_set_budget() was called */
     struct budget own_budget;
-    struct pool *pool;       /* allocates the current and the retired znodes */
     struct hash_table nodes; /* all znodes including the root, keyed by path */
     struct znode *root, *quota_root;
     uint64_t data_size, digest;
+    struct znode *unload_next; /* the position of tree_unload_next() */
     uint64_t nodes_memory; /* the sum of node_memory() of the current znodes */
     struct acl_table acls;
     bool inline_acls; /* see tree_keep_acls_inline() */

@@ -33,8 +33,8 @@ bool propose_accepts_requests(const struct replica *r)
 {
     return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
-           r->role.root_acls_due == 0 && !r->members.record_due &&
-           r->container_to_retain.len == 0 &&
+           proposals_fit_in_memory(r) && r->role.root_acls_due == 0 &&
+           !r->members.record_due && r->container_to_retain.len == 0 &&
            r->zxid_delivered >= r->role.quiet_zxid &&
            !(r->members.joint && zab_must_finalize_members(r->zab));
 }
@@ -387,8 +387,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     exempt = is_exempt_from_limits(r, origin, request);
     disk_low = status_disk_low(r) && !exempt;
-    memory_low =
-        exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r, r->tree);
+    memory_low = exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r);
     if (disk_low || memory_low) {
         size_t failed = first_op_adding_data(request);
 

@@ -14,20 +14,28 @@ struct space {
     uint64_t reported[MEMBERS_MAX];
     /* The limit that is in effect, and the ID of the server that has set it. */
     uint64_t limit, limited_by;
+    uint64_t pressure_limit; /* The limit that memory pressure has imposed. */
+    /* This server's share of the memory for uncommitted writes. Never 0. */
+    size_t requests_max;
     int64_t logged_ms; /* The time at which a rejection was last logged. */
 };
 
-/* Recomputes the limit that is in effect. Call this function on every tick,
+/* Lowers this server's limit to about the size of the tree for as long as the
+ * process is short of memory. */
+void space_set_pressure(struct replica *r, enum memory_pressure pressure);
+/* Returns this server's limit, which learners report to the leader. */
+uint64_t space_local_limit(const struct replica *r);
+/* Recomputes the limits that are in effect. Call this function on every tick,
  * and when the server becomes the leader. */
 void space_update_limit(struct replica *r);
 /* Returns true if the tree has reached the limit that is in effect. */
-bool space_tree_is_full(const struct replica *r, const struct tree *tree);
+bool space_tree_is_full(const struct replica *r);
 /* Returns true if the tree is so far above the limit that the writes that are
  * normally exempt (small ACLs and locks of queue items) must fail too. */
 bool space_ceiling_is_reached(const struct replica *r);
 /* Returns true if the voters have enough memory for a restore that has produced
- * the tree `restored` from records_bytes of records. */
-bool space_restore_fits(const struct replica *r, const struct tree *restored,
+ * a tree of tree_bytes from records_bytes of records. */
+bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes);
 /* Logs that a write was rejected, if the cause is the memory limit. The message
  * is rate-limited. */

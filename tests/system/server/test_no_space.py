@@ -2,15 +2,12 @@
 """A server that is low on disk space or memory rejects writes that add data,
 with an error that every client survives."""
 
-import contextlib
 import itertools
 import json
-import os
 import tempfile
-from typing import Iterator
 
 from harness import named_tests, zkwire
-from harness.cgroup import Cgroup
+from harness.cgroup import memory_cgroup
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
@@ -110,21 +107,6 @@ def test_writes_are_rejected_when_any_voter_reaches_its_tree_memory_limit(
         Cli(other.hosts)('create', '/new')
 
 
-@contextlib.contextmanager
-def memory_cgroup(size: int) -> Iterator[Cgroup]:
-    if 'asan' in os.environ.get('CORRAL_BUILD', ''):
-        raise named_tests.Skip('the sanitizer multiplies the memory usage')
-    try:
-        cgroup = Cgroup()
-    except OSError as error:
-        raise named_tests.Skip('cannot create a cgroup: %s' % error)
-    try:
-        cgroup.leave_room(size)
-        yield cgroup
-    finally:
-        cgroup.remove()
-
-
 def test_writes_are_rejected_before_the_cgroup_runs_out_of_memory() -> None:
     limit = 128 * MB
     ensemble = Ensemble(1, config='forceSync=no\n')
@@ -137,8 +119,7 @@ def test_writes_are_rejected_before_the_cgroup_runs_out_of_memory() -> None:
                   limit // 2 // MB)
             with zkwire.open_session(server.address, timeout_s=60) as conn:
                 equal(fill(conn, 100000, limit, 16), zkwire.SYSTEM_ERROR)
-                # The remaining znodes split the free memory into pieces that
-                # are too small for the regions that hold small znodes.
+                # The remaining znodes keep the heap from shrinking at the top.
                 full = server.rss_bytes()
                 for name in Cli(server.hosts)('ls', '/fill').split():
                     if int(name) % 8 != 0:
