@@ -1,6 +1,6 @@
 /* Compares the peer addresses in two lists of servers, to detect data that has
- * been copied or moved (docs/internals/ensembles.md#relocated-data). The lists
- * need not be sorted, and may contain several addresses of a server. */
+ * been copied or moved (docs/internals/disk-format.md#relocated-data). The
+ * lists need not be sorted, and may contain several addresses of a server. */
 #ifndef CORRAL_PROTO_MEMBERS_LOCATION_H
 #define CORRAL_PROTO_MEMBERS_LOCATION_H
 

@@ -1,7 +1,7 @@
 /* Detects data that has been copied or moved to other addresses. A server with
  * such data must not contact the addresses in the stored membership, because
  * the original ensemble may still run there
- * (docs/internals/ensembles.md#relocated-data). */
+ * (docs/internals/disk-format.md#relocated-data). */
 #ifndef CORRAL_SERVER_RELOCATION_H
 #define CORRAL_SERVER_RELOCATION_H
 

@@ -1,4 +1,4 @@
-/* Implements read-only mode (docs/internals/ensembles.md). After some time
+/* Implements read-only mode (docs/operate/ensembles.md). After some time
  * without a leader, the server answers reads from clients that allow read-only
  * connections. Its data is committed but may be stale. A client without a
  * session gets an ID that the ensemble does not know. A global session cannot
