@@ -1,6 +1,6 @@
 /* The process supervisor behind every command that takes "-- COMMAND". It
  * starts jobs, forwards signals to them, takes part in job control, and reports
- * when a job's processes are gone. docs/internals/supervision.md describes the
+ * when a job's processes are gone. docs/develop/locks.md describes the
  * resulting behavior.
  *
  * Each job has a reaper process (tools/guard/reaper.h), which delivers the
