@@ -1,4 +1,4 @@
-/* The format of backup files (see docs/internals/backup.md). A file consists of
+/* The format of backup files (see docs/internals/disk-format.md). A file has
  * a header, blocks of records, and an empty block that marks the end. It holds
  * either the entire tree as of one zxid, or a part of the transaction log.
  *

@@ -1,5 +1,5 @@
 /* Defines how subtree ACLs, which are called fences, are stored in the tree
- * (see docs/internals/multi-tenancy.md). Both servers and tools use these
+ * (see docs/internals/disk-format.md). Both servers and tools use these
  * stateless functions.
  *
  * Each fence is a child of /zookeeper/fences. The child's name encodes the

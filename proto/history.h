@@ -1,7 +1,7 @@
 /* Constants and helpers for the history operation, a Corral extension that
  * queries past states and changes of the tree. Both servers and clients use
  * this file. client_records.def defines the records, and
- * docs/internals/history.md describes the behavior. */
+ * docs/operate/history.md describes the behavior. */
 #ifndef CORRAL_PROTO_HISTORY_H
 #define CORRAL_PROTO_HISTORY_H
 
@@ -87,7 +87,7 @@ enum zk_history_outcome {
 /* The bits of the `notes` field of a history reply. */
 enum zk_history_note {
     /* The leader's clock passed the requested time and was then set back.
-     * docs/internals/history.md explains which state the reply refers to. */
+     * docs/operate/history.md explains which state the reply refers to. */
     ZK_HISTORY_CLOCK_WENT_BACK = 1,
     /* The server has set the requested watch. If this bit is missing, the
      * client must poll. */

@@ -223,7 +223,7 @@ class Reference:
                     if isinstance(block, Paragraph))
         if words > NOTES_WORDS_MAX:
             raise ValueError('the notes of %s have %d words (move some to a '
-                             'guide or to docs/internals/cli.md)' %
+                             'guide or to a separate section)' %
                              (name, words))
         yield from notes
         if entry['example'] not in (None, name):

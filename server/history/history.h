@@ -1,5 +1,5 @@
 /* The history of one server provides earlier states of the tree and the changes
- * between them. docs/internals/history.md describes its behavior.
+ * between them. docs/internals/history.md describes its design.
  *
  * The history reads the files that the store retains for it (store/chapters.h)
  * and the active log, and indexes both in LevelDB on demand. All calls block,
