@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -27,8 +28,12 @@ enum {
     /* A step frees at least 1/BACKLOG_STEPS of the backlog, so that the thread
      * keeps up with any rate of writes. */
     BACKLOG_STEPS = 256,
-    /* How long the server's other threads get to close a deleted file. */
-    CLOSE_WAIT_MS = 2000,
+    /* How often the thread checks whether a reader has closed a file. */
+    READER_POLL_MS = 250,
+    /* After a write has failed for lack of space, files are freed immediately
+     * for this long. The cause may be a quota, which fstatvfs() does not show.
+     */
+    SHORTAGE_MS = 600 * 1000,
     /* On a disk with less free space, all files are freed immediately. */
     FREE_BYTES_MIN = 1 << 30,
     VOLUMES_MAX = 2,
@@ -46,17 +51,16 @@ struct deleted_file {
     char *dir;
     struct volume *volume;
     uint64_t bytes; /* The file's share of pending_bytes. */
-    int64_t deleted_ms;
 };
 
 static struct {
     struct volume volumes[VOLUMES_MAX];
     size_t volumes_count, files_max;
+    atomic_int_fast64_t shortage_until_ms;
     pthread_mutex_t mutex; /* Protects the following fields. */
     pthread_cond_t changed;
     struct ring files; /* The thread is working on the first file. */
-    uint64_t closed;   /* The number of files that have left the queue. */
-    uint64_t awaited;  /* A writer is waiting until `closed` has this value. */
+    uint64_t closed;   /* The number of files that have been freed. */
 } state = {.mutex = PTHREAD_MUTEX_INITIALIZER,
            .changed = PTHREAD_COND_INITIALIZER};
 
@@ -79,7 +83,8 @@ static bool has_ample_space(int fd)
 {
     struct statvfs st;
 
-    return fstatvfs(fd, &st) == 0 &&
+    return clock_monotonic_ms() >= atomic_load(&state.shortage_until_ms) &&
+           fstatvfs(fd, &st) == 0 &&
            (uint64_t)st.f_bavail * st.f_frsize >= FREE_BYTES_MIN;
 }
 
@@ -98,11 +103,11 @@ static bool remove_last_component(char *path)
 
 /* Makes the deletion durable, so that a power failure cannot bring back a
  * truncated file. If the directory has been deleted too, syncs the nearest
- * remaining ancestor. Exits if the sync fails, because the kernel may not
+ * remaining ancestor. Exits after an I/O error, because the kernel may not
  * report the error again when the store syncs the same directory. */
 static bool sync_deletion(struct deleted_file *file)
 {
-    struct store_fs fs = {.sync = true};
+    bool synced;
     int fd;
 
     do {
@@ -111,18 +116,22 @@ static bool sync_deletion(struct deleted_file *file)
     if (fd < 0) {
         return false;
     }
-    if (file_sync_all(&fs, fd, file->dir) != 0) {
+    synced = fsync(fd) == 0;
+    if (!synced && errno == EIO) {
+        struct store_fs fs = {0};
+
+        (void)store_fs_report_errno(&fs, "sync", file->dir);
         log_single_field(LOG_ERROR, "disk_failed", "reason", fs.failure);
         log_flush();
         _exit(EXIT_FAILURE);
     }
     (void)close(fd); /* Nothing was written, so ignore errors. */
-    return true;
+    return synced;
 }
 
 /* Returns true if no process has another descriptor or a mapping of the file,
  * which is the condition for a write lease. The lease need not be kept, because
- * the file no longer has a name by which to open it. */
+ * no directory entry leads to the file any longer. */
 static bool is_only_user(int fd)
 {
     return fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
@@ -143,8 +152,7 @@ static bool truncate_step(struct deleted_file *file)
     struct stat st;
 
     if (!is_only_user(file->fd)) {
-        return errno == EAGAIN &&
-               clock_monotonic_ms() - file->deleted_ms < CLOSE_WAIT_MS;
+        return false;
     }
     /* Sync each step, because a journaling file system would otherwise discard
      * the blocks of many steps together at its next commit. */
@@ -161,46 +169,72 @@ static bool truncate_step(struct deleted_file *file)
  * Returns false if the file's space is needed immediately. */
 static bool wait_for_step(const struct deleted_file *file)
 {
-    bool awaited, crowded;
+    bool crowded;
 
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
-    awaited = state.closed < state.awaited;
     crowded = state.files.count > state.files_max / 4 * 3;
     CHECK(pthread_mutex_unlock(&state.mutex) == 0);
-    if (awaited || !has_ample_space(file->fd)) {
+    if (!has_ample_space(file->fd)) {
         return false;
     }
     (void)usleep(STEP_INTERVAL_MS * 1000U / (crowded ? 4U : 1U));
     return true;
 }
 
-static void free_file(struct deleted_file *file)
+/* Frees and closes a file. Returns false instead if the file is still in use,
+ * because the last reader would free all of the blocks at once. */
+static bool free_file(struct deleted_file *file)
 {
+    if (has_ample_space(file->fd) && !is_only_user(file->fd) &&
+        errno == EAGAIN) {
+        return false;
+    }
     if (wait_for_step(file) && sync_deletion(file)) {
         while (truncate_step(file) && wait_for_step(file)) {
         }
     }
     (void)close(file->fd); /* The file is deleted, so ignore errors. */
     set_pending_bytes(file, 0);
+    mem_free(file->dir);
+    return true;
+}
+
+static struct deleted_file wait_for_file(void)
+{
+    struct deleted_file file;
+
+    CHECK(pthread_mutex_lock(&state.mutex) == 0);
+    while (state.files.count == 0) {
+        CHECK(pthread_cond_wait(&state.changed, &state.mutex) == 0);
+    }
+    file = *(struct deleted_file *)ring_at(&state.files, 0);
+    CHECK(pthread_mutex_unlock(&state.mutex) == 0);
+    return file;
 }
 
 static void *deleter_thread_main(void *arg)
 {
-    CHECK(pthread_mutex_lock(&state.mutex) == 0);
-    for (;;) {
-        struct deleted_file file;
+    size_t skipped = 0;
 
-        while (state.files.count == 0) {
-            CHECK(pthread_cond_wait(&state.changed, &state.mutex) == 0);
-        }
-        file = *(struct deleted_file *)ring_at(&state.files, 0);
-        CHECK(pthread_mutex_unlock(&state.mutex) == 0);
-        free_file(&file);
-        mem_free(file.dir);
+    for (;;) {
+        struct deleted_file file = wait_for_file();
+        bool freed = free_file(&file), all_in_use = false;
+
         CHECK(pthread_mutex_lock(&state.mutex) == 0);
         ring_pop(&state.files);
-        state.closed++;
-        CHECK(pthread_cond_broadcast(&state.changed) == 0);
+        if (freed) {
+            state.closed++;
+            skipped = 0;
+            CHECK(pthread_cond_broadcast(&state.changed) == 0);
+        } else {
+            *(struct deleted_file *)ring_push(&state.files) = file;
+            all_in_use = ++skipped >= state.files.count;
+        }
+        CHECK(pthread_mutex_unlock(&state.mutex) == 0);
+        if (all_in_use) {
+            skipped = 0;
+            (void)usleep(READER_POLL_MS * 1000);
+        }
     }
     return arg;
 }
@@ -220,34 +254,32 @@ static bool enqueue_file(int fd, const char *path)
     struct stat st;
     bool fits;
 
-    if (fstat(fd, &st) != 0 || st.st_nlink != 0 || !is_large_local_file(&st) ||
-        !has_ample_space(fd)) {
+    if (fstat(fd, &st) != 0 || st.st_nlink != 0 || !is_large_local_file(&st)) {
         return false;
     }
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
-    fits = state.files.count < state.files_max;
+    fits = state.files.count < state.files_max && has_ample_space(fd);
     if (fits) {
         struct deleted_file *file = ring_push(&state.files);
 
         *file = (struct deleted_file){.fd = fd,
                                       .dir = mem_copy_text(path),
-                                      .volume = find_volume(st.st_dev),
-                                      .deleted_ms = clock_monotonic_ms()};
+                                      .volume = find_volume(st.st_dev)};
         (void)remove_last_component(file->dir);
-        set_pending_bytes(file, allocated_bytes(&st));
+        set_pending_bytes(file, is_only_user(fd) ? allocated_bytes(&st) : 0);
         CHECK(pthread_cond_broadcast(&state.changed) == 0);
     }
     CHECK(pthread_mutex_unlock(&state.mutex) == 0);
     return fits;
 }
 
-static int delete_file(const char *path)
+static int delete_file(const char *path, const char *replacement)
 {
     struct stat st;
     int fd = lstat(path, &st) == 0 && is_large_local_file(&st)
                  ? open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
                  : -1;
-    int result = unlink(path);
+    int result = replacement != NULL ? rename(replacement, path) : unlink(path);
     int error = errno;
 
     if (fd >= 0 && (result != 0 || !enqueue_file(fd, path))) {
@@ -273,10 +305,11 @@ static bool free_pending_files(void)
     uint64_t before = closed_seen;
 
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
-    closed_seen = state.awaited = state.closed + state.files.count;
-    while (state.closed < closed_seen) {
+    atomic_store(&state.shortage_until_ms, clock_monotonic_ms() + SHORTAGE_MS);
+    while (state.files.count > 0) {
         CHECK(pthread_cond_wait(&state.changed, &state.mutex) == 0);
     }
+    closed_seen = state.closed;
     CHECK(pthread_mutex_unlock(&state.mutex) == 0);
     return closed_seen != before;
 }

@@ -265,7 +265,8 @@ int archive_next_segment(struct archive *archive)
         err = install_archive_file(archive, job);
     }
     if (err != 0) {
-        (void)file_delete(job->part);
+        /* file_delete() would write the unsynced contents to disk. */
+        (void)unlink(job->part);
     }
     if (err != 0 || job->corrupt) {
         (void)snprintf(archive->error, sizeof(archive->error), "%s",

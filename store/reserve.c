@@ -208,8 +208,9 @@ int reserve_replenish(struct reserve *reserve)
         reserve->released = false;
         return file_sync_dir(reserve->fs, reserve->dir);
     }
-    /* Ignore errors, because the file holds no data. */
-    (void)file_unlink(reserve->fs, path);
+    /* Ignore errors, because the file holds no data. Do not leave the
+     * file to the deleter, because the space is needed immediately. */
+    (void)unlink(path);
     return err == ERR_BUSY ? 0 : err;
 }
 

@@ -116,7 +116,7 @@ int run_write_end(struct run_writer *writer, struct run **run)
         err = file_sync_all(fs, writer->fd, writer->path);
     }
     run_path(writer->dir, writer->kind, writer->number, name);
-    if (err == 0 && rename(writer->path, name) != 0) {
+    if (err == 0 && file_replace(writer->path, name) != 0) {
         err = store_fs_report_errno(fs, "rename", writer->path);
     }
     if (err == 0) {
@@ -144,10 +144,9 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
         return err;
     }
     /* The removal must succeed, because the next temporary run uses the same
-     * name and would otherwise overwrite this run. Do not use file_delete(),
-     * because the file stays in use and must not be counted as free space. */
-    if (unlink(writer->path) != 0 && errno != ENOENT) {
-        err = store_fs_report_errno(writer->fs, "remove", writer->path);
+     * name and would otherwise overwrite this run. */
+    err = file_unlink(writer->fs, writer->path);
+    if (err != 0) {
         (void)close(fd); /* Nothing was written, so ignore errors. */
         return err;
     }

@@ -348,7 +348,14 @@ int file_delete(const char *path)
 {
     const struct file_deleter *deleter = atomic_load(&current_deleter);
 
-    return deleter != NULL ? deleter->delete_file(path) : unlink(path);
+    return deleter != NULL ? deleter->delete_file(path, NULL) : unlink(path);
+}
+
+int file_replace(const char *from, const char *to)
+{
+    const struct file_deleter *deleter = atomic_load(&current_deleter);
+
+    return deleter != NULL ? deleter->delete_file(to, from) : rename(from, to);
 }
 
 int file_unlink(struct store_fs *fs, const char *path)

@@ -44,7 +44,8 @@ struct store_fs {
 /* A service that frees the blocks of deleted files in the background. The
  * functions may be called from any thread. */
 struct file_deleter {
-    int (*delete_file)(const char *path); /* Works like unlink(). */
+    /* Works like unlink(), or like rename() if there is a replacement. */
+    int (*delete_file)(const char *path, const char *replacement);
     /* Returns the space that is yet to be freed on the file system of dir. */
     uint64_t (*pending_bytes)(const char *dir);
     /* Frees all of that space now. Returns true if any file has been freed
@@ -118,6 +119,8 @@ int file_copy(struct store_fs *fs, const char *from, const char *to,
 /* Works like unlink(), but lets the deleter free the blocks later. Use this
  * function for every file that may be large. */
 int file_delete(const char *path);
+/* Works like rename(), and frees the replaced file like file_delete(). */
+int file_replace(const char *from, const char *to);
 /* Calls file_delete() and records errors. A missing file is not an error. */
 int file_unlink(struct store_fs *fs, const char *path);
 /* Deletes a directory and the files in it. Errors are ignored. */

@@ -226,7 +226,7 @@ static int install_temporary_file(struct store_fs *fs, int fd, const char *dir,
     store_fs_join_path(to, dir, name);
     err = fs->err != 0 ? fs->err : file_sync_all(fs, fd, from);
     (void)close(fd); /* The file is synced or has already failed. */
-    if (err == 0 && rename(from, to) != 0) {
+    if (err == 0 && file_replace(from, to) != 0) {
         err = store_fs_report_errno(fs, "rename", from);
     }
     (void)unlink(from);

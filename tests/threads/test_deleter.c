@@ -27,7 +27,8 @@
 
 static atomic_uint_fast64_t free_bytes = AMPLE, largest_step;
 static atomic_int steps, dir_syncs;
-static atomic_bool hold_syncs, fail_syncs;
+static atomic_int sync_error;
+static atomic_bool hold_syncs;
 
 static uint64_t size_of(int fd)
 {
@@ -53,13 +54,16 @@ int statvfs(const char *path, struct statvfs *st)
 
 int fsync(int fd)
 {
-    (void)fd;
+    struct stat synced, expected;
+
+    CHECK(fstat(fd, &synced) == 0 && stat(".", &expected) == 0);
+    CHECK(synced.st_ino == expected.st_ino);
     while (hold_syncs) {
         (void)usleep(1000);
     }
     dir_syncs++;
-    errno = EIO;
-    return fail_syncs ? -1 : 0;
+    errno = sync_error;
+    return sync_error != 0 ? -1 : 0;
 }
 
 int ftruncate(int fd, off_t size)
@@ -68,6 +72,7 @@ int ftruncate(int fd, off_t size)
 
     CHECK(dir_syncs > 0);
     largest_step = step > largest_step ? step : largest_step;
+    dir_syncs = size > 0; /* The next file needs another sync. */
     steps++;
     return (int)syscall(SYS_ftruncate, fd, size);
 }
@@ -77,14 +82,27 @@ static uint64_t pending_bytes(void)
     return file_free_bytes(".") - free_bytes;
 }
 
+/* Counts the descriptors that the deleter has opened. */
+static int pending_files(void)
+{
+    struct stat st;
+    int count = 0;
+
+    for (int fd = STDERR_FILENO + 1; fd < 64; fd++) {
+        count += (fcntl(fd, F_GETFL) & (O_ACCMODE | O_NONBLOCK)) ==
+                     (O_WRONLY | O_NONBLOCK) &&
+                 syscall(SYS_fstat, fd, &st) == 0 && S_ISREG(st.st_mode);
+    }
+    return count;
+}
+
 /* Waits for the thread to finish, and returns the number of truncations. */
 static int finish(void)
 {
     hold_syncs = false;
-    while (pending_bytes() > 0) {
+    while (pending_files() > 0 || pending_bytes() > 0) {
         (void)usleep(1000);
     }
-    (void)store_fs_reclaim_space(&(struct store_fs){0});
     dir_syncs = 0;
     return atomic_exchange(&steps, 0);
 }
@@ -146,9 +164,16 @@ static void test_readers_and_mappings_keep_the_contents(void)
     reader = open("./b", O_RDONLY);
     CHECK(reader >= 0);
     CHECK(file_delete("./a") == 0 && file_delete("./b") == 0);
-    CHECK(finish() == 0);
+    CHECK(pending_bytes() == 0);
+    /* The files that are in use must not block a later file. */
+    create_and_delete("./c", SIZE);
+    while (pending_files() > 2) {
+        (void)usleep(1000);
+    }
+    CHECK(steps == 4);
     CHECK(size_of(reader) == SIZE && bytes[SIZE - 1] == 0);
     CHECK(close(reader) == 0 && munmap(bytes, SIZE) == 0);
+    CHECK(finish() == 12);
 }
 
 static void test_a_file_may_be_closed_after_its_deletion(void)
@@ -158,6 +183,24 @@ static void test_a_file_may_be_closed_after_its_deletion(void)
     hold_syncs = true;
     CHECK(file_delete("./a") == 0 && close(fd) == 0);
     CHECK(finish() == 4);
+}
+
+static void test_a_replaced_file_is_freed_in_steps(void)
+{
+    CHECK(close(create_file("./a", SIZE)) == 0);
+    CHECK(file_replace("./b", "./a") == -1 && errno == ENOENT);
+    CHECK(finish() == 0);
+    CHECK(close(create_file("./b", 1)) == 0 && file_replace("./b", "./a") == 0);
+    CHECK(finish() == 4);
+    CHECK(file_delete("./a") == 0 && finish() == 0);
+}
+
+static void test_an_unsynced_deletion_is_not_truncated(void)
+{
+    sync_error = EDQUOT;
+    create_and_delete("./a", SIZE);
+    CHECK(finish() == 0);
+    sync_error = 0;
 }
 
 static void test_the_number_of_open_files_is_limited(void)
@@ -192,6 +235,9 @@ static void test_a_backlog_enlarges_the_steps_and_can_be_reclaimed(void)
     CHECK(store_fs_reclaim_space(&fs) && pending_bytes() == 0);
     CHECK(!store_fs_reclaim_space(&fs));
     CHECK(finish() < 250);
+    /* A quota may have caused the shortage, so the pacing stays off. */
+    create_and_delete("./a", SIZE);
+    CHECK(finish() == 0);
 }
 
 /* Returns the exit status of a process whose deleter cannot sync. */
@@ -205,7 +251,7 @@ static int status_after_failed_sync(void)
         if (!deleter_start(".", ".", FILES_MAX)) {
             _exit(EXIT_SKIPPED);
         }
-        fail_syncs = true;
+        sync_error = EIO;
         create_and_delete("./a", SIZE);
         (void)finish();
         _exit(EXIT_SUCCESS);
@@ -228,12 +274,14 @@ int main(void)
     } else {
         CHECK(status == EXIT_FAILURE && deleter_start(".", ".", FILES_MAX));
         CHECK(raise(SIGIO) == 0); /* A broken lease must be harmless. */
+        test_the_number_of_open_files_is_limited();
         test_only_large_files_are_freed_in_steps();
         test_the_directory_may_be_deleted_too();
         test_other_names_keep_the_contents();
         test_readers_and_mappings_keep_the_contents();
         test_a_file_may_be_closed_after_its_deletion();
-        test_the_number_of_open_files_is_limited();
+        test_a_replaced_file_is_freed_in_steps();
+        test_an_unsynced_deletion_is_not_truncated();
         test_a_full_disk_ends_the_pacing();
         test_a_backlog_enlarges_the_steps_and_can_be_reclaimed();
         status = EXIT_SUCCESS;
