@@ -335,6 +335,26 @@ static bool get_txn_operation(struct slice from, struct txn *txn)
            has_fast_path(txn);
 }
 
+struct slice txn_guess_path(struct slice from)
+{
+    struct slice field;
+    uint64_t ignored;
+
+    /* Skip the numbers that precede the change, and then those that precede the
+     * path within the change. */
+    while (from.len > sizeof(uint64_t) && (from.ptr[0] & 7) == FIXED) {
+        from = slice_after(from, 1 + sizeof(uint64_t));
+    }
+    if ((!consume_tag(&from, TAG(5, VARINT)) || get_varint(&from, &ignored)) &&
+        consume_tag(&from, TAG(6, BYTES)) && get_varint(&from, &ignored) &&
+        consume_tag(&from, TAG(1, VARINT)) && get_varint(&from, &ignored) &&
+        (!consume_tag(&from, TAG(2, VARINT)) || get_varint(&from, &ignored)) &&
+        consume_tag(&from, TAG(3, BYTES)) && get_bytes(&from, &field)) {
+        return field;
+    }
+    return (struct slice){NULL, 0};
+}
+
 bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
 {
     uint64_t time_ms;

@@ -138,6 +138,9 @@ int64_t zk_owner_ttl_ms(uint64_t ephemeral_owner);
  * undefined if the bytes are not a transaction, if op or request_op is invalid,
  * or if a field is missing. */
 int txn_decode(struct slice bytes, struct arena *arena, struct txn *txn);
+/* Returns the path of an encoded transaction without validating it, for
+ * prefetching. The path is absent for a multi or a session's transaction. */
+struct slice txn_guess_path(struct slice from);
 /* Appends the encoded transaction to out, omitting the ACL if it is the default
  * ACL. A transaction that txn_decode() would reject causes an assertion
  * failure. */

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/prefetch.h"
 #include "proto/cluster_id.h"
 #include "proto/restore_part.h"
 #include "store/store_internal.h"
@@ -368,6 +369,9 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
     }
     store->log.committed = committed;
     for (size_t i = 0; i < count && failed == 0; i++) {
+        if (i + 2 < count) {
+            prefetch(ops[i + 2].payload, 4 * CACHE_LINE);
+        }
         if (store_op_is_log(ops[i].type)) {
             results[i].err = run_log_op(store, &ops[i]);
             failed = results[i].err == ERR_NOT_FOUND ? 0 : results[i].err;

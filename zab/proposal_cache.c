@@ -3,11 +3,13 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/prefetch.h"
 
 #define CAPACITY_MIN 64
 /* The ring buffer does not shrink below this capacity, so that ordinary changes
  * in load do not reallocate it. */
 #define CAPACITY_RETAINED 8192
+#define PREFETCH_DISTANCE 4
 
 void proposal_cache_init(struct proposal_cache *cache, zxid_t last)
 {
@@ -50,6 +52,11 @@ static void evict_oldest(struct proposal_cache *cache)
 {
     struct proposal *first = entry_at(cache, 0);
 
+    /* The oldest payloads have left the CPU cache, and free() touches both ends
+     * of a block. */
+    if (cache->count > PREFETCH_DISTANCE) {
+        prefetch(entry_at(cache, PREFETCH_DISTANCE)->payload, 5 * CACHE_LINE);
+    }
     cache->before = first->zxid;
     blob_unref(first->payload);
     cache->first = (cache->first + 1) & (cache->capacity - 1);

@@ -4,9 +4,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/prefetch.h"
 #include "proto/record.h"
 #include "znode/tree_internal.h"
 
+#define PREFETCH_DISTANCE 4
 /* Limits the work of one call of tree_encode_dirty(), measured in bytes of
  * znode data. A byte of a path costs several times as much, because the path
  * must be assembled from the names of the znode's ancestors. */
@@ -171,6 +173,10 @@ bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list)
     }
     for (size_t i = 0;
          i < max && dirty->taken < dirty->count && cost < TAKE_BYTES_MAX; i++) {
+        if (dirty->count - dirty->taken > PREFETCH_DISTANCE) {
+            prefetch(dirty->entries[dirty->taken + PREFETCH_DISTANCE].node,
+                     5 * CACHE_LINE);
+        }
         cost += encode_dirty_entry(tree, &dirty->entries[dirty->taken++], list);
     }
     if (dirty->taken < dirty->count) {
