@@ -12,6 +12,11 @@
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
+/* If memory and disk space permit, the buffer may be BUFFER_FACTOR times as
+ * large, so that fewer versions of frequently changed znodes are written and
+ * merged. The buffer then needs at most 1/SPACE_SHARE of the free space. */
+#define BUFFER_FACTOR 8
+#define SPACE_SHARE 16
 /* The default size at which the buffered records of an incoming checkpoint are
  * moved to a temporary file. Even under the heaviest ordinary load, a
  * checkpoint is smaller than this. */
@@ -82,17 +87,31 @@ static int verify_records(struct slice records, struct marker_record *marker)
     return err == ERR_NOT_FOUND ? 0 : ERR_MALFORMED;
 }
 
-/* Returns the size of the buffered changes at which they are flushed to a
- * delta. */
-static uint64_t flush_threshold(const struct checkpoint *checkpoint)
+static uint64_t share_of_files(const struct checkpoint *checkpoint)
 {
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < checkpoint->live.count; i++) {
         bytes += checkpoint->live.runs[i]->size / DELTA_SHARE;
     }
-    bytes = bytes < DELTA_BYTES_MAX ? bytes : DELTA_BYTES_MAX;
-    return bytes > DELTA_BYTES_MIN ? bytes : DELTA_BYTES_MIN;
+    return bytes < DELTA_BYTES_MAX ? bytes : DELTA_BYTES_MAX;
+}
+
+static uint64_t usual_delta_bytes(const struct checkpoint *checkpoint)
+{
+    return max_size(share_of_files(checkpoint), DELTA_BYTES_MIN);
+}
+
+/* Returns the size of the buffered changes at which they are flushed to a
+ * delta. */
+static uint64_t flush_threshold(const struct checkpoint *checkpoint)
+{
+    uint64_t limit = min_size(checkpoint->fs->checkpoint_bytes,
+                              checkpoint->merge_space / SPACE_SHARE);
+
+    return max_size(
+        usual_delta_bytes(checkpoint),
+        min_size(BUFFER_FACTOR * share_of_files(checkpoint), limit));
 }
 
 /* Returns true if the buffered changes should be written to disk now. May
@@ -129,7 +148,8 @@ static bool has_small_delta(const struct checkpoint *checkpoint)
     const struct checkpoint_files *live = &checkpoint->live;
 
     return live->count > 1 && live->count > checkpoint->merge.count &&
-           live->runs[live->count - 1]->size < flush_threshold(checkpoint) / 2;
+           live->runs[live->count - 1]->size <
+               usual_delta_bytes(checkpoint) / 2;
 }
 
 /* Loads a delta's records into the buffer, in front of the buffered changes,

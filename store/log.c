@@ -23,6 +23,10 @@ enum {
     SEGMENT_SMALL = 64 << 10, /* The size of a segment on a nearly full disk. */
     PAGE = 4096,
     PAGES_AHEAD = 64,
+    /* Fewer pages are zeroed after a large batch, because the next large batch
+     * would use up the pages at once. */
+    LARGE_BATCH_BYTES = 64 << 10,
+    PAGES_AFTER_LARGE_BATCH = 8,
     /* The load is heavy if batches have at least this many records, and this
      * many bytes on average. */
     HEAVY_LOAD_RECORDS = 128,
@@ -100,6 +104,8 @@ static int prewrite_zeros(struct log *log, struct segment *last)
     static const uint8_t zeros[PAGE];
     uint64_t end = last->end + log->staging.len;
     uint64_t at = end - end % PAGE;
+    int pages = log->staging.len >= LARGE_BATCH_BYTES ? PAGES_AFTER_LARGE_BATCH
+                                                      : PAGES_AHEAD;
     int err = 0;
 
     if (end <= last->zeroed || log->staging.len == LOG_HEADER_SIZE ||
@@ -108,7 +114,7 @@ static int prewrite_zeros(struct log *log, struct segment *last)
     }
     /* Skip a page that already contains records. */
     at += at < last->end ? PAGE : 0;
-    for (int i = 0; i < PAGES_AHEAD && at < last->size && err == 0; i++) {
+    for (int i = 0; i < pages && at < last->size && err == 0; i++) {
         uint64_t left = last->size - at;
 
         err = file_write(log->fs, log->fd, log->path,
