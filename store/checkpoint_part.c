@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/prefetch.h"
 #include "store/checkpoint.h"
 
 struct run_names {
@@ -241,6 +242,8 @@ int checkpoint_write_run(struct checkpoint_files *part, struct store_fs *fs,
 
     changes_sort(changes);
     for (size_t i = 0; i < changes->count && err == 0; i++) {
+        prefetch(changes->entries[min_size(i + 4, changes->count - 1)].raw.ptr,
+                 4 * CACHE_LINE);
         if (!first || !changes->entries[i].deleted) {
             err = run_write_entry(&writer, changes->entries[i].raw);
         }

@@ -6,6 +6,7 @@ tests_unit_store_SOURCES = \
 	tests/unit/store/store_test.c tests/unit/store/store_test.h \
 	tests/unit/store/test_acl_records.c \
 	tests/unit/store/test_archive.c \
+	tests/unit/store/test_changes.c \
 	tests/unit/store/test_checkpoint.c \
 	tests/unit/store/test_corruption.c \
 	tests/unit/store/test_log.c \
