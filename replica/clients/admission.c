@@ -181,6 +181,9 @@ static enum frame_outcome process_held_frame(struct replica *r,
         return conn_wait(r, conn, WAIT_CPU);
     }
     list_remove(&held->link);
+    if (r->role.leading) {
+        prefetch_inbox(r, conn);
+    }
     outcome = process_frame(r, conn, &held->frame);
     if (outcome == FRAME_HANDLED) {
         budget_charge(&r->budget, COST_FRAME);

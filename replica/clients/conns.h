@@ -720,4 +720,12 @@ void admit_frames_after_disconnect(struct replica *r, struct conn *conn);
 /* Processes the frames of an inbox until one must wait. */
 void admit_waiting_frames(struct replica *r, struct conn *conn);
 
+/* ---- prefetch.c */
+/* These functions prefetch the znodes for the items at the front of a queue. In
+ * a large tree, each lookup would otherwise miss the CPU cache twice. */
+void prefetch_queued_txns(const struct replica *r);
+void prefetch_inbox(const struct replica *r, const struct conn *conn);
+void prefetch_learner_requests(const struct replica *r,
+                               const struct ring *requests);
+
 #endif

@@ -335,6 +335,7 @@ void from_learners_resume(struct replica *r, struct forwarder *forwarder)
             return;
         }
         (void)learner_queue_pop(forwarder);
+        prefetch_learner_requests(r, &forwarder->requests);
         budget_charge(&r->budget, COST_FRAME);
         dispatch_learner_request(r, forwarder->server_id, first.via,
                                  &first.msg);

@@ -2,16 +2,10 @@
  * the sessions are updated first, then watch events are sent, and finally the
  * client receives its reply. */
 #include "base/check.h"
-#include "base/prefetch.h"
 #include "replica/replica_internal.h"
 
 #define ARENA_SIZE ((size_t)16 * 1024)
 #define DIGEST_INTERVAL 128
-/* The number of transactions that are prefetched together. */
-#define PREFETCH_COUNT 16
-/* A smaller tree stays in the CPU cache. */
-#define PREFETCH_ZNODES_MIN 4096
-#define PREFETCH_PATH_MAX 256
 
 void deliver_init(struct replica *r)
 {
@@ -46,37 +40,6 @@ void deliver_deinit(struct replica *r)
     arena_destroy(r->delivery.arena);
 }
 
-/* Prefetches the znodes of the next transactions in the queue. In a large tree,
- * each lookup misses the CPU cache twice, and this overlaps the misses. */
-static void prefetch_queued_txns(const struct replica *r)
-{
-    size_t count = min_size(r->route.queue.count, PREFETCH_COUNT), found = 0;
-    struct slice paths[PREFETCH_COUNT];
-
-    for (size_t i = 0; i < count; i++) {
-        const struct queued_effect *next = ring_at(&r->route.queue, i);
-
-        prefetch(next->payload, 4 * CACHE_LINE);
-    }
-    if (tree_count(r->tree) < PREFETCH_ZNODES_MIN) {
-        return;
-    }
-    for (size_t i = 0; i < count; i++) {
-        const struct queued_effect *next = ring_at(&r->route.queue, i);
-
-        if (next->type != ZAB_DELIVER) {
-            continue;
-        }
-        paths[found] = txn_guess_path(blob_bytes(next->payload));
-        if (paths[found].len > 0 && paths[found].len <= PREFETCH_PATH_MAX) {
-            tree_prefetch(r->tree, paths[found++]);
-        }
-    }
-    for (size_t i = 0; i < found; i++) {
-        tree_prefetch_node(r->tree, paths[i]);
-    }
-}
-
 void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
 {
     struct delivery *d = &r->delivery;
@@ -94,7 +57,7 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     d->audit_at = 0;
     d->zxid = zxid;
     d->payload = payload;
-    if (zxid % PREFETCH_COUNT == 0) {
+    if (zxid % REPLICA_PREFETCH_MAX == 0) {
         prefetch_queued_txns(r);
     }
     if (txn_decode(blob_bytes(payload), r->delivery.arena, &d->txn) != 0) {

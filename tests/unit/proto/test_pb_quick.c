@@ -76,6 +76,7 @@ Test(proto_fast_protobuf, znode_encoding_matches_protobuf_c)
 static bool expect_same_reading(struct slice from)
 {
     static const uint8_t unknown[] = {15 << 3, 0};
+    struct slice path = txn_guess_path(from);
     struct txn quick, slow;
     uint8_t *longer;
 
@@ -89,6 +90,8 @@ static bool expect_same_reading(struct slice from)
     cr_assert_not(pb_quick_get_txn(from, arena, &slow));
     cr_assert_eq(txn_decode(from, arena, &slow), 0);
     cr_assert(txn_is_equal(&quick, &slow));
+    cr_assert(slice_equal(path, slow.op == ZK_OP_CREATE ? slow.create.path
+                                                        : slow.set_data.path));
     return true;
 }
 
