@@ -30,6 +30,7 @@ COMPUTING_UNIT_TESTS = {
 
 THREAD_TESTS = [
     'threads-disk', 'threads-watchdog', 'threads-sasl', 'threads-handover',
+    'threads-deleter',
 ]
 
 END_TO_END = [
