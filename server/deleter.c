@@ -28,8 +28,6 @@ enum {
     /* A step frees at least 1/BACKLOG_STEPS of the backlog, so that the thread
      * keeps up with any rate of writes. */
     BACKLOG_STEPS = 256,
-    /* How often the thread checks whether a reader has closed a file. */
-    READER_POLL_MS = 250,
     /* After a write has failed for lack of space, files are freed immediately
      * for this long. The cause may be a quota, which fstatvfs() does not show.
      */
@@ -233,7 +231,7 @@ static void *deleter_thread_main(void *arg)
         CHECK(pthread_mutex_unlock(&state.mutex) == 0);
         if (all_in_use) {
             skipped = 0;
-            (void)usleep(READER_POLL_MS * 1000);
+            (void)usleep(STEP_INTERVAL_MS * 1000);
         }
     }
     return arg;

@@ -276,9 +276,13 @@ int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
     int err = 0;
 
     for (size_t i = 0; i < count; i++) {
-        err = err == 0 ? file_unlink(fs, part->runs[i]->path) : err;
-        /* A reader may still hold a reference to the run. */
+        char *path = mem_copy_text(part->runs[i]->path);
+
+        /* Close the file first, so that the deleter can count its space as
+         * free. A reader may still hold a reference to the run. */
         run_unref(part->runs[i]);
+        err = err == 0 ? file_unlink(fs, path) : err;
+        mem_free(path);
     }
     part->runs[0] = run;
     memmove(part->runs + 1, part->runs + count,

@@ -96,7 +96,9 @@ bool store_fs_reclaim_space(struct store_fs *fs)
 {
     const struct file_deleter *deleter = atomic_load(&current_deleter);
 
-    if (deleter != NULL && deleter->free_pending()) {
+    /* Only the store sets log_dir. A full archive is usually on another disk,
+     * and must not stop the pacing. */
+    if (deleter != NULL && fs->log_dir[0] != '\0' && deleter->free_pending()) {
         return true;
     }
     return fs->reclaim_space != NULL &&

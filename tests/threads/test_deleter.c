@@ -85,13 +85,11 @@ static uint64_t pending_bytes(void)
 /* Counts the descriptors that the deleter has opened. */
 static int pending_files(void)
 {
-    struct stat st;
     int count = 0;
 
     for (int fd = STDERR_FILENO + 1; fd < 64; fd++) {
-        count += (fcntl(fd, F_GETFL) & (O_ACCMODE | O_NONBLOCK)) ==
-                     (O_WRONLY | O_NONBLOCK) &&
-                 syscall(SYS_fstat, fd, &st) == 0 && S_ISREG(st.st_mode);
+        count += (fcntl(fd, F_GETFL) & (O_ACCMODE | O_NOFOLLOW)) ==
+                 (O_WRONLY | O_NOFOLLOW);
     }
     return count;
 }
@@ -225,13 +223,13 @@ static void test_a_full_disk_ends_the_pacing(void)
 
 static void test_a_backlog_enlarges_the_steps_and_can_be_reclaimed(void)
 {
-    struct store_fs fs = {0};
+    struct store_fs fs = {.log_dir = "."}, archive = {0};
 
     create_and_delete("./a", 520 * MIB);
     while (steps == 0) {
         (void)usleep(1000);
     }
-    CHECK(largest_step == 4 * MIB);
+    CHECK(largest_step == 4 * MIB && !store_fs_reclaim_space(&archive));
     CHECK(store_fs_reclaim_space(&fs) && pending_bytes() == 0);
     CHECK(!store_fs_reclaim_space(&fs));
     CHECK(finish() < 250);

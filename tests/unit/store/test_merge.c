@@ -16,6 +16,7 @@ static struct {
     unsigned znodes;
     uint64_t bytes;
 } tree;
+static bool force_flush = true;
 
 static void start(void)
 {
@@ -34,7 +35,7 @@ static void stop(void)
 TestSuite(store_merge, .init = start, .fini = stop);
 
 /* Writes a checkpoint that creates or overwrites `count` consecutive znodes,
- * and flushes the checkpoint to a file. */
+ * and flushes the checkpoint to a file if force_flush is set. */
 static void write_znodes(unsigned first, unsigned count, size_t size)
 {
     static const uint8_t data[DATA_SIZE];
@@ -58,7 +59,7 @@ static void write_znodes(unsigned first, unsigned count, size_t size)
                                  .zxid = op.zxid, .znode_count = tree.znodes});
     op.tree_bytes = tree.bytes;
     op.payload = blob_copy(buf_bytes(&list));
-    bench.store->checkpoint.flush_requested = true;
+    bench.store->checkpoint.flush_requested = force_flush;
     store_run(bench.store, &op, 1, &result);
     cr_assert_eq(result.err, 0, "%s", store_failure(bench.store));
     blob_unref(op.payload);
@@ -128,5 +129,25 @@ Test(store_merge, many_small_obsolete_records_cause_a_merge)
     write_znodes(0, 20000, 0);
     write_znodes(0, 10500, 0);
     cr_assert(merge_has_begun());
+    expect_all_znodes_after_restart();
+}
+
+Test(store_merge, repeated_changes_stay_in_memory_if_there_is_space)
+{
+    struct checkpoint *checkpoint = &bench.store->checkpoint;
+    zxid_t durable;
+
+    write_znodes(0, 25 * FILE_ZNODES, DATA_SIZE);
+    durable = checkpoint_durable_zxid(checkpoint);
+    force_flush = false;
+    checkpoint->fs->checkpoint_bytes = 32 << 20;
+    for (int i = 0; i < 10; i++) {
+        checkpoint->merge_space = 1 << 30;
+        write_znodes(0, FILE_ZNODES, DATA_SIZE);
+    }
+    cr_assert_eq(checkpoint_durable_zxid(checkpoint), durable);
+    checkpoint->merge_space = 1 << 20;
+    write_znodes(0, FILE_ZNODES, DATA_SIZE);
+    cr_assert_eq(checkpoint_durable_zxid(checkpoint), tree.zxid);
     expect_all_znodes_after_restart();
 }
