@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/prefetch.h"
 #include "store/checkpoint.h"
 
 struct run_names {
@@ -241,6 +242,8 @@ int checkpoint_write_run(struct checkpoint_files *part, struct store_fs *fs,
 
     changes_sort(changes);
     for (size_t i = 0; i < changes->count && err == 0; i++) {
+        prefetch(changes->entries[min_size(i + 4, changes->count - 1)].raw.ptr,
+                 4 * CACHE_LINE);
         if (!first || !changes->entries[i].deleted) {
             err = run_write_entry(&writer, changes->entries[i].raw);
         }
@@ -273,9 +276,13 @@ int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
     int err = 0;
 
     for (size_t i = 0; i < count; i++) {
-        err = err == 0 ? file_unlink(fs, part->runs[i]->path) : err;
-        /* A reader may still hold a reference to the run. */
+        char *path = mem_copy_text(part->runs[i]->path);
+
+        /* Close the file first, so that the deleter can count its space as
+         * free. A reader may still hold a reference to the run. */
         run_unref(part->runs[i]);
+        err = err == 0 ? file_unlink(fs, path) : err;
+        mem_free(path);
     }
     part->runs[0] = run;
     memmove(part->runs + 1, part->runs + count,

@@ -96,7 +96,9 @@ bool store_fs_reclaim_space(struct store_fs *fs)
 {
     const struct file_deleter *deleter = atomic_load(&current_deleter);
 
-    if (deleter != NULL && deleter->free_pending()) {
+    /* Only the store sets log_dir. A full archive is usually on another disk,
+     * and must not stop the pacing. */
+    if (deleter != NULL && fs->log_dir[0] != '\0' && deleter->free_pending()) {
         return true;
     }
     return fs->reclaim_space != NULL &&
@@ -348,7 +350,14 @@ int file_delete(const char *path)
 {
     const struct file_deleter *deleter = atomic_load(&current_deleter);
 
-    return deleter != NULL ? deleter->delete_file(path) : unlink(path);
+    return deleter != NULL ? deleter->delete_file(path, NULL) : unlink(path);
+}
+
+int file_replace(const char *from, const char *to)
+{
+    const struct file_deleter *deleter = atomic_load(&current_deleter);
+
+    return deleter != NULL ? deleter->delete_file(to, from) : rename(from, to);
 }
 
 int file_unlink(struct store_fs *fs, const char *path)

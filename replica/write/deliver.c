@@ -57,6 +57,9 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     d->audit_at = 0;
     d->zxid = zxid;
     d->payload = payload;
+    if (zxid % REPLICA_PREFETCH_MAX == 0) {
+        prefetch_queued_txns(r);
+    }
     if (txn_decode(blob_bytes(payload), r->delivery.arena, &d->txn) != 0) {
         replica_fatal(
             r, "reason=\"log record is not a valid transaction\" zxid=0x%llx",
