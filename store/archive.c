@@ -239,6 +239,7 @@ int archive_next_segment(struct archive *archive)
         return err;
     }
     job->fs.sync = true;
+    job->fs.is_archive = true;
     err = state_load(&job->fs, &job->state, &found);
     /* Include the store's random salt to make the temporary name unique,
      * because other servers may share the archive directory. */

@@ -96,9 +96,7 @@ bool store_fs_reclaim_space(struct store_fs *fs)
 {
     const struct file_deleter *deleter = atomic_load(&current_deleter);
 
-    /* Only the store sets log_dir. A full archive is usually on another disk,
-     * and must not stop the pacing. */
-    if (deleter != NULL && fs->log_dir[0] != '\0' && deleter->free_pending()) {
+    if (deleter != NULL && !fs->is_archive && deleter->free_pending()) {
         return true;
     }
     return fs->reclaim_space != NULL &&

@@ -25,6 +25,9 @@ struct store_fs_counters {
 
 struct store_fs {
     bool sync, read_only;
+    /* A full archive is usually on another disk, so it does not make the
+     * deleter free its files. */
+    bool is_archive;
     size_t checkpoint_bytes; /* A copy of store_options.checkpoint_bytes. */
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     /* The first error message, or an empty string. */

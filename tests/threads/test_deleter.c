@@ -223,7 +223,7 @@ static void test_a_full_disk_ends_the_pacing(void)
 
 static void test_a_backlog_enlarges_the_steps_and_can_be_reclaimed(void)
 {
-    struct store_fs fs = {.log_dir = "."}, archive = {0};
+    struct store_fs fs = {0}, archive = {.is_archive = true};
 
     create_and_delete("./a", 520 * MIB);
     while (steps == 0) {
