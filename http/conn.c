@@ -82,6 +82,16 @@ static bool has_unsent_output(const struct http_conn *conn)
     return conn->out.len > conn->out_at || stream_has_output(&conn->stream);
 }
 
+static bool is_revoked(const struct http_conn *conn)
+{
+    bool revoked;
+
+    CHECK(pthread_mutex_lock(&conn->http->tls_mutex) == 0);
+    revoked = tls_peer_is_revoked(conn->stream.tls, conn->http->tls);
+    CHECK(pthread_mutex_unlock(&conn->http->tls_mutex) == 0);
+    return revoked;
+}
+
 void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms)
 {
     int64_t limit = 0;
@@ -103,7 +113,7 @@ void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms)
             limit = LINGER_MS;
             break;
     }
-    if (now_ms - conn->since_ms > limit) {
+    if (now_ms - conn->since_ms > limit || is_revoked(conn)) {
         http_conn_destroy(conn);
     }
 }
@@ -254,6 +264,10 @@ static bool read_request_body(struct http_conn *conn)
         return false;
     }
     if (!http_request_is_complete(request)) {
+        return false;
+    }
+    if (is_revoked(conn)) {
+        conn->failed = true;
         return false;
     }
     conn->state = CONN_ANSWER;

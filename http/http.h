@@ -100,8 +100,9 @@ void http_post(struct http *http, void (*fn)(void *arg), void *arg);
 /* Returns the CSRF token that browsers must send in the Corral-Token header.
  * Must be called on the listener's thread. */
 const char *http_csrf_token(const struct http *http);
-/* Sets the TLS context for new connections. Can be called from any thread. The
- * old context may be destroyed once this function returns. */
+/* Sets the TLS context for new connections, and closes the connections whose
+ * keys it revokes. Can be called from any thread. The old context may be
+ * destroyed once this function returns. */
 void http_set_tls(struct http *http, const struct tls_context *tls);
 
 /* ---- requests ---- */

@@ -138,7 +138,8 @@ struct http_request {
 void http_conn_create(struct http *http, int fd,
                       const struct sockaddr_storage *address);
 void http_conn_destroy(struct http_conn *conn);
-/* Destroys the connection if the timeout of its current state has expired. */
+/* Destroys the connection if the timeout of its current state has expired,
+ * or if the client's key has been revoked. */
 void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms);
 /* Re-enables the accept event, unless the listener is stopping. At the
  * connection limit, accepting a new connection may evict an existing one. */

@@ -1,4 +1,4 @@
-/* Loads TLS certificates on a thread that exits after a single load. */
+/* Watches the certificate files of a listener, and reloads them. */
 #include "server/certificates.h"
 
 #include <stdatomic.h>
@@ -14,65 +14,141 @@
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS INT64_C(86400000)
 #define EXPIRES_DAYS 14
+#define CHECK_INTERVAL_MS 500
+/* Rejected files can become acceptable without changing, for example when the
+ * validity period of the certificate begins. */
+#define RETRY_INTERVAL_MS 10000
 
-struct certificate_load {
+struct certificate_reload {
     pthread_t thread;
-    const struct config_tls *config;
-    bool wants_dials;
+    const struct tls_contexts *current;
+    bool is_retry;
     atomic_bool done; /* set once the fields below are valid */
     int err;
-    struct tls_context *accepts, *dials;
-    struct buf why;
+    struct tls_load load;
 };
+
+static void install(struct certificates *certificates, struct tls_load *load)
+{
+    tls_contexts_deinit(&certificates->current);
+    certificates->current = load->contexts;
+    load->contexts = (struct tls_contexts){0};
+}
+
+int certificates_open(struct certificates *certificates,
+                      const struct config *config, const struct config_tls *tls,
+                      struct buf *why)
+{
+    uint64_t files = config_tls_files_hash(tls);
+    struct tls_load load;
+    int err;
+
+    *certificates = (struct certificates){.config = config,
+                                          .tls = tls,
+                                          .files_seen = files,
+                                          .files_loaded = files};
+    tls_load_init(&load, config, tls);
+    /* config_read() has already reported any warning. */
+    err = tls_load_run(&load, NULL);
+    if (err == 0) {
+        install(certificates, &load);
+    } else {
+        buf_append(why, buf_bytes(&load.why));
+    }
+    tls_load_deinit(&load);
+    return err;
+}
 
 static void *loader_thread_main(void *arg)
 {
-    struct certificate_load *load = arg;
+    struct certificate_reload *reload = arg;
 
-    load->err = config_tls_create_context(load->config, true, &load->accepts,
-                                          &load->why);
-    if (load->err == 0 && load->wants_dials) {
-        load->err = config_tls_create_context(load->config, false, &load->dials,
-                                              &load->why);
-    }
-    atomic_store(&load->done, true);
+    reload->err = tls_load_run(&reload->load, reload->current);
+    atomic_store(&reload->done, true);
     return NULL;
 }
 
-struct certificate_load *
-certificates_start_load(const struct config_tls *config, bool dials)
+static void start_reload(struct certificates *certificates)
 {
-    struct certificate_load *load = MEM_NEW(struct certificate_load);
+    struct certificate_reload *reload = MEM_NEW(struct certificate_reload);
 
-    load->config = config;
-    load->wants_dials = dials;
-    thread_start(&load->thread, loader_thread_main, load);
-    return load;
+    reload->current = &certificates->current;
+    reload->is_retry = !certificates->reload_requested &&
+                       certificates->files_loaded == certificates->files_seen;
+    tls_load_init(&reload->load, certificates->config, certificates->tls);
+    certificates->reload = reload;
+    certificates->reload_requested = false;
+    certificates->files_loaded = certificates->files_seen;
+    thread_start(&reload->thread, loader_thread_main, reload);
 }
 
-bool certificates_are_loaded(const struct certificate_load *load)
+static void log_rejection(struct tls_load *load)
 {
-    return atomic_load(&load->done);
-}
-
-int certificates_finish_load(struct certificate_load *load,
-                             struct tls_context **accepts,
-                             struct tls_context **dials, struct buf *why)
-{
-    int err;
-
-    CHECK(pthread_join(load->thread, NULL) == 0);
-    err = load->err;
-    if (err != 0) {
-        tls_context_destroy(load->accepts);
-        buf_append(why, buf_bytes(&load->why));
+    if (load->dials) {
+        log_single_field(LOG_ERROR, "quorum_certificates_failed", "reason",
+                         buf_text(&load->why));
     } else {
-        *accepts = load->accepts;
-        *dials = load->dials;
+        log_single_field(LOG_ERROR, "certificates_failed", "reason",
+                         buf_text(&load->why));
     }
-    buf_deinit(&load->why);
-    mem_free(load);
-    return err;
+}
+
+/* Waits for the reload. Returns true if the new certificates were installed. */
+static bool finish_reload(struct certificates *certificates)
+{
+    struct certificate_reload *reload = certificates->reload;
+
+    CHECK(pthread_join(reload->thread, NULL) == 0);
+    if (reload->err == 0) {
+        install(certificates, &reload->load);
+    } else if (!reload->is_retry ||
+               reload->load.summary != certificates->rejected) {
+        log_rejection(&reload->load);
+    }
+    certificates->rejected = reload->load.summary;
+    certificates->reload = NULL;
+    tls_load_deinit(&reload->load);
+    mem_free(reload);
+    return certificates->rejected == NULL;
+}
+
+/* Changed files may still be being written, so they are read only after two
+ * consecutive checks have found the same metadata. */
+static void check_files(struct certificates *certificates, int64_t now_ms)
+{
+    uint64_t files = config_tls_files_hash(certificates->tls);
+    bool is_stable = files == certificates->files_seen;
+    bool is_due = files != certificates->files_loaded ||
+                  (certificates->rejected != NULL &&
+                   now_ms >= certificates->retry_due_ms);
+
+    certificates->files_seen = files;
+    certificates->check_due_ms = now_ms + CHECK_INTERVAL_MS;
+    if (certificates->reload_requested || (is_stable && is_due)) {
+        certificates->retry_due_ms = now_ms + RETRY_INTERVAL_MS;
+        start_reload(certificates);
+    }
+}
+
+bool certificates_poll(struct certificates *certificates, int64_t now_ms)
+{
+    if (certificates->reload != NULL) {
+        return atomic_load(&certificates->reload->done) &&
+               finish_reload(certificates);
+    }
+    if (certificates->reload_requested ||
+        now_ms >= certificates->check_due_ms) {
+        check_files(certificates, now_ms);
+    }
+    return false;
+}
+
+void certificates_close(struct certificates *certificates)
+{
+    if (certificates->reload != NULL) {
+        (void)finish_reload(certificates);
+    }
+    tls_contexts_deinit(&certificates->current);
 }
 
 bool certificate_check_expiry(const struct tls_context *context,

@@ -1,30 +1,38 @@
-/* Loads TLS certificates on a short-lived thread. Loading takes a few
- * milliseconds, or tens of milliseconds with many CAs or a PKCS12 file, and
- * would delay heartbeats if it ran on the event loop. */
+/* Holds the certificates of one listener, and reloads them when their files
+ * change. A reload runs on a short-lived thread, because it takes up to tens of
+ * milliseconds and would delay heartbeats. Call these functions on the event
+ * loop thread. */
 #ifndef CORRAL_SERVER_CERTIFICATES_H
 #define CORRAL_SERVER_CERTIFICATES_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "server/config/tls_load.h"
 
-struct buf;
-struct config_tls;
-struct certificate_load;
-struct tls_context;
+#define CERTIFICATES_POLL_MS 300L
 
-/* Starts loading the certificates. If `dials` is true, a context for outgoing
- * connections is created too. config must remain valid until
- * certificates_finish_load(). */
-struct certificate_load *
-certificates_start_load(const struct config_tls *config, bool dials);
-bool certificates_are_loaded(const struct certificate_load *load);
-/* Waits for the load to complete, frees its state and passes ownership of the
- * TLS contexts to the caller. *dials is NULL unless an outgoing context was
- * requested. On failure, returns an ERR_* value and appends the reason to
- * why. */
-int certificates_finish_load(struct certificate_load *load,
-                             struct tls_context **accepts,
-                             struct tls_context **dials, struct buf *why);
+struct certificates {
+    const struct config *config;
+    const struct config_tls *tls;
+    struct tls_contexts current; /* empty if the listener does not use TLS */
+    /* A static summary of why the latest files were rejected, or NULL. */
+    const char *rejected;
+    bool reload_requested; /* The owner sets this field to force a reload. */
+    struct certificate_reload *reload; /* the reload in progress, or NULL */
+    /* config_tls_files_hash() at the last check and at the last load */
+    uint64_t files_seen, files_loaded;
+    int64_t check_due_ms, retry_due_ms;
+};
+
+/* Loads the certificates. config and tls must outlive them. On failure, returns
+ * ERR_INVALID and appends the reason to why. */
+int certificates_open(struct certificates *certificates,
+                      const struct config *config, const struct config_tls *tls,
+                      struct buf *why);
+/* Frees the certificates. Accepts a zeroed struct. */
+void certificates_close(struct certificates *certificates);
+/* Starts and completes reloads, and logs their failures. Call this function at
+ * least every CERTIFICATES_POLL_MS. Returns true if the current contexts were
+ * replaced. The caller must then close the connections of revoked keys. */
+bool certificates_poll(struct certificates *certificates, int64_t now_ms);
 
 /* Checks the certificate's expiry date if *due_ms is 0 or has passed, and
  * schedules the next check, normally a day later. Returns true if the check

@@ -565,6 +565,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
         write_new_cluster_id(loop);
     }
     web_stop(loop->web);
+    loop->web = NULL;
     (void)event_del(&loop->tick);
     signals_close(signals);
     return loop->replaced ? 0 : loop->failure;

@@ -1,10 +1,12 @@
 /* Gives the administrative commands access to the state of the event loop and
  * of its components. All functions run on the loop's thread. */
-#include <limits.h>
 #include <string.h>
 
+#include "io/tls/tls.h"
 #include "replica/inspect.h"
+#include "server/certificates.h"
 #include "server/clients/clients.h"
+#include "server/config/config.h"
 #include "server/disk.h"
 #include "server/history_thread.h"
 #include "server/log/audit.h"
@@ -13,12 +15,38 @@
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
+#include "server/web.h"
+
+/* Adds the certificates of a listener, which may be NULL, to the view. */
+static void view_certificates(const struct certificates *certificates,
+                              struct loop_view *view)
+{
+    const struct tls_context *context =
+        certificates != NULL ? certificates->current.accepts : NULL;
+    const struct tls_revoked *revoked;
+    int days;
+
+    if (context == NULL) {
+        return;
+    }
+    days = tls_context_days_left(context);
+    if (!view->uses_tls || days < view->certificate_days) {
+        view->certificate_days = days;
+    }
+    revoked = tls_context_revoked(context);
+    if (!view->uses_tls || revoked->count < view->revoked_keys) {
+        view->revoked_keys = revoked->count;
+        view->revoked_keys_checksum = revoked->checksum;
+    }
+    if (view->certificates_rejected == NULL) {
+        view->certificates_rejected = certificates->rejected;
+    }
+    view->crl_expired |= tls_context_crl_has_expired(context);
+    view->uses_tls = true;
+}
 
 void loop_view(struct loop *loop, struct loop_view *view)
 {
-    int clients_days = net_client_certificate_days(loop->clients);
-    int peers_days = net_peer_certificate_days(loop->peers);
-    int days = clients_days < peers_days ? clients_days : peers_days;
     struct store_space space;
 
     disk_space(loop->disk, &space);
@@ -35,12 +63,14 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .disk_sync_ms = disk_sync_ms(loop->disk),
         .slow_steps = loop->steps.slow,
         .audit_lost = audit_lost_count(),
-        .uses_tls = days != INT_MAX,
-        .certificate_days = days,
         .quorum_certificate_expired =
             net_peer_certificate_has_expired(loop->peers),
         .quorum_secret_shared = net_peer_secret_is_shared(loop->peers),
     };
+    view_certificates(net_peer_certificates(loop->peers), view);
+    view->quorum_crl_expired = view->crl_expired && loop->config->peers_use_tls;
+    view_certificates(net_client_certificates(loop->clients), view);
+    view_certificates(web_certificates(loop->web), view);
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_get_memory_usage(loop->clients, &view->client_memory);
     view->disconnects = net_client_disconnects(loop->clients);

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/parse.h"
@@ -46,13 +47,9 @@ struct web {
     struct http *main, *metrics; /* each is NULL unless it is open */
     /* the TLS settings used to load the certificates */
     struct config_tls certificates;
-    struct certificate_load
-        *certificate_load;    /* the certificate load in progress, or NULL */
-    bool reload_again;        /* another SIGHUP arrived during the load */
+    struct certificates files;
     struct event *file_check; /* NULL unless the listener uses TLS */
-    /* config_tls_files_hash() at the last check and at the last load */
-    uint64_t files_seen, files_loaded;
-    struct tls_context *tls;
+    struct tls_context *tls;  /* the copy that the HTTP thread uses */
     /* derives client identities from certificates; NULL uses the subject */
     struct tls_id_rule *ids;
     char *password;    /* password of the key that /v1/ensemble connects with */
@@ -134,60 +131,41 @@ static void select_certificates(struct web *web)
     tls->check_client_name = false;
 }
 
-static void start_certificate_load(struct web *web)
-{
-    web->files_loaded = config_tls_files_hash(&web->certificates);
-    web->certificate_load = certificates_start_load(&web->certificates, false);
-}
-
-/* Reloads changed files once two consecutive checks have found the same
- * metadata, because the files may still be being written. */
 static void on_file_check(evutil_socket_t fd, short what, void *arg)
 {
     struct web *web = arg;
-    uint64_t files = config_tls_files_hash(&web->certificates);
+    struct tls_context *old = web->tls;
 
     (void)fd;
     (void)what;
-    if (files == web->files_seen && files != web->files_loaded &&
-        web->certificate_load == NULL) {
-        start_certificate_load(web);
+    if (certificates_poll(&web->files, clock_monotonic_ms())) {
+        web->tls = tls_context_copy(web->files.current.accepts);
+        if (web->main != NULL) {
+            http_set_tls(web->main, web->tls);
+        }
+        tls_context_destroy(old);
     }
-    web->files_seen = files;
 }
 
 static void watch_certificate_files(struct web *web, struct event_base *base)
 {
-    static const struct timeval second = {1, 0};
+    static const struct timeval every = {0, CERTIFICATES_POLL_MS * 1000};
 
     web->file_check = event_new(base, -1, EV_PERSIST, on_file_check, web);
-    CHECK(web->file_check != NULL && event_add(web->file_check, &second) == 0);
+    CHECK(web->file_check != NULL && event_add(web->file_check, &every) == 0);
 }
 
-/* Waits for the certificates to load and installs them. A failure is logged,
- * and the previous certificates stay in use. */
-static void finish_certificate_load(struct web *web)
+static void load_certificates(struct web *web)
 {
-    struct tls_context *made = NULL, *none;
     struct buf why = {0};
 
-    if (certificates_finish_load(web->certificate_load, &made, &none, &why) !=
+    if (certificates_open(&web->files, web->config, &web->certificates, &why) ==
         0) {
-        if (web->main == NULL) {
-            log_listener_error(LOG_WARN, "admin.portUnification", &why);
-        } else {
-            log_single_field(LOG_ERROR, "certificates_failed", "reason",
-                             buf_text(&why));
-        }
+        web->tls = tls_context_copy(web->files.current.accepts);
     } else {
-        if (web->main != NULL) {
-            http_set_tls(web->main, made);
-        }
-        tls_context_destroy(web->tls);
-        web->tls = made;
+        log_listener_error(LOG_WARN, "admin.portUnification", &why);
     }
     buf_deinit(&why);
-    web->certificate_load = NULL;
 }
 
 /* Appends the names in a certificate, if one is configured. Wildcard names are
@@ -257,8 +235,7 @@ static void open_admin_listener(struct web *web)
     settings.names = buf_text(&names);
     if (uses_tls(admin)) {
         select_certificates(web);
-        start_certificate_load(web);
-        finish_certificate_load(web);
+        load_certificates(web);
     }
     if (!uses_tls(admin) || web->tls != NULL) {
         settings.tls = web->tls;
@@ -479,6 +456,7 @@ struct web *web_start(struct event_base *base, const struct config *config,
         open_metrics_listener(web);
     }
     if (web->main == NULL && web->metrics == NULL) {
+        certificates_close(&web->files);
         tls_context_destroy(web->tls);
         tls_id_rule_destroy(web->ids);
         mem_free(web);
@@ -524,9 +502,6 @@ void web_stop(struct web *web)
     if (web == NULL) {
         return;
     }
-    if (web->certificate_load != NULL) {
-        finish_certificate_load(web);
-    }
     if (web->file_check != NULL) {
         event_free(web->file_check);
     }
@@ -540,6 +515,7 @@ void web_stop(struct web *web)
     api_access_destroy(web->access);
     web_connect_destroy(web->connect);
     admin_web_destroy(web->admin);
+    certificates_close(&web->files);
     tls_context_destroy(web->tls);
     tls_id_rule_destroy(web->ids);
     if (web->password != NULL) {
@@ -556,34 +532,24 @@ const char *web_console_url(const struct web *web)
 
 bool web_has_work(const struct web *web)
 {
-    return web != NULL && (admin_web_has_work(web->admin) ||
-                           (web->certificate_load != NULL &&
-                            certificates_are_loaded(web->certificate_load)));
+    return web != NULL && admin_web_has_work(web->admin);
 }
 
 void web_work(struct web *web)
 {
-    if (web == NULL) {
-        return;
-    }
-    admin_web_work(web->admin);
-    if (web->certificate_load != NULL &&
-        certificates_are_loaded(web->certificate_load)) {
-        finish_certificate_load(web);
-        if (web->reload_again) {
-            web->reload_again = false;
-            start_certificate_load(web);
-        }
+    if (web != NULL) {
+        admin_web_work(web->admin);
     }
 }
 
 void web_reload(struct web *web)
 {
-    if (web != NULL && web->tls != NULL) {
-        if (web->certificate_load == NULL) {
-            start_certificate_load(web);
-        } else {
-            web->reload_again = true;
-        }
+    if (web != NULL) {
+        web->files.reload_requested = true;
     }
+}
+
+const struct certificates *web_certificates(const struct web *web)
+{
+    return web != NULL ? &web->files : NULL;
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct certificates;
 struct config;
 struct event_base;
 struct loop;
@@ -34,5 +35,6 @@ void web_work(struct web *web);
 /* Reloads the certificates in the background. New connections use them once
  * they are loaded. */
 void web_reload(struct web *web);
+const struct certificates *web_certificates(const struct web *web);
 
 #endif

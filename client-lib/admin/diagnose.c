@@ -503,6 +503,63 @@ static void correct_isolated_servers(struct server_state *states, size_t count)
     }
 }
 
+/* Reports a server whose revocation list differs from the longest list, which
+ * is normally the newest. */
+static void check_revocation_list(struct server_state *state,
+                                  const struct server_state *states,
+                                  size_t count)
+{
+    const struct server_state *longest = &states[0];
+
+    for (size_t i = 1; i < count; i++) {
+        if (states[i].revoked_keys > longest->revoked_keys) {
+            longest = &states[i];
+        }
+    }
+    if (longest->revoked_keys <= 0 ||
+        state->certificate_days == STATE_UNKNOWN ||
+        (state->revoked_keys == longest->revoked_keys &&
+         state->revoked_keys_checksum == longest->revoked_keys_checksum)) {
+        return;
+    }
+    (void)snprintf(state->problem, sizeof(state->problem),
+                   "revocation list differs from the list of server %llu: "
+                   "revoked keys may still have access",
+                   (unsigned long long)longest->number);
+    state->advice =
+        state->revoked_keys == STATE_UNKNOWN
+            ? "upgrade this server, because its release ignores revoked.txt"
+            : "install the current revoked.txt in the tlsDir of every server";
+}
+
+static void check_tls_files(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        /* An expired CRL is a likely cause of a lost quorum. */
+        if (state->crl_expired && (state->problem[0] == '\0' ||
+                                   state->wait_code == WAIT_CODE_NO_QUORUM)) {
+            set_problem(state,
+                        "a CRL has expired: the server rejects all "
+                        "certificates from that CA",
+                        "replace the file in ssl.crlFile or ssl.quorum.crlFile "
+                        "with a current certificate revocation list (CRL)");
+        } else if (state->problem[0] != '\0') {
+            continue;
+        } else if (state->certificates_rejected[0] != '\0') {
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "new TLS files were rejected: %s",
+                           state->certificates_rejected);
+            state->advice = "the old certificate and revocation list remain in "
+                            "use; correct the files before you restart the "
+                            "server (search its log for certificates_failed)";
+        } else {
+            check_revocation_list(state, states, count);
+        }
+    }
+}
+
 /* Returns true if the server is a member of an ensemble, with or without a
  * quorum. A server that is waiting to be added does not count, because it may
  * be joining a standalone server. */
@@ -566,5 +623,6 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
     check_leader_changes(states, count);
     correct_data_loss_diagnosis(states, count);
     correct_isolated_servers(states, count);
+    check_tls_files(states, count);
     return served;
 }

@@ -114,6 +114,13 @@ struct server_state {
     /* 1 if the certificate for the links between servers, or its CA, has
      * expired. Release 0.4.0 does not report which certificate has expired. */
     int64_t quorum_certificate_ended;
+    /* Why the server has rejected its new certificate files, or empty. */
+    char certificates_rejected[80];
+    /* Whether any CRL, or a CRL for the links between servers, has expired. */
+    bool crl_expired, quorum_crl_expired;
+    /* The size and checksum of the revocation list. Release 0.5.0 neither
+     * reports nor enforces such a list. */
+    int64_t revoked_keys, revoked_keys_checksum;
     /* True if quotas exist and any client is allowed to change them. */
     bool limits_open;
     struct server_data data;

@@ -191,6 +191,15 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->certificate_ended =
         parse_number_field(hlth, "certificate_ended\t") == 1 ||
         state->quorum_certificate_ended == 1;
+    copy_token(find_value(hlth, "certificates_rejected\t"), "\r\n",
+               state->certificates_rejected,
+               sizeof(state->certificates_rejected));
+    state->crl_expired = parse_number_field(hlth, "crl_expired\t") == 1;
+    state->quorum_crl_expired =
+        parse_number_field(hlth, "quorum_crl_expired\t") == 1;
+    state->revoked_keys = parse_number_field(hlth, "revoked_keys\t");
+    state->revoked_keys_checksum =
+        parse_number_field(hlth, "revoked_keys_checksum\t");
     parse_voter_fields(state, hlth);
     parse_recovery_fields(state, hlth);
     parse_wait_reason(state, hlth);

@@ -229,6 +229,7 @@ static bool check_voter(struct server_state *state, const struct server_ids *up,
                        "logs of this server and of the leader");
     }
     return !lacks_links && state->disk_low <= 0 && !state->disk_hangs &&
+           !state->quorum_crl_expired &&
            (!state->certificate_ended || state->quorum_certificate_ended == 0);
 }
 

@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <pthread.h>
 
 #include "base/array_size.h"
 #include "base/check.h"
@@ -150,10 +151,40 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
     return err;
 }
 
-static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
-                     struct buf *why)
+/* Returns the expiry time of a CRL, or NULL if the CRL does not expire or
+ * another CRL from the same CA lasts longer. */
+static const ASN1_TIME *effective_expiry(const X509_CRL *crl,
+                                         STACK_OF(X509_CRL) * all)
 {
-    X509_STORE *store = SSL_CTX_get_cert_store(ssl);
+    const ASN1_TIME *expiry = X509_CRL_get0_nextUpdate(crl);
+
+    for (int i = 0; expiry != NULL && i < sk_X509_CRL_num(all); i++) {
+        const X509_CRL *other = sk_X509_CRL_value(all, i);
+        const ASN1_TIME *later = X509_CRL_get0_nextUpdate(other);
+
+        if (X509_CRL_cmp(crl, other) == 0 &&
+            (later == NULL || ASN1_TIME_compare(later, expiry) > 0)) {
+            return NULL;
+        }
+    }
+    return expiry;
+}
+
+static void record_crl_expiry(struct tls_context *context,
+                              const ASN1_TIME *expiry)
+{
+    struct tm utc;
+
+    if (expiry != NULL && ASN1_TIME_to_tm(expiry, &utc) == 1 &&
+        timegm(&utc) < context->crl_expiry_s) {
+        context->crl_expiry_s = timegm(&utc);
+    }
+}
+
+static int load_crls(struct tls_context *context,
+                     const struct tls_settings *settings, struct buf *why)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(context->ssl);
     struct contents contents;
     int err, count;
 
@@ -172,6 +203,7 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
         /* Sort the entries before threads share the list. OpenSSL would
          * otherwise sort them during the first handshake. */
         sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+        record_crl_expiry(context, effective_expiry(crl, contents.revoked));
         if (X509_STORE_add_crl(store, crl) != 1) {
             err = contents_report_error(&settings->revoked, NULL, why);
         }
@@ -179,6 +211,66 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
     (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK |
                                           X509_V_FLAG_CRL_CHECK_ALL);
     contents_deinit(&contents);
+    return err;
+}
+
+/* Appends "NAME: CAUSE" to why and returns ERR_INVALID. name may be NULL. If
+ * cause is NULL, OpenSSL's error is used. */
+static int report_error(const char *name, const char *cause, struct buf *why)
+{
+    if (name != NULL) {
+        buf_printf(why, "%s: ", name);
+    }
+    if (cause != NULL) {
+        buf_append_text(why, cause);
+    } else {
+        errors_describe_and_clear(NULL, why);
+    }
+    return ERR_INVALID;
+}
+
+/* The slot in which an SSL_CTX owns its list of revoked keys. A handshake can
+ * still need the list after the tls_context has been destroyed. */
+static int revoked_slot;
+
+static void free_revoked_keys(void *ssl, void *list, CRYPTO_EX_DATA *data,
+                              int slot, long number, void *arg)
+{
+    (void)ssl;
+    (void)data;
+    (void)slot;
+    (void)number;
+    (void)arg;
+    if (list != NULL) {
+        tls_revoked_deinit(list);
+        mem_free(list);
+    }
+}
+
+static void allocate_revoked_slot(void)
+{
+    revoked_slot =
+        SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_revoked_keys);
+    CHECK(revoked_slot >= 0);
+}
+
+static int load_revoked_keys(struct tls_context *context,
+                             const struct tls_store *store, struct buf *why)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct buf text = {0}, cause = {0};
+    int err;
+
+    CHECK(pthread_once(&once, allocate_revoked_slot) == 0);
+    context->revoked = MEM_NEW(struct tls_revoked);
+    CHECK(SSL_CTX_set_ex_data(context->ssl, revoked_slot, context->revoked) ==
+          1);
+    err = tls_revoked_read(context->revoked, store->file, &text, &cause);
+    if (err != 0) {
+        (void)report_error(store->name, buf_text(&cause), why);
+    }
+    buf_deinit(&text);
+    buf_deinit(&cause);
     return err;
 }
 
@@ -208,8 +300,6 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
 {
     SSL_CTX *ssl = SSL_CTX_new(settings->server ? TLS_server_method()
                                                 : TLS_client_method());
-    int mode =
-        settings->peer == TLS_PEER_ANY ? SSL_VERIFY_NONE : SSL_VERIFY_PEER;
 
     if (ssl == NULL ||
         SSL_CTX_set_min_proto_version(ssl, settings->versions == TLS_1_3
@@ -232,11 +322,6 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
                                        SSL_OP_IGNORE_UNEXPECTED_EOF);
     (void)SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_read_ahead(ssl, 1);
-    if (settings->peer == TLS_PEER_MUST) {
-        mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-    }
-    verify_install_callbacks(ssl, mode,
-                             settings->server && settings->peer_is_server);
     /* Clients with certificates cannot resume sessions unless a session ID
      * context is set. */
     CHECK(SSL_CTX_set_session_id_context(
@@ -245,29 +330,21 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
     return ssl;
 }
 
-/* Appends "NAME: CAUSE" to why and returns ERR_INVALID. name may be NULL. If
- * cause is NULL, OpenSSL's error is used. */
-static int report_error(const char *name, const char *cause, struct buf *why)
-{
-    if (name != NULL) {
-        buf_printf(why, "%s: ", name);
-    }
-    if (cause != NULL) {
-        buf_append_text(why, cause);
-    } else {
-        errors_describe_and_clear(NULL, why);
-    }
-    return ERR_INVALID;
-}
-
 static int create_context(const struct tls_settings *settings,
                           struct tls_context **context, struct buf *why)
 {
+    static const int modes[] = {
+        [TLS_PEER_ANY] = SSL_VERIFY_NONE,
+        [TLS_PEER_MAY] = SSL_VERIFY_PEER,
+        [TLS_PEER_MUST] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT};
+    struct tls_context made = {.server = settings->server,
+                               .hosted = settings->hosted,
+                               .crl_expiry_s = INT64_MAX};
     SSL_CTX *ssl;
     int err;
 
     ERR_clear_error(); /* Discard errors that other code left on this thread. */
-    ssl = create_ssl_ctx(settings);
+    ssl = made.ssl = create_ssl_ctx(settings);
     if (ssl == NULL) {
         return report_error(settings->own.name, NULL, why);
     }
@@ -276,7 +353,10 @@ static int create_context(const struct tls_settings *settings,
         err = load_trust_store(ssl, settings, why);
     }
     if (err == 0 && settings->peer != TLS_PEER_ANY) {
-        err = load_crls(ssl, settings, why);
+        err = load_crls(&made, settings, why);
+    }
+    if (err == 0 && settings->revoked_keys.file != NULL) {
+        err = load_revoked_keys(&made, &settings->revoked_keys, why);
     }
     if (err == 0 && settings->ciphers != NULL) {
         err = ciphers_apply(ssl, settings->ciphers, why);
@@ -292,10 +372,11 @@ static int create_context(const struct tls_settings *settings,
         SSL_CTX_free(ssl);
         return err;
     }
+    verify_install_callbacks(ssl, modes[settings->peer],
+                             settings->server && settings->peer_is_server,
+                             made.revoked);
     *context = MEM_NEW(struct tls_context);
-    (*context)->ssl = ssl;
-    (*context)->server = settings->server;
-    (*context)->hosted = settings->hosted;
+    **context = made;
     return 0;
 }
 
@@ -401,6 +482,36 @@ bool tls_context_allows_client_auth(const struct tls_context *context)
     return (X509_get_extended_key_usage(
                 SSL_CTX_get0_certificate(context->ssl)) &
             XKU_SSL_CLIENT) != 0;
+}
+
+bool tls_context_allows_server_auth(const struct tls_context *context)
+{
+    return X509_check_purpose(SSL_CTX_get0_certificate(context->ssl),
+                              X509_PURPOSE_SSL_SERVER, 0) == 1;
+}
+
+bool tls_context_is_not_yet_valid(const struct tls_context *context)
+{
+    return X509_cmp_current_time(
+               X509_get0_notBefore(SSL_CTX_get0_certificate(context->ssl))) > 0;
+}
+
+struct tls_fingerprint
+tls_context_fingerprint(const struct tls_context *context)
+{
+    return tls_fingerprint_of(SSL_CTX_get0_certificate(context->ssl));
+}
+
+const struct tls_revoked *tls_context_revoked(const struct tls_context *context)
+{
+    static const struct tls_revoked none;
+
+    return context->revoked != NULL ? context->revoked : &none;
+}
+
+bool tls_context_crl_has_expired(const struct tls_context *context)
+{
+    return time(NULL) >= context->crl_expiry_s;
 }
 
 bool tls_context_chain_has_expired(const struct tls_context *context)

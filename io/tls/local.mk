@@ -9,6 +9,7 @@ tls_sources = \
 	io/tls/jks.c \
 	io/tls/names.c \
 	io/tls/pem.c \
+	io/tls/revoked.c io/tls/revoked.h \
 	io/tls/stream.c \
 	io/tls/verify.c \
 	io/tls/tls.h io/tls/tls_internal.h

@@ -312,6 +312,20 @@ static void set_verification_error(struct tls_stream *stream)
     buf_deinit(&text);
 }
 
+/* Sets the error message for the alert "certificate expired", which OpenSSL
+ * also sends if the CRL for a valid certificate has expired. */
+static void set_expiry_error(struct tls_stream *stream)
+{
+    const X509 *own = SSL_get_certificate(stream->ssl);
+    bool valid =
+        own != NULL && X509_cmp_current_time(X509_get0_notAfter(own)) > 0;
+
+    set_error(
+        stream, valid ? EPROTO : EKEYEXPIRED,
+        valid ? "the other end's CRL or a CA has expired, or its clock is wrong"
+              : NULL);
+}
+
 /* Translates the result of a failed OpenSSL call. Returns 0 at the end of the
  * stream, and otherwise -1 with errno set. */
 static int translate_ssl_error(struct tls_stream *stream, int returned)
@@ -339,7 +353,7 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
         set_verification_error(stream);
     } else if (ERR_GET_REASON(ERR_peek_error()) ==
                SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED) {
-        set_error(stream, EKEYEXPIRED, NULL);
+        set_expiry_error(stream);
     } else {
         set_error(stream, EPROTO, NULL);
     }
@@ -494,6 +508,27 @@ static bool certificate_matches(X509 *certificate, const char *host)
 bool tls_peer_matches(const struct tls_stream *stream, const char *host)
 {
     return certificate_matches(SSL_get0_peer_certificate(stream->ssl), host);
+}
+
+bool tls_peer_fingerprint(const struct tls_stream *stream,
+                          struct tls_fingerprint *key)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
+
+    if (certificate != NULL) {
+        *key = tls_fingerprint_of(certificate);
+    }
+    return certificate != NULL;
+}
+
+bool tls_peer_is_revoked(const struct tls_stream *stream,
+                         const struct tls_context *context)
+{
+    struct tls_fingerprint key;
+
+    return stream != NULL && tls_context_revoked(context)->count > 0 &&
+           tls_peer_fingerprint(stream, &key) &&
+           tls_revoked_contains(context->revoked, key);
 }
 
 bool tls_own_certificate_matches(const struct tls_stream *stream,

@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #include "base/buf.h"
+#include "io/tls/revoked.h"
 
 struct tls_context;
 struct tls_stream;
@@ -62,6 +63,8 @@ struct tls_settings {
     /* The CRLs of all CAs involved. If the file is NULL, revocation is not
      * checked. */
     struct tls_store revoked;
+    /* A list of revoked keys (see revoked.h). The file may be NULL. */
+    struct tls_store revoked_keys;
     enum tls_peer peer;
     enum tls_versions versions;
     /* If true, a server accepts only the fast key exchanges (X25519 and P-256).
@@ -101,6 +104,22 @@ void tls_context_names(const struct tls_context *context, struct buf *names);
 /* Returns true if the context's own certificate may authenticate outgoing
  * connections. */
 bool tls_context_allows_client_auth(const struct tls_context *context);
+/* Returns true if that certificate may authenticate a server. */
+bool tls_context_allows_server_auth(const struct tls_context *context);
+bool tls_context_is_not_yet_valid(const struct tls_context *context);
+struct tls_fingerprint
+tls_context_fingerprint(const struct tls_context *context);
+/* Verifies the context's certificate chain as a handshake with verifier would,
+ * except for the host name. Returns NULL, or a static reason for rejection. */
+const char *tls_context_verify(const struct tls_context *context,
+                               const struct tls_context *verifier,
+                               bool checks_dates);
+/* Returns the revoked keys, which belong to the context. */
+const struct tls_revoked *
+tls_context_revoked(const struct tls_context *context);
+/* Returns true if the newest CRL of any CA has expired. The context then
+ * rejects all certificates from that CA. */
+bool tls_context_crl_has_expired(const struct tls_context *context);
 /* Returns true if the context's trust store rejects the context's own
  * certificate because that certificate or one of its CAs has expired. */
 bool tls_context_chain_has_expired(const struct tls_context *context);
@@ -146,6 +165,14 @@ size_t tls_output_buffer_size(const struct tls_stream *stream);
 /* Returns true if the peer's certificate is valid for this host name or
  * address. The handshake must be complete. */
 bool tls_peer_matches(const struct tls_stream *stream, const char *host);
+
+/* Gets the peer's key. Returns false if the peer presented no certificate. */
+bool tls_peer_fingerprint(const struct tls_stream *stream,
+                          struct tls_fingerprint *key);
+/* Returns true if the context, which may be newer than the stream, lists the
+ * peer's key as revoked. Returns false if stream is NULL. */
+bool tls_peer_is_revoked(const struct tls_stream *stream,
+                         const struct tls_context *context);
 
 /* Works like tls_peer_matches(), for this endpoint's certificate. */
 bool tls_own_certificate_matches(const struct tls_stream *stream,

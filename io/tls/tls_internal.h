@@ -8,7 +8,10 @@
 #include "io/tls/tls.h"
 
 struct tls_context {
-    SSL_CTX *ssl; /* each stream also holds its own reference */
+    SSL_CTX *ssl;                /* each stream also holds its own reference */
+    struct tls_revoked *revoked; /* owned by ssl, or NULL */
+    /* the earliest expiry of a CA's newest CRL in Unix time, or INT64_MAX */
+    int64_t crl_expiry_s;
     bool server;
     bool hosted;
 };
@@ -102,8 +105,9 @@ void errors_describe_and_clear(const char *password, struct buf *out);
 #define VERIFY_NOT_A_SERVER X509_V_ERR_APPLICATION_VERIFICATION
 /* Installs the callbacks for certificate verification and session tickets. mode
  * is a combination of SSL_VERIFY_* flags. If servers_only is true, the peer
- * must present a server certificate. */
-void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only);
+ * must present a server certificate. revoked may be NULL. */
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only,
+                              struct tls_revoked *revoked);
 /* Returns true if the certificate lists the extended key usage serverAuth. A
  * certificate without that extension does not qualify. */
 bool verify_is_server_certificate(X509 *certificate);

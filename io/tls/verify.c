@@ -1,5 +1,6 @@
 /* Adjusts OpenSSL's certificate verification to match Java's, and limits how
  * long a session can be resumed without verifying the certificate again. */
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
@@ -54,6 +55,37 @@ static int on_verify_error(int ok, X509_STORE_CTX *store)
     return 1;
 }
 
+const char *tls_context_verify(const struct tls_context *context,
+                               const struct tls_context *verifier,
+                               bool checks_dates)
+{
+    STACK_OF(X509) *chain = NULL;
+    const char *cause = NULL;
+    X509_STORE_CTX *store;
+
+    if (SSL_CTX_get_verify_mode(verifier->ssl) == SSL_VERIFY_NONE) {
+        return NULL;
+    }
+    (void)SSL_CTX_get0_chain_certs(context->ssl, &chain);
+    store = X509_STORE_CTX_new();
+    CHECK(store != NULL);
+    CHECK(X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(verifier->ssl),
+                              SSL_CTX_get0_certificate(context->ssl),
+                              chain) == 1);
+    (void)X509_STORE_CTX_set_default(store, context->server ? "ssl_server"
+                                                            : "ssl_client");
+    X509_STORE_CTX_set_verify_cb(store, on_verify_error);
+    if (!checks_dates) {
+        X509_STORE_CTX_set_flags(store, X509_V_FLAG_NO_CHECK_TIME);
+    }
+    if (X509_verify_cert(store) != 1) {
+        cause = X509_verify_cert_error_string(X509_STORE_CTX_get_error(store));
+    }
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
+    return cause;
+}
+
 /* ---- session resumption ---- */
 
 /* Returns the number of seconds until the earliest expiry in the chain, limited
@@ -97,9 +129,15 @@ static int verify_certificate_chain(X509_STORE_CTX *store, void *arg)
 {
     SSL *ssl =
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    const struct tls_revoked *revoked = arg;
     int ok = X509_verify_cert(store);
 
-    (void)arg;
+    if (ok == 1 && revoked != NULL &&
+        tls_revoked_contains(
+            revoked, tls_fingerprint_of(X509_STORE_CTX_get0_cert(store)))) {
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+        return 0;
+    }
     if (ok == 1 && SSL_is_server(ssl)) {
         STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(store);
         SSL_SESSION *session = SSL_get_session(ssl);
@@ -172,12 +210,13 @@ check_ticket_expiry(SSL *ssl, SSL_SESSION *session, const unsigned char *key,
                                         : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only)
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only,
+                              struct tls_revoked *revoked)
 {
     SSL_CTX_set_verify(ssl, mode, on_verify_error);
     SSL_CTX_set_cert_verify_callback(
         ssl, servers_only ? verify_server_chain : verify_certificate_chain,
-        NULL);
+        revoked);
     CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket,
                                         check_ticket_expiry, NULL) == 1);
 }

@@ -175,6 +175,34 @@ static void print_number_field(struct admin_job *job, struct buf *out,
     }
 }
 
+static void print_certificates(struct admin_job *job, struct buf *out)
+{
+    const struct loop_view *view = &job->view;
+    int days = view->certificate_days;
+
+    print_number_field(job, out, "certificate_days",
+                       days < 0 ? 0 : (uint64_t)days);
+    print_number_field(job, out, "certificate_ended", days < 0);
+    print_number_field(job, out, "quorum_certificate_ended",
+                       view->quorum_certificate_expired);
+    print_number_field(job, out, "crl_expired", view->crl_expired);
+    print_number_field(job, out, "quorum_crl_expired",
+                       view->quorum_crl_expired);
+    print_number_field(job, out, "revoked_keys", view->revoked_keys);
+    print_number_field(job, out, "revoked_keys_checksum",
+                       view->revoked_keys_checksum);
+    if (view->certificates_rejected == NULL) {
+        return;
+    }
+    if (job->as_json) {
+        json_text(&job->json, "certificates_rejected",
+                  view->certificates_rejected);
+    } else {
+        buf_printf(out, "certificates_rejected\t%s\n",
+                   view->certificates_rejected);
+    }
+}
+
 /* Returns false if authentication is required, because clients that cannot open
  * a session must not learn the membership here. */
 static bool may_list_members(const struct admin_job *job)
@@ -381,13 +409,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
                            job->view.quorum_secret_shared);
     }
     if (job->view.uses_tls) {
-        int days = job->view.certificate_days;
-
-        print_number_field(job, out, "certificate_days",
-                           days < 0 ? 0 : (uint64_t)days);
-        print_number_field(job, out, "certificate_ended", days < 0);
-        print_number_field(job, out, "quorum_certificate_ended",
-                           job->view.quorum_certificate_expired);
+        print_certificates(job, out);
     }
     /* /v1/history and /commands/monitor provide the history's status as
      * JSON. */

@@ -115,7 +115,8 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
         protocol == SOCKET_PLAIN ? PLAIN_CONN_BYTES : TLS_CONN_BYTES;
     net->fixed_bytes += conn->fixed_bytes;
     if (protocol != SOCKET_PLAIN) {
-        conn->sock->context = tls_context_copy(net->certificates.context);
+        conn->sock->context =
+            tls_context_copy(net->certificates.files.current.accepts);
     }
     return conn;
 }

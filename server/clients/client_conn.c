@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/prefetch.h"
+#include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -416,6 +417,24 @@ void client_conns_keep_sessions_alive(struct net_client *net,
     }
 }
 
+bool client_conn_close_if_revoked(const struct net_client *net,
+                                  struct client_conn *conn)
+{
+    static const char why[] = "certificate revoked";
+
+    if (conn->sock->key != NULL &&
+        tls_revoked_contains(
+            tls_context_revoked(net->certificates.files.current.accepts),
+            *conn->sock->key)) {
+        net_log_tls_refused(&conn->sock->from, why);
+        conn->closing = true;
+        client_conn_send(conn,
+                         &(struct message){.type = SOCKET_BREAK, .why = why});
+        return true;
+    }
+    return false;
+}
+
 /* Reports a new connection to the replica, and moves it off its handshake
  * thread if necessary. id is the client's certificate identity, and id.ptr is
  * NULL if there is none. */
@@ -426,6 +445,10 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
                                   .conn_id = conn->id};
     char text[64];
 
+    /* The handshake may have used a context from before the revocation. */
+    if (client_conn_close_if_revoked(net, conn)) {
+        return;
+    }
     if (net->random.used + sizeof(input.opened.random) >
         sizeof(net->random.bytes)) {
         ssize_t got = 0;

@@ -227,6 +227,7 @@ void client_socket_free(struct client_socket *sock)
 {
     release_socket_resources(sock);
     mem_free(sock->id);
+    mem_free(sock->key);
     mem_free(sock);
 }
 

@@ -19,6 +19,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "io/stream.h"
+#include "io/tls/revoked.h"
 #include "server/clients/channel.h"
 #include "server/clients/round_robin.h"
 
@@ -124,6 +125,9 @@ struct client_socket {
     /* Certificate identity of a client passed to net_client_adopt(), or
      * NULL. */
     char *id;
+    /* The key in the client's certificate, or NULL. The loop thread reads it
+     * after CONN_OPENED. */
+    struct tls_fingerprint *key;
     struct list timed; /* in sockets->silent or sockets->stuck */
     struct list dirty; /* in sockets->dirty, sockets->late or sockets->ended */
     struct list ready; /* in sockets->readable, handshaking or waiting */

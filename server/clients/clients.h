@@ -13,6 +13,7 @@
 #include "server/view.h"
 
 struct arena;
+struct certificates;
 struct loop;
 struct net_client;
 struct thread_pulse;
@@ -113,8 +114,7 @@ void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory);
 const struct net_disconnects *
 net_client_disconnects(const struct net_client *net);
-/* Returns the number of days until the server's certificate expires, or INT_MAX
- * if TLS is not used. */
-int net_client_certificate_days(const struct net_client *net);
+const struct certificates *
+net_client_certificates(const struct net_client *net);
 
 #endif

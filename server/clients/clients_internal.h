@@ -8,6 +8,7 @@
 #define CORRAL_SERVER_CLIENTS_CLIENTS_INTERNAL_H
 
 #include "io/thread.h"
+#include "server/certificates.h"
 #include "server/clients/client_socket.h"
 #include "server/clients/clients.h"
 #include "server/loop_input.h"
@@ -85,18 +86,12 @@ struct net_listener {
 };
 
 struct net_certificates {
-    struct tls_context *context; /* NULL if no listener uses TLS */
+    struct certificates files;
     /* Rule that derives a client's identity from its certificate. It never
      * changes. */
     struct tls_id_rule *ids;
     struct event check_timer;
-    /* Hashes of the certificate files' metadata at the last reload (used) and
-     * at the last check (seen), for detecting changed files. */
-    uint64_t used, seen;
-    struct certificate_load *reading; /* reload in progress, or NULL */
-    bool
-        reload_requested; /* SIGHUP or the daily check has requested a reload */
-    int64_t daily_ms;     /* time of the next daily check */
+    int64_t daily_ms; /* time of the next daily check */
 };
 
 /* Table of connections, indexed by the low bits of the connection id. */
@@ -216,6 +211,10 @@ void client_conn_send(struct client_conn *conn, const struct message *message);
 /* Closes the connection after all its output is sent. why is a static string
  * for the log. */
 void client_conn_close_after_output(struct client_conn *conn, const char *why);
+/* Closes the connection and returns true if the client's key has been revoked.
+ * CONN_OPENED must have arrived. The connection may be freed. */
+bool client_conn_close_if_revoked(const struct net_client *net,
+                                  struct client_conn *conn);
 void client_conn_free_input(struct net_client *net, struct client_conn *conn);
 /* Passes buffered frames to the replica. */
 void client_conns_work(struct net_client *net);

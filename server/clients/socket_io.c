@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
@@ -111,7 +112,12 @@ static int identify_tls_client(struct client_socket *sock, struct buf *id)
 {
     const struct config_tls *config = &sock->sockets->config->client_tls;
     char address[64];
+    struct tls_fingerprint key;
 
+    if (tls_peer_fingerprint(sock->stream.tls, &key)) {
+        sock->key = MEM_NEW(struct tls_fingerprint);
+        *sock->key = key;
+    }
     (void)tls_peer_id(sock->stream.tls, sock->sockets->ids,
                       id); /* On failure, id stays empty. */
     if (id->len > ID_MAX) {

@@ -543,7 +543,7 @@ static void check_files(struct config_parser *parser)
     if (config->ensemble) {
         config_identify_own_server(parser);
     }
-    config_tls_check_files(parser, config_own_server_line(config));
+    config_tls_check_files(parser);
     config_sasl_read(parser);
 }
 

@@ -187,11 +187,13 @@ void config_tls_dir_apply(struct config_parser *parser);
 bool config_tls_dir_has_default(const struct config *config, const char *key);
 void config_tls_dir_deinit(struct config *config);
 /* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then
- * loads the files that they name, if TLS is enabled. own is this server's
- * server.N line, or NULL. */
+ * loads the files that they name, if TLS is enabled. */
 void config_tls_validate(struct config_parser *parser);
-void config_tls_check_files(struct config_parser *parser,
-                            const struct server_line *own);
+void config_tls_check_files(struct config_parser *parser);
+/* Reports the message in why, which has the form "KEY: CAUSE", at the line of
+ * that key. Releases why. */
+void config_tls_report(struct config_parser *parser, bool is_error,
+                       struct buf *why);
 
 /* Validates the entry's value and stores it. Returns false after reporting an
  * error. */

@@ -21,7 +21,9 @@ server_config_sources = \
 	server/config/typos.c \
 	server/config/text.c \
 	server/config/tls.c server/config/tls.h \
+	server/config/tls_check.c \
 	server/config/tls_dir.c \
+	server/config/tls_load.c server/config/tls_load.h \
 	server/config/unsupported_keys.def \
 	server/config/value.c
 EXTRA_DIST += server/config/README server/config/configuration.md.in

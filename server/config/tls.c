@@ -3,7 +3,6 @@
 #include "server/config/tls.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -15,7 +14,6 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "io/tls/tls.h"
-#include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
 #define PASSWORD_MAX 4096
@@ -103,6 +101,15 @@ static void format_store_key(const struct config_tls *tls, enum store_kind kind,
         (void)snprintf(name, size, "%s%s.location", tls->prefix,
                        stores[kind].key);
     }
+}
+
+void config_tls_describe_key_store(const struct config_tls *tls, bool accepts,
+                                   struct buf *out)
+{
+    char key[CONFIG_KEY_MAX];
+
+    format_store_key(tls, select_key_store(tls, accepts), key, sizeof(key));
+    buf_printf(out, "%s: %s", key, config_tls_key_store(tls, accepts)->file);
 }
 
 static int format_key_error(const struct config_tls *tls, const char *key,
@@ -304,6 +311,33 @@ static int check_required_stores(const struct config_tls *tls,
     return 0;
 }
 
+/* Returns true if a file in tlsDir is readable. Otherwise, writes the reason
+ * and the remedy to why. */
+static bool is_readable(const char *file, struct buf *why)
+{
+    int error = access(file, R_OK) == 0 ? 0 : errno;
+
+    if (error != 0) {
+        buf_printf(
+            why, "tlsDir: cannot read %s: %s (%s)", file, errno_text(error),
+            error == EACCES ? "make the user that runs corrald the owner of "
+                              "the directory and its files"
+                            : "the directory must contain ca.crt, tls.crt and "
+                              "tls.key, as created by corral cert server");
+    }
+    return error == 0;
+}
+
+static bool dir_is_readable(const struct config_tls *tls, bool accepts,
+                            struct buf *why)
+{
+    return (select_key_store(tls, accepts) != DIR_KEYS ||
+            (is_readable(tls->dir_keys.file, why) &&
+             is_readable(tls->dir_keys.key_file, why))) &&
+           (select_trust_store(tls, accepts) != DIR_TRUST ||
+            is_readable(tls->dir_trust.file, why));
+}
+
 int config_tls_create_context(const struct config_tls *tls, bool accepts,
                               struct tls_context **context, struct buf *why)
 {
@@ -318,11 +352,13 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
         .peer_is_server = tls->between_servers && tls->trusts_dir,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
         .revoked = {.file = tls->revoked_file, .name = revoked},
+        .revoked_keys = {.file = tls->revoked_keys_file, .name = "tlsDir"},
         .ciphers = tls->ciphers,
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
     };
-    int err = check_tls_settings(tls, why);
+    int err = dir_is_readable(tls, accepts, why) ? check_tls_settings(tls, why)
+                                                 : ERR_INVALID;
 
     *context = NULL;
     (void)snprintf(revoked, sizeof(revoked), "%scrlFile", tls->prefix);
@@ -367,6 +403,7 @@ uint64_t config_tls_files_hash(const struct config_tls *tls)
 {
     uint64_t stamp = hash_file_metadata(0, tls->revoked_file);
 
+    stamp = hash_file_metadata(stamp, tls->revoked_keys_file);
     for (size_t i = 0; i < STORES; i++) {
         stamp = hash_file_metadata(stamp, key_store_at(tls, i)->file);
         stamp = hash_file_metadata(stamp, key_store_at(tls, i)->key_file);
@@ -375,9 +412,8 @@ uint64_t config_tls_files_hash(const struct config_tls *tls)
     return stamp;
 }
 
-/* Reports the message in why, which has the form "KEY: CAUSE", at the line of
- * that key. Releases why. */
-static void report_tls_error(struct config_parser *parser, struct buf *why)
+void config_tls_report(struct config_parser *parser, bool is_error,
+                       struct buf *why)
 {
     char key[CONFIG_KEY_MAX] = {0};
     char *text = buf_text(why);
@@ -388,7 +424,11 @@ static void report_tls_error(struct config_parser *parser, struct buf *why)
         }
     }
     (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(text, ":"), text);
-    config_error(parser, config_key_line_number(parser, key), "%s", text);
+    if (is_error) {
+        config_error(parser, config_key_line_number(parser, key), "%s", text);
+    } else {
+        config_warning(parser, config_key_line_number(parser, key), "%s", text);
+    }
     buf_deinit(why);
 }
 
@@ -452,164 +492,13 @@ void config_tls_validate(struct config_parser *parser)
         resolve_hostname_checks(parser, both[i]);
         check_paths(parser, both[i]);
         if (check_tls_settings(both[i], &why) != 0) {
-            report_tls_error(parser, &why);
+            config_tls_report(parser, true, &why);
         }
     }
     if (config_tls_create_id_rule(&parser->config->client_ids, &rule, &ids) !=
         0) {
-        report_tls_error(parser, &ids);
+        config_tls_report(parser, true, &ids);
     }
     tls_id_rule_destroy(rule);
     buf_deinit(&ids);
-}
-
-static void warn_about_readable_key(struct config_parser *parser,
-                                    const struct config_tls *tls,
-                                    enum store_kind kind)
-{
-    const struct config_store *store = key_store_at(tls, kind);
-    const char *file = store->key_file != NULL ? store->key_file : store->file;
-    struct stat status;
-    char key[CONFIG_KEY_MAX];
-
-    if (stat(file, &status) == 0 && (status.st_mode & S_IROTH) != 0 &&
-        store->password == NULL && store->password_file == NULL) {
-        format_store_key(tls, kind, key, sizeof(key));
-        config_warning(parser, config_key_line_number(parser, key),
-                       "%s: the private key file is readable by all users",
-                       key);
-    }
-}
-
-/* Checks that the other servers will accept the certificate in tlsDir. */
-static void check_peer_certificate(const struct config_tls *tls,
-                                   const struct server_line *line,
-                                   const struct tls_context *context,
-                                   struct buf *why)
-{
-    if (line != NULL && tls->check_server_name &&
-        !config_is_wildcard_address(line->host) &&
-        !tls_context_matches(context, line->host)) {
-        buf_printf(why,
-                   "tlsDir: %s: the certificate is not valid for %s, the host "
-                   "in the server.%" PRIu64
-                   " line (check myid, use this server's directory, or issue a "
-                   "certificate with: corral cert server %s)",
-                   tls->dir_keys.file, line->host, server_number(line->id),
-                   line->host);
-    } else if (select_key_store(tls, false) == DIR_KEYS &&
-               tls->client_auth != TLS_PEER_ANY &&
-               !tls_context_allows_client_auth(context)) {
-        buf_printf(why,
-                   "tlsDir: %s: the certificate cannot be used to connect to "
-                   "other servers (reissue it with the extended key usages "
-                   "serverAuth and clientAuth)",
-                   tls->dir_keys.file);
-    }
-}
-
-/* Returns true if a file in tlsDir is readable. Otherwise, writes the reason
- * and the remedy to why. */
-static bool is_readable(const char *file, struct buf *why)
-{
-    int error = access(file, R_OK) == 0 ? 0 : errno;
-
-    if (error != 0) {
-        buf_printf(
-            why, "tlsDir: cannot read %s: %s (%s)", file, errno_text(error),
-            error == EACCES ? "make the user that runs corrald the owner of "
-                              "the directory and its files"
-                            : "the directory must contain ca.crt, tls.crt and "
-                              "tls.key, as created by corral cert server");
-    }
-    return error == 0;
-}
-
-static bool dir_is_readable(const struct config_tls *tls, bool accepts,
-                            struct buf *why)
-{
-    return (select_key_store(tls, accepts) != DIR_KEYS ||
-            (is_readable(tls->dir_keys.file, why) &&
-             is_readable(tls->dir_keys.key_file, why))) &&
-           (select_trust_store(tls, accepts) != DIR_TRUST ||
-            is_readable(tls->dir_trust.file, why));
-}
-
-/* An expired certificate is not an error, because a running server loads the
- * renewed certificate without a restart. */
-static void warn_about_expiry(struct config_parser *parser,
-                              const struct config_tls *tls, bool accepts,
-                              const struct tls_context *context)
-{
-    const struct config *config = parser->config;
-    enum store_kind kind = select_key_store(tls, accepts);
-    bool expired = tls_context_days_left(context) < 0;
-    bool reported = tls->between_servers && kind == DIR_KEYS &&
-                    config_clients_may_use_tls(config) &&
-                    select_key_store(&config->client_tls, true) == DIR_KEYS;
-    char key[CONFIG_KEY_MAX];
-
-    if (!reported && (expired || tls_context_chain_has_expired(context))) {
-        format_store_key(tls, kind, key, sizeof(key));
-        config_warning(parser, config_key_line_number(parser, key),
-                       "%s: %s has expired, so TLS connections will fail "
-                       "(renew that certificate)",
-                       key,
-                       expired ? "the certificate" : "the certificate of a CA");
-    }
-}
-
-/* Creates and discards a TLS context to check the configured files. Returns
- * false after reporting an error. */
-static bool check_tls_files(struct config_parser *parser,
-                            const struct server_line *own,
-                            const struct config_tls *tls, bool accepts)
-{
-    struct tls_context *context = NULL;
-    struct buf why = {0};
-
-    if (dir_is_readable(tls, accepts, &why) &&
-        config_tls_create_context(tls, accepts, &context, &why) == 0) {
-        warn_about_expiry(parser, tls, accepts, context);
-        if (tls->between_servers &&
-            select_key_store(tls, accepts) == DIR_KEYS) {
-            check_peer_certificate(tls, own, context, &why);
-        }
-    }
-    tls_context_destroy(context);
-    if (why.len > 0) {
-        report_tls_error(parser, &why);
-        return false;
-    }
-    return true;
-}
-
-void config_tls_check_files(struct config_parser *parser,
-                            const struct server_line *own)
-{
-    const struct config *config = parser->config;
-    const struct config_tls *clients = &config->client_tls;
-    const struct config_tls *peers = &config->peer_tls;
-    enum store_kind peer_keys = select_key_store(peers, true);
-
-    if (config_clients_may_use_tls(config)) {
-        if (check_tls_files(parser, own, clients, true)) {
-            warn_about_readable_key(parser, clients,
-                                    select_key_store(clients, true));
-        } else if (config->tls_dir != NULL) {
-            return; /* The next check would repeat the error. */
-        }
-    }
-    if (!config->ensemble ||
-        !(config->peers_use_tls || config->peer_port_unified)) {
-        return;
-    }
-    if (check_tls_files(parser, own, peers, true) &&
-        (peer_keys != DIR_KEYS || clients->key_store.file != NULL)) {
-        warn_about_readable_key(parser, peers, peer_keys);
-    }
-    if (peers->client_key_store.file != NULL &&
-        check_tls_files(parser, own, peers, false)) {
-        warn_about_readable_key(parser, peers, CLIENT_KEYS);
-    }
 }

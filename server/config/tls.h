@@ -24,8 +24,9 @@ struct config_tls {
     struct config_store client_key_store, server_trust_store;
     /* The files in tlsDir, which apply if no other store is configured. */
     struct config_store dir_keys, dir_trust;
-    bool trusts_dir;    /* dir_trust verifies incoming connections */
-    char *revoked_file; /* crlFile */
+    bool trusts_dir;         /* dir_trust verifies incoming connections */
+    char *revoked_file;      /* crlFile */
+    char *revoked_keys_file; /* revoked.txt in tlsDir, or NULL */
     char *protocol, *protocols, *ciphers;
     int32_t client_auth; /* a value of enum tls_peer */
     /* Whether to verify the host name in the certificates of servers and of
@@ -57,6 +58,9 @@ const struct config_store *config_tls_trust_store(const struct config_tls *tls,
                                                   bool accepts);
 /* Returns the key that configures the certificate for incoming connections. */
 const char *config_tls_certificate_key(const struct config_tls *tls);
+/* Appends "KEY: FILE" for the store that config_tls_key_store() returns. */
+void config_tls_describe_key_store(const struct config_tls *tls, bool accepts,
+                                   struct buf *out);
 /* Returns the store's password, reading its password file if it has one, or
  * NULL if there is no password. The caller must free the result. */
 char *config_store_password(const struct config_store *store);

@@ -32,6 +32,7 @@ static void set_default_stores(const struct config_parser *parser,
     tls->dir_keys.file = text_printf("%s%stls.crt", dir, slash);
     tls->dir_keys.key_file = text_printf("%s%stls.key", dir, slash);
     tls->dir_trust.file = text_printf("%s%sca.crt", dir, slash);
+    tls->revoked_keys_file = text_printf("%s%s" TLS_REVOKED_FILE, dir, slash);
     tls->trusts_dir = is_same_file(parser, tls->dir_trust.file,
                                    config_tls_trust_store(tls, true)->file);
 }
@@ -150,6 +151,7 @@ static void free_default_stores(struct config_tls *tls)
     mem_free(tls->dir_keys.file);
     mem_free(tls->dir_keys.key_file);
     mem_free(tls->dir_trust.file);
+    mem_free(tls->revoked_keys_file);
 }
 
 void config_tls_dir_deinit(struct config *config)

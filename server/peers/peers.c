@@ -555,6 +555,10 @@ static void report_link_up(struct peer_conn *conn)
     struct peer_member *member = &net->members[conn->member];
     enum peer_link link = conn->link;
 
+    /* The handshake may have used a context from before the revocation. */
+    if (peer_fail_if_revoked(conn)) {
+        return;
+    }
     close_link(net, conn->member, link, "replaced by a newer connection");
     if (conn->dial != NULL) {
         peer_dial_mark_succeeded(conn->dial);

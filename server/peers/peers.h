@@ -16,6 +16,7 @@
 #include "proto/peer.h"
 #include "server/view.h"
 
+struct certificates;
 struct net_peer;
 struct loop;
 struct event_base;
@@ -104,6 +105,8 @@ void net_peer_list_foreign(const struct net_peer *net,
 /* Returns the number of days until the quorum certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_peer_certificate_days(const struct net_peer *net);
+/* Returns NULL if net is NULL. */
+const struct certificates *net_peer_certificates(const struct net_peer *net);
 /* Returns true if new links require TLS and would fail because the quorum
  * certificate or one of its CAs has expired. */
 bool net_peer_certificate_has_expired(const struct net_peer *net);

@@ -21,6 +21,7 @@
 #include "proto/hello.h"
 #include "proto/server_id.h"
 #include "proto/server_line.h"
+#include "server/certificates.h"
 #include "server/config/secrets.h"
 #include "server/loop_input.h"
 #include "server/peers/peers.h"
@@ -103,13 +104,8 @@ struct peer_secrets {
 
 /* TLS state shared by all links (see secure.c). */
 struct peer_secure {
-    /* Contexts for outgoing and incoming links, or NULL if TLS is off. */
-    struct tls_context *dials, *accepts;
-    /* hash of the certificate files' metadata when they were last loaded */
-    uint64_t stamp;
-    struct certificate_load *reading; /* reload in progress, or NULL */
-    bool reload_requested;            /* SIGHUP has requested a reload */
-    int64_t next_check_ms; /* time of the next check for changed files */
+    struct certificates certificates;
+    int64_t next_check_ms; /* time of the next update of chain_expired */
     bool chain_expired;    /* the certificate or one of its CAs has expired */
     int64_t daily_ms;      /* time of the next daily expiry check */
     /* Rate limiter for TLS handshakes from unknown addresses. Each handshake
@@ -449,6 +445,8 @@ bool peer_certificate_matches(const struct peer_conn *conn, const char *host);
 ssize_t peer_secure_send(struct peer_conn *conn);
 /* Returns true if the output buffer or TLS holds unsent bytes. */
 bool peer_secure_has_output(const struct peer_conn *conn);
+/* Fails the connection and returns true if the peer's key has been revoked. */
+bool peer_fail_if_revoked(struct peer_conn *conn);
 /* Returns the reason for the last failed read or write. The text is valid until
  * the next failure. */
 const char *peer_secure_error_text(const struct peer_conn *conn);

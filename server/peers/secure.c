@@ -22,7 +22,7 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define FILE_CHECK_INTERVAL_MS 1000
+#define CHAIN_CHECK_INTERVAL_MS 1000
 /* Average interval between handshakes, for each member and for all unknown
  * addresses together. */
 #define HANDSHAKE_EVERY_MS 50L
@@ -111,8 +111,8 @@ static bool begin_tls_accept(struct peer_conn *conn)
         schedule_handshake_retry(conn->net);
         return false;
     }
-    conn->stream.tls =
-        tls_stream_create(conn->net->secure.accepts, conn->stream.fd, NULL);
+    conn->stream.tls = tls_stream_create(
+        conn->net->secure.certificates.current.accepts, conn->stream.fd, NULL);
     return true;
 }
 
@@ -139,99 +139,103 @@ static bool tls_is_enabled(const struct net_peer *net)
     return net->config->peers_use_tls || net->config->peer_port_unified;
 }
 
-static void begin_certificate_load(struct net_peer *net)
+bool peer_fail_if_revoked(struct peer_conn *conn)
 {
-    net->secure.stamp = config_tls_files_hash(&net->config->peer_tls);
-    net->secure.reading = certificates_start_load(&net->config->peer_tls, true);
+    bool revoked = tls_peer_is_revoked(
+        conn->stream.tls, conn->net->secure.certificates.current.accepts);
+
+    if (revoked) {
+        peer_link_fail(conn, "certificate revoked");
+    }
+    return revoked;
 }
 
-/* Installs the newly loaded certificates and logs the result. The old
- * certificates stay in use if loading failed. */
-static int finish_certificate_load(struct peer_secure *secure)
+static void fail_revoked_links(struct net_peer *net)
 {
-    struct tls_context *dials, *accepts;
-    struct buf why = {0};
-    struct log_line line;
-    int err = certificates_finish_load(secure->reading, &accepts, &dials, &why);
-
-    secure->reading = NULL;
-    if (err == 0) {
-        tls_context_destroy(secure->dials);
-        tls_context_destroy(secure->accepts);
-        secure->dials = dials;
-        secure->accepts = accepts;
-        secure->daily_ms = 0;
-        secure->chain_expired = tls_context_chain_has_expired(accepts);
-        log_begin(&line, LOG_INFO, "quorum_certificates_read");
-    } else {
-        log_begin(&line, LOG_ERROR, "quorum_certificates_failed");
-        log_slice(&line, "reason", buf_bytes(&why));
+    for (size_t i = 0; i < net->members_count; i++) {
+        for (size_t link = 0; link < PEER_LINKS_COUNT; link++) {
+            if (net->members[i].links[link] != NULL) {
+                (void)peer_fail_if_revoked(net->members[i].links[link]);
+            }
+        }
     }
-    log_end(&line);
-    buf_deinit(&why);
-    return err;
+}
+
+static void note_new_certificates(struct peer_secure *secure)
+{
+    const struct tls_context *context = secure->certificates.current.accepts;
+
+    secure->daily_ms = 0;
+    secure->chain_expired = tls_context_chain_has_expired(context);
+    log_event(LOG_INFO, "quorum_certificates_read", "revoked_keys=%zu",
+              tls_context_revoked(context)->count);
 }
 
 int peer_tls_init(struct net_peer *net)
 {
+    struct buf why = {0};
+    int err;
+
     CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_handshake_retry,
                        net) == 0);
     if (!tls_is_enabled(net)) {
         return 0;
     }
-    begin_certificate_load(net);
-    return finish_certificate_load(&net->secure);
+    err = certificates_open(&net->secure.certificates, net->config,
+                            &net->config->peer_tls, &why);
+    if (err == 0) {
+        note_new_certificates(&net->secure);
+    } else {
+        log_single_field(LOG_ERROR, "quorum_certificates_failed", "reason",
+                         buf_text(&why));
+    }
+    buf_deinit(&why);
+    return err;
 }
 
 void peer_secure_reload(struct net_peer *net)
 {
-    net->secure.reload_requested = true;
+    net->secure.certificates.reload_requested = true;
 }
 
 void peer_tls_deinit(struct net_peer *net)
 {
     (void)event_del(&net->secure.turn);
-    if (net->secure.reading != NULL) {
-        (void)finish_certificate_load(&net->secure);
-    }
-    tls_context_destroy(net->secure.dials);
-    tls_context_destroy(net->secure.accepts);
+    certificates_close(&net->secure.certificates);
 }
 
 void peer_check_certificates(struct net_peer *net, int64_t now_ms)
 {
     struct peer_secure *secure = &net->secure;
+    const struct tls_contexts *current = &secure->certificates.current;
 
     if (!tls_is_enabled(net)) {
         return;
     }
+    if (certificates_poll(&secure->certificates, now_ms)) {
+        note_new_certificates(secure);
+        fail_revoked_links(net);
+    }
     (void)certificate_check_expiry(
-        secure->accepts, config_tls_certificate_key(&net->config->peer_tls),
+        current->accepts, config_tls_certificate_key(&net->config->peer_tls),
         &secure->daily_ms, now_ms);
-    if (secure->reading != NULL) {
-        if (certificates_are_loaded(secure->reading)) {
-            (void)finish_certificate_load(
-                secure); /* A failure has already been logged. */
-        }
-        return;
+    if (now_ms >= secure->next_check_ms) {
+        secure->next_check_ms = now_ms + CHAIN_CHECK_INTERVAL_MS;
+        secure->chain_expired = tls_context_chain_has_expired(current->accepts);
     }
-    if (secure->reload_requested) {
-        secure->reload_requested = false;
-        begin_certificate_load(net);
-    } else if (now_ms >= secure->next_check_ms) {
-        secure->next_check_ms = now_ms + FILE_CHECK_INTERVAL_MS;
-        secure->chain_expired = tls_context_chain_has_expired(secure->accepts);
-        if (config_tls_files_hash(&net->config->peer_tls) != secure->stamp) {
-            begin_certificate_load(net);
-        }
-    }
+}
+
+const struct certificates *net_peer_certificates(const struct net_peer *net)
+{
+    return net == NULL ? NULL : &net->secure.certificates;
 }
 
 int net_peer_certificate_days(const struct net_peer *net)
 {
-    return net == NULL || net->secure.accepts == NULL
+    return net == NULL || net->secure.certificates.current.accepts == NULL
                ? INT_MAX
-               : tls_context_days_left(net->secure.accepts);
+               : tls_context_days_left(
+                     net->secure.certificates.current.accepts);
 }
 
 bool net_peer_certificate_has_expired(const struct net_peer *net)
@@ -333,7 +337,7 @@ void peer_secure_dial(struct peer_conn *conn)
         return;
     }
     conn->stream.tls = tls_stream_create(
-        net->secure.dials, conn->stream.fd,
+        net->secure.certificates.current.dials, conn->stream.fd,
         net->config->peer_tls.check_server_name ? host : NULL);
     peer_link_set_stage(conn, PEER_HANDSHAKE);
     peer_link_set_events(conn, true, false);

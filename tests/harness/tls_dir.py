@@ -5,9 +5,11 @@ import os
 import socket
 import ssl
 import tempfile
+import time
 from typing import Any, Iterator, Optional, Tuple
 
 from harness import named_tests
+from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.processes import capture
 from harness.programs import CORRAL
@@ -87,3 +89,24 @@ def tls_ensemble(kind: Any = NamedPorts, **options: Any) -> Ensemble:
     for member in ensemble.servers:
         member.__class__ = TlsMember
     return ensemble
+
+
+def wait_for_status(hosts: str, text: str, count: int = 1) -> str:
+    """Waits until the output of corral status contains the text this many
+    times. Returns that output without line breaks."""
+    def matches() -> bool:
+        nonlocal output
+        output = ' '.join(capture(
+            [CORRAL, '-s', hosts, '--tls-dir', certificates().client('admin'),
+             'status'], merge=True).stdout.split())
+        if output.count(text) != count:
+            time.sleep(0.3)  # Each attempt costs several handshakes.
+        return output.count(text) == count
+
+    output = ''
+    try:
+        wait_for(matches, 'the status "%s"' % text, 60)
+    except BaseException:
+        print(output)
+        raise
+    return output

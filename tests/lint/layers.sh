@@ -126,10 +126,11 @@ check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools/proxy 'base io io/tls proto client-lib tools/proxy' '*'
 check tools 'base client-lib tools' '*'
 check tools/bench 'base io io/tls proto client-lib tools' '*'
-for topic in '' /backup /cert /ensemble /history /migrate /nodes /recipes; do
+for topic in '' /backup /ensemble /history /migrate /nodes /recipes; do
     check tools/corral$topic 'znode base io proto proto/apache client-lib
 client-lib/admin http tools/guard tools/proxy tools' '*'
 done
+check tools/corral/cert 'base io/tls tools' '*'
 check tools/dump 'base proto store tools' '*'
 
 # Check that every source directory has a rule above.

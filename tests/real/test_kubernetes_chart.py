@@ -20,6 +20,7 @@ from kubernetes_cluster import refused, run, wait_for
 from kubernetes_installation import (
     CHART, SERVER_PODS, Installation, Session, connect, installation, is_ready)
 from harness import named_tests
+from harness.programs import CORRAL
 
 EVERY_VALUE = {
     'replicas': 5, 'image': 'registry.example/corral:1', 'secret': 'other',
@@ -320,6 +321,65 @@ def test_tls_can_be_required_on_a_running_installation() -> None:
                     urllib.request.ProxyHandler({})).open(
                     'http://%s:7000/metrics' % address) as response:
                 assert b'corral_members 3' in response.read()
+
+
+def test_keys_are_revoked_through_the_secret() -> None:
+    """Revokes a client, and then the key that the pods share."""
+    def cert(*words: str) -> str:
+        return run(CORRAL, 'cert', *words, '--dir', directory)
+
+    def publish(event: str) -> None:
+        corral.kubectl('replace', '-f', '-', stdin=corral.kubectl(
+            'create', 'secret', 'generic', 'certificates', '--dry-run=client',
+            '--from-file=' + shared, '-o', 'yaml'))
+        # A changed annotation makes the kubelet update the volume at once.
+        corral.kubectl('annotate', 'pods', '-l', SERVER_PODS, '--overwrite',
+                       'tls=' + event)
+        for ordinal in range(3):
+            corral.wait_for_log(ordinal, event)
+        wait_for(lambda: corral.exec(0, 'corral', 'status'), 'a good status')
+        session.wait_for_write(event)
+
+    def whoami(ordinal: int, files: str) -> str:
+        return run(CORRAL, '-s', corral.servers().split(',')[ordinal],
+                   '--tls-dir', files, 'whoami')
+
+    def revoke(name: str, copy: str, count: int) -> None:
+        whoami(0, copy)
+        cert('revoke', name)
+        publish('revoked_keys=%d' % count)
+        for ordinal in range(3):
+            assert 'revoked' in refused(lambda: whoami(ordinal, copy))
+
+    with installation() as corral, tempfile.TemporaryDirectory() as directory:
+        shared = directory + '/servers/corral'
+        leaked = shutil.copytree(corral.add_certificates(directory),
+                                 directory + '/leaked')
+        install(corral, '--set=tls=certificates,tlsRequired=true')
+        admin = directory + '/clients/admin'
+        with contextlib.closing(Session(
+                corral.service, use_ssl=True, ca=admin + '/ca.crt',
+                certfile=admin + '/tls.crt',
+                keyfile=admin + '/tls.key')) as session:
+            revoke('app', leaked, 1)
+            cert('client', 'app')
+            assert 'CN=app' in whoami(0, directory + '/clients/app')
+
+            old, = [line.split()[-1] for line in cert(
+                'list', '--fingerprints').splitlines()
+                if line.startswith('server')]
+            os.rename(shared, directory + '/old')
+            publish(json.loads(cert(
+                'server', '--json', 'corral', '*.' + corral.domain,
+                corral.service))['fingerprint'])
+            revoke(old, directory + '/old', 2)
+            print('    longest pause: %.1f s' % session.longest_pause_s)
+        assert not any(pod['status']['containerStatuses'][0]['restartCount']
+                       for pod in corral.pods().values())
+        corral.kubectl('delete', 'pod', 'corral-2')
+        corral.settle(3)
+        wait_for(lambda: whoami(2, admin), 'the address of the new pod')
+        assert 'revoked' in refused(lambda: whoami(2, leaked))
 
 
 def script_fixture() -> Iterator[None]:

@@ -21,6 +21,7 @@ corral_SOURCES = \
 	tools/corral/cert/cert.c \
 	tools/corral/cert/certificate.c tools/corral/cert/certificate.h \
 	tools/corral/cert/directory.c tools/corral/cert/directory.h \
+	tools/corral/cert/revoke.c tools/corral/cert/revoke.h \
 	tools/corral/cert/staging.c tools/corral/cert/staging.h \
 	tools/corral/cert/subject.c tools/corral/cert/subject.h \
 	tools/corral/history/changes.c tools/corral/history/changes.h \

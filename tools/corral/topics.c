@@ -17,7 +17,8 @@ const struct cli_group cli_groups[] = {
      "whoami,addauth,getacl,setacl,subtree-acl dry-run,subtree-acl set,"
      "subtree-acl list,subtree-acl remove,"
      "quota set,quota list,quota delete"},
-    {"Certificates", "cert init,cert server,cert client,cert renew,cert list"},
+    {"Certificates",
+     "cert init,cert server,cert client,cert renew,cert revoke,cert list"},
     {"Monitoring", "status,top,usage,sessions,session close,4lw,web"},
     {"Ensemble membership",
      "server list,server add,server remove,server promote,server demote,"

@@ -45,6 +45,7 @@ ROWS = {
     'cert client': Row('--dir {files}/certs app'),
     'cert renew': Row('--dir {files}/certs'),
     'cert list': Row('--dir {files}/certs'),
+    'cert revoke': Row('--dir {files}/certs app'),
     'create': Row('-p /a/b one'),
     'set': Row('-s /a/b two'),
     'get': Row('-s --hex /a/b'),

@@ -2,6 +2,7 @@
 """Checks what corral status reports, and what it sends to the servers."""
 
 import os
+import signal
 import socketserver
 import subprocess
 import tempfile
@@ -131,11 +132,17 @@ def test_expired_quorum_certificates_degrade_the_status() -> None:
         authority = Authority(directory)
         config = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
                   'ssl.quorum.trustStore.location=%s\n'
-                  % (authority.issue('member'), authority.file))
-        with NamedPorts(config=SMALL + config).running() as ensemble:
+                  % (authority.issue('member', days=1), authority.file))
+        with NamedPorts(config=SMALL + config) as ensemble:
+            clocks = {member: ShimDisk(SHIM, member.data_dir, power=False)
+                      for member in ensemble.servers}
+            for member, clock in clocks.items():
+                member.env.update(clock.env)
+            ensemble.start().wait_serving()
             report(ensemble.leader())
-            authority.issue('member', days=-1)
-            for member in ensemble.servers:
+            for member, clock in clocks.items():
+                clock.shift_clock(36 * 3600 * 1000)
+                os.kill(member.pid, signal.SIGHUP)  # Check the expiry now.
                 member.wait_log('event=certificate_expired')
             text = degraded_report(ensemble.hosts)
             equal(text.count('cannot reconnect to the other servers'), 3)

@@ -253,6 +253,41 @@ def test_web_warns_before_lending_a_certificate_to_the_network() -> None:
     assert 'act with' not in error('web', '--listen', '192.0.2.1:8080')
 
 
+def test_revocation_lists_the_key_for_every_server() -> None:
+    openssl('pkey -in %stls.key -pubout -outform DER -out key' % APP)
+    key = 'sha256:' + openssl('sha256 -r key').split()[0]
+    assert key in cli('cert', 'list', '--fingerprints')
+    os.remove(ADMIN + 'tls.crt')  # Another entry cannot block a revocation.
+    equal(cli.json('cert', 'revoke', 'app', key),
+          [{'fingerprint': key, 'directory': 'corral-certs/revoked/app.1'}])
+    cli('cert', 'revoke', key)
+    cli('cert', 'server', 'beta')
+    for directory in CA, ALPHA, 'corral-certs/servers/beta/':
+        equal(Path(directory, 'revoked.txt').read_text(),
+              key + ' # clients/app\n')
+    error('cert', 'renew', 'app', status=2)
+    assert cli.json('cert', 'client', 'app')[0]['fingerprint'] != key
+    assert 'revoked/app.2' in cli('cert', 'revoke', 'clients/app')
+
+
+def test_an_invalid_revocation_changes_nothing() -> None:
+    cli('cert', 'client', 'alpha')
+    ca = cli.json('cert', 'list')[0]['fingerprint']
+    before = files()
+    for name in 'alpha', 'missing', 'ca', '', ca, ca[:-1], ca[:-1] + 'g':
+        error('cert', 'revoke', 'app', name, status=2)
+    Path(CA, 'revoked.txt').write_text('# comment\nsha256:12\n')
+    assert 'line 2' in error('cert', 'revoke', 'app')
+    equal(changed_since(before), {CA + 'revoked.txt'})
+
+
+def test_concurrent_revocations_are_all_recorded() -> None:
+    keys = ['sha256:%064x' % number for number in range(10)]
+    capture(['sh', '-c', 'for key; do $0 cert revoke $key & done; wait',
+             CORRAL, *keys], 0)
+    equal(sorted(Path(ALPHA, 'revoked.txt').read_text().split()), keys)
+
+
 def test_tls_dir_follows_the_precedence_of_settings() -> None:
     combined = APP + 'tls-combined.pem'
     with tls_server() as server:

@@ -190,7 +190,7 @@ COMMANDS = {
                      'leader move', 'upgrade finish'), MEMBERS),
     **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe',
                      'cert init', 'cert server', 'cert client', 'cert renew',
-                     'cert list'),
+                     'cert revoke', 'cert list'),
                     not_asked('asks no server')),
     # This row is last, because a restore closes all sessions.
     'restore': Row(restore, SUPER),

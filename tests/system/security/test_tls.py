@@ -405,6 +405,7 @@ def test_status_reports_which_side_has_an_expired_certificate() -> None:
         said = status_by(old)
         assert 'rejected our certificate as expired' in said, said
         scene.authority.issue('server', days=-1)
+        scene.server.restart()  # A reload would reject the certificate.
         scene.server.wait_log('event=certificate_expired')
         said = status_by(scene.alice)
         assert "the other end's certificate has expired" in said, said

@@ -455,23 +455,23 @@ Test(peer_tls, reloaded_certificates_apply_only_to_new_links)
     meet(one, two);
     said_len = 0;
     said[0] = '\0';
-    issue(&next, "DNS:elsewhere");
+    issue(&next, HOST);
     replace(own.file, &next);
     RIG_UNTIL(&rig, count_said("event=quorum_certificates_read") == 2);
     rig_run(&rig, 300);
     cr_assert_not(was_said("peer_down"), "%s", said);
     cr_assert_not(was_said("peer_left"), "%s", said);
-    net_peer_drop(two->net, PEER_LINK_ELECTION, 1, "test");
-    RIG_UNTIL(&rig, was_said("event=peer_refused id=1"));
-    issue(&next, HOST);
+    issue(&next, "DNS:elsewhere");
     replace(own.file, &next);
+    RIG_UNTIL(&rig, count_said("is not valid for 127.0.0.1") == 2);
+    net_peer_drop(two->net, PEER_LINK_ELECTION, 1, "test");
     RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 1) == 2);
 
     broken = fopen(own.file, "w");
     cr_assert_not_null(broken);
     cr_assert_eq(fclose(broken), 0);
     net_peer_reload(one->net);
-    RIG_UNTIL(&rig, count_said("event=quorum_certificates_failed") >= 2);
+    RIG_UNTIL(&rig, count_said("event=quorum_certificates_failed") >= 4);
     net_peer_drop(two->net, PEER_LINK_ELECTION, 1, "test");
     RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 1) == 3);
 }

@@ -1,9 +1,11 @@
-/* Implements the cert commands, which issue, renew and list certificates. */
+/* Implements the cert commands, which issue, renew, revoke and list
+ * certificates. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/parse.h"
 #include "tools/corral/cert/directory.h"
+#include "tools/corral/cert/revoke.h"
 #include "tools/corral/cert/subject.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -14,7 +16,12 @@
 /* Apple's systems reject server certificates that last over 825 days. */
 #define LEAF_VALIDITY_MS (730 * DAY_MS)
 
-enum { OPTION_DIR = CLI_OPTION_LAST, OPTION_VALID_FOR, OPTION_CA };
+enum {
+    OPTION_DIR = CLI_OPTION_LAST,
+    OPTION_VALID_FOR,
+    OPTION_CA,
+    OPTION_FINGERPRINTS
+};
 
 static const char *const kind_names[CERT_KINDS] = {
     [CERT_CA] = "ca", [CERT_SERVER] = "server", [CERT_CLIENT] = "client"};
@@ -31,7 +38,7 @@ static void print_entry_json(const struct cert_entry *entry)
 {
     struct json json = cli_json_begin("kind", kind_names[entry->kind]);
     struct buf text = {0};
-    char expires[40];
+    char expires[40], key[TLS_FINGERPRINT_TEXT_SIZE];
 
     json_text(&json, "name", entry->name);
     json_text(&json, "directory", entry->path);
@@ -47,6 +54,9 @@ static void print_entry_json(const struct cert_entry *entry)
     cli_time_format((int64_t)cert_expiry(&entry->pair) * 1000, expires);
     json_text(&json, "expires", expires);
     json_bool(&json, "expired", cert_expiry(&entry->pair) <= time(NULL));
+    json_text(
+        &json, "fingerprint",
+        tls_fingerprint_format(tls_fingerprint_of(entry->pair.cert), key));
     cli_print_json(&json);
     buf_deinit(&text);
 }
@@ -158,12 +168,13 @@ static int issue(struct cert_directory *directory, enum cert_kind kind,
     struct cert_entry *entry = cert_directory_add(directory, kind, names[0]);
 
     if (cert_entry_exists(entry)) {
-        return cli_error(directory->cli, CLI_FAILED,
-                         "cannot create %.512s: it already exists (use 'corral "
-                         "cert renew' to extend the certificate, or remove the "
-                         "directory to replace its key or names; the old "
-                         "certificate stays valid until it expires)",
-                         entry->path);
+        return cli_error(
+            directory->cli, CLI_FAILED,
+            "cannot create %.512s: it already exists (use 'corral "
+            "cert renew' to extend the certificate or 'corral cert revoke' to "
+            "withdraw its key, or remove the directory to replace its names; "
+            "an unrevoked certificate stays valid until it expires)",
+            entry->path);
     }
     return sign_entry(directory, entry, names, count, validity_ms);
 }
@@ -195,6 +206,9 @@ static int issue_from_arguments(struct cert_directory *directory,
 
     if (status == CLI_OK) {
         status = load_ca(directory, true);
+    }
+    if (status == CLI_OK && kind == CERT_SERVER) {
+        status = cert_directory_load_revoked(directory);
     }
     if (status == CLI_OK) {
         status =
@@ -309,7 +323,7 @@ struct renewal {
     time_t ca_expiry; /* The expiry of the CA before any renewal. */
 };
 
-/* Returns why a client is renewed only on request, or NULL. Expiry is the only
+/* Returns why a client is renewed only on request, or NULL. Expiry is one
  * way to end a client's access, so a routine renewal must not restore it. */
 static const char *reason_to_skip(const struct cert_directory *directory,
                                   const struct cert_entry *entry,
@@ -412,16 +426,42 @@ static int renew(struct cert_directory *directory, const struct cli_args *args)
     return status;
 }
 
+static int revoke_keys(struct cert_directory *directory,
+                       const struct cli_args *args)
+{
+    int status = load_ca(directory, false);
+
+    if (status == CLI_OK) {
+        status = cert_revoke(directory, args);
+    }
+    if (status == CLI_OK) {
+        print_next_step(directory->cli,
+                        "Next, copy this file to the tlsDir of every server "
+                        "(no restart is needed):",
+                        "", directory->path, "/ca/" TLS_REVOKED_FILE);
+        print_next_step(directory->cli,
+                        "A revoked server also needs a new key. Then check "
+                        "'corral status'.",
+                        NULL, NULL, NULL);
+    }
+    return status;
+}
+
 static void print_entry_row(const struct cli *cli,
-                            const struct cert_entry *entry, int width)
+                            const struct cert_entry *entry, int width,
+                            bool fingerprints)
 {
     time_t expiry = cert_expiry(&entry->pair);
     bool expired = expiry <= time(NULL);
     struct buf identity = {0};
-    char date[40];
+    char date[40], key[TLS_FINGERPRINT_TEXT_SIZE];
 
     format_date(expiry, date);
-    if (entry->kind == CERT_SERVER) {
+    if (fingerprints) {
+        buf_append_text(
+            &identity,
+            tls_fingerprint_format(tls_fingerprint_of(entry->pair.cert), key));
+    } else if (entry->kind == CERT_SERVER) {
         cert_append_hosts(&entry->pair, &identity);
     } else {
         cert_append_subject(&entry->pair, &identity);
@@ -437,9 +477,9 @@ static int list(struct cert_directory *directory, const struct cli_args *args)
 {
     const struct cli *cli = directory->cli;
     size_t width = strlen("NAME");
+    bool fingerprints = cli_has_opt(args, OPTION_FINGERPRINTS);
     int status = load_ca(directory, false);
 
-    (void)args;
     if (status == CLI_OK) {
         status = cert_directory_scan(directory);
     }
@@ -453,8 +493,9 @@ static int list(struct cert_directory *directory, const struct cli_args *args)
     }
     if (!cli->json) {
         print_line(cli, CLI_DIM,
-                   text_printf("KIND    %-*s  EXPIRES     STATUS   ISSUED TO",
-                               (int)width, "NAME"));
+                   text_printf("KIND    %-*s  EXPIRES     STATUS   %s",
+                               (int)width, "NAME",
+                               fingerprints ? "FINGERPRINT" : "ISSUED TO"));
     }
     for (size_t i = 0; i < directory->count; i++) {
         struct cert_entry *entry = directory->entries[i];
@@ -464,7 +505,7 @@ static int list(struct cert_directory *directory, const struct cli_args *args)
         } else if (cli->json) {
             print_entry_json(entry);
         } else {
-            print_entry_row(cli, entry, (int)width);
+            print_entry_row(cli, entry, (int)width, fingerprints);
         }
     }
     return status;
@@ -509,6 +550,11 @@ static int run_renew(struct cli *cli, const struct cli_args *args)
     return run_in_directory(cli, args, renew);
 }
 
+static int run_revoke(struct cli *cli, const struct cli_args *args)
+{
+    return run_in_directory(cli, args, revoke_keys);
+}
+
 static int run_list(struct cli *cli, const struct cli_args *args)
 {
     return run_in_directory(cli, args, list);
@@ -540,7 +586,12 @@ static const struct cli_option renew_options[] = {
                      "beyond the CA's expiry (default: 730d); with --ca, "
                      "applies to the CA instead (default: 3650d)"),
     {0}};
-static const struct cli_option list_options[] = {DIR_OPTION, {0}};
+static const struct cli_option revoke_options[] = {DIR_OPTION, {0}};
+static const struct cli_option list_options[] = {
+    DIR_OPTION,
+    {OPTION_FINGERPRINTS, "fingerprints",
+     .help = "show the fingerprint of each key, for 'cert revoke'"},
+    {0}};
 
 const struct cli_command cli_cert_commands[] = {
     {"cert init", "[--dir DIR] [--valid-for DURATION]",
@@ -578,7 +629,19 @@ const struct cli_command cli_cert_commands[] = {
          "specify --valid-for without --ca. With NAME, only the named "
          "certificates are renewed. Keys and names stay the same, so old and "
          "renewed certificates work together, even after --ca.\n"},
-    {"cert list", "[--dir DIR]",
+    {"cert revoke", "[--dir DIR] NAME...",
+     "Revoke the key of a client or a server.", revoke_options, 1, -1,
+     run_revoke, CLI_LOCAL, .example = "cert revoke billing",
+     .notes =
+         "NAME is a client, a server, or a fingerprint from 'cert list "
+         "--fingerprints'. The command adds the key to DIR/ca/revoked.txt, "
+         "copies that list to each directory in DIR/servers, and moves the "
+         "key's directory to DIR/revoked, so that you can issue the name "
+         "again. Once the list is in a server's 'tlsDir', that server closes "
+         "the key's connections and rejects every certificate for the key. If "
+         "servers share a key, install a new key on all of them before you "
+         "revoke the old key.\n"},
+    {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},
     {0}};

@@ -3,9 +3,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -52,6 +55,7 @@ void cert_directory_init(struct cert_directory *directory,
     *directory =
         (struct cert_directory){.cli = cli,
                                 .now = time(NULL),
+                                .lock_fd = -1,
                                 .path = text_copy(slice_make(path, len))};
     (void)cert_directory_add(directory, CERT_CA, "");
 }
@@ -68,6 +72,11 @@ void cert_directory_deinit(struct cert_directory *directory)
     }
     mem_free(directory->entries);
     mem_free(directory->path);
+    tls_revoked_deinit(&directory->revoked);
+    buf_deinit(&directory->revoked_text);
+    if (directory->lock_fd >= 0) {
+        (void)close(directory->lock_fd);
+    }
 }
 
 /* ---- reading ---- */
@@ -168,7 +177,39 @@ int cert_entry_load_key(const struct cli *cli, struct cert_entry *entry)
     return load_file(cli, entry, true);
 }
 
+int cert_directory_load_revoked(struct cert_directory *directory)
+{
+    const char *ca = directory->entries[0]->path;
+    char *path = text_printf("%s/" TLS_REVOKED_FILE, ca);
+    struct buf why = {0};
+    int status = CLI_OK;
+
+    /* Keep concurrent commands from losing a revocation. Continue without the
+     * lock if the file system cannot lock directories. */
+    directory->lock_fd = open(ca, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory->lock_fd >= 0) {
+        (void)flock(directory->lock_fd, LOCK_EX);
+    }
+    if (tls_revoked_read(&directory->revoked, path, &directory->revoked_text,
+                         &why) != 0) {
+        status = cli_error(directory->cli, CLI_FAILED,
+                           "cannot read %.700s (correct the file, or restore "
+                           "it from a server's copy)",
+                           buf_text(&why));
+    }
+    buf_deinit(&why);
+    mem_free(path);
+    return status;
+}
+
 /* ---- writing ---- */
+
+static int stage_revoked(const struct cert_directory *directory,
+                         struct cert_entry *entry)
+{
+    return staging_add(directory->cli, &entry->staging, TLS_REVOKED_FILE,
+                       PUBLIC_MODE, buf_bytes(&directory->revoked_text));
+}
 
 /* Stages a file if encoding its contents has succeeded, and wipes contents. */
 static int stage_file(const struct cli *cli, struct cert_entry *entry,
@@ -284,6 +325,10 @@ static int stage_entry(const struct cert_directory *directory,
         status = stage_file(cli, entry, layouts[entry->kind].key, SECRET_MODE,
                             cert_encode_key(&entry->pair, &out), &out);
     }
+    if (status == CLI_OK && entry->kind == CERT_SERVER &&
+        directory->revoked.count > 0) {
+        status = stage_revoked(directory, entry);
+    }
     return status == CLI_OK && entry->kind == CERT_CLIENT
                ? stage_bundles(cli, entry)
                : status;
@@ -302,6 +347,33 @@ int cert_directory_save(struct cert_directory *directory)
         if (directory->entries[i]->is_changed) {
             status =
                 staging_commit(directory->cli, &directory->entries[i]->staging);
+        }
+    }
+    return status;
+}
+
+int cert_directory_save_revoked(struct cert_directory *directory)
+{
+    const struct cli *cli = directory->cli;
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < directory->count && status == CLI_OK; i++) {
+        struct cert_entry *entry = directory->entries[i];
+
+        if (entry->kind != CERT_CLIENT) {
+            status =
+                staging_begin(cli, &entry->staging, entry->path, false, 0700);
+            if (status == CLI_OK) {
+                status = stage_revoked(directory, entry);
+            }
+        }
+    }
+    for (size_t i = 0; i < directory->count && status == CLI_OK; i++) {
+        struct cert_entry *entry = directory->entries[i];
+
+        if (entry->kind != CERT_CLIENT) {
+            status = staging_commit(cli, &entry->staging);
+            staging_deinit(&entry->staging);
         }
     }
     return status;

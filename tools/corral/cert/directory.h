@@ -1,14 +1,17 @@
 /* Reads and writes the directory that "corral cert" manages:
  *
- *     ca/            ca.crt, ca.key
- *     servers/HOST/  ca.crt, tls.crt, tls.key
- *     clients/NAME/  the same, and tls-combined.pem, tls.p12, tls.p12.password
+ *     ca/            ca.crt, ca.key, revoked.txt
+ *     servers/HOST/  ca.crt, tls.crt, tls.key, a copy of revoked.txt
+ *     clients/NAME/  ca.crt, tls.crt, tls.key, tls-combined.pem, tls.p12,
+ *                    tls.p12.password
+ *     revoked/       the former directories of revoked keys
  *
  * Functions that return an int report their errors and return an exit
  * status. */
 #ifndef CORRAL_TOOLS_CORRAL_CERT_DIRECTORY_H
 #define CORRAL_TOOLS_CORRAL_CERT_DIRECTORY_H
 
+#include "io/tls/revoked.h"
 #include "tools/corral/cert/certificate.h"
 #include "tools/corral/cert/staging.h"
 
@@ -29,6 +32,10 @@ struct cert_directory {
     time_t now; /* The start of the command, from which validity is counted. */
     struct cert_entry **entries;
     size_t count, capacity;
+    /* The keys and the text of the revocation list, once it is loaded. */
+    struct tls_revoked revoked;
+    struct buf revoked_text;
+    int lock_fd; /* -1 unless the revocation list is locked. */
 };
 
 /* Starts with only the CA's entry, and does not access any file. */
@@ -42,6 +49,11 @@ struct cert_entry *cert_directory_add(struct cert_directory *directory,
 int cert_directory_scan(struct cert_directory *directory);
 /* Writes the new and changed entries. */
 int cert_directory_save(struct cert_directory *directory);
+/* Reads the CA's revocation list, and locks it until cert_directory_deinit().
+ */
+int cert_directory_load_revoked(struct cert_directory *directory);
+/* Writes the revocation list to the entries of the CA and the servers. */
+int cert_directory_save_revoked(struct cert_directory *directory);
 
 bool cert_entry_exists(const struct cert_entry *entry);
 /* Reads the certificate and, if with_key is true, the matching private key. */

@@ -1,0 +1,143 @@
+/* Computes key fingerprints, and reads and searches lists of revoked keys. */
+#include "io/tls/revoked.h"
+
+#include <errno.h>
+#include <openssl/x509.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/parse.h"
+#include "base/text_file.h"
+
+#define FILE_SIZE_MAX ((size_t)4 * 1024 * 1024)
+#define PREFIX_LEN (sizeof(TLS_FINGERPRINT_PREFIX) - 1)
+
+struct tls_fingerprint tls_fingerprint_of(const struct x509_st *certificate)
+{
+    struct tls_fingerprint key;
+
+    /* Encoding a parsed certificate's key fails only if memory is exhausted. */
+    CHECK(ASN1_item_digest(ASN1_ITEM_rptr(X509_PUBKEY), EVP_sha256(),
+                           X509_get_X509_PUBKEY(certificate), key.bytes,
+                           NULL) == 1);
+    return key;
+}
+
+bool tls_fingerprint_parse(struct slice text, struct tls_fingerprint *key)
+{
+    if (text.len != TLS_FINGERPRINT_TEXT_SIZE - 1 ||
+        memcmp(text.ptr, TLS_FINGERPRINT_PREFIX, PREFIX_LEN) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(key->bytes); i++) {
+        int high = parse_hex_digit(text.ptr[PREFIX_LEN + 2 * i]);
+        int low = parse_hex_digit(text.ptr[PREFIX_LEN + 2 * i + 1]);
+
+        if (high < 0 || low < 0) {
+            return false;
+        }
+        key->bytes[i] = (uint8_t)(high * 16 + low);
+    }
+    return true;
+}
+
+const char *tls_fingerprint_format(struct tls_fingerprint key,
+                                   char text[TLS_FINGERPRINT_TEXT_SIZE])
+{
+    memcpy(text, TLS_FINGERPRINT_PREFIX, PREFIX_LEN + 1);
+    for (size_t i = 0; i < sizeof(key.bytes); i++) {
+        (void)snprintf(text + PREFIX_LEN + 2 * i, 3, "%02x", key.bytes[i]);
+    }
+    return text;
+}
+
+/* Returns true if the list contains the key. Otherwise, sets *index to the
+ * position at which the key belongs. */
+static bool search(const struct tls_revoked *list, struct tls_fingerprint key,
+                   size_t *index)
+{
+    size_t end = list->count;
+
+    for (*index = 0; *index < end;) {
+        size_t middle = (*index + end) / 2;
+        int order = memcmp(&list->keys[middle], &key, sizeof(key));
+
+        if (order == 0) {
+            return true;
+        }
+        if (order < 0) {
+            *index = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return false;
+}
+
+bool tls_revoked_contains(const struct tls_revoked *list,
+                          struct tls_fingerprint key)
+{
+    size_t index;
+
+    return search(list, key, &index);
+}
+
+bool tls_revoked_add(struct tls_revoked *list, struct tls_fingerprint key)
+{
+    size_t index;
+
+    if (search(list, key, &index)) {
+        return false;
+    }
+    list->keys =
+        mem_grow(list->keys, &list->capacity, list->count + 1, sizeof(key));
+    memmove(&list->keys[index + 1], &list->keys[index],
+            (list->count++ - index) * sizeof(key));
+    list->keys[index] = key;
+    for (size_t i = 0; i < sizeof(key.bytes); i += 4) {
+        list->checksum += bytes_load32(key.bytes + i);
+    }
+    return true;
+}
+
+int tls_revoked_read(struct tls_revoked *list, const char *file,
+                     struct buf *text, struct buf *why)
+{
+    struct slice rest, line;
+    const char *cause;
+
+    if (access(file, F_OK) != 0 && errno == ENOENT) {
+        return 0;
+    }
+    if (text_file_read(file, FILE_SIZE_MAX, text, &cause) != 0) {
+        buf_printf(why, "%s: %s", file, cause);
+        return ERR_INVALID;
+    }
+    rest = buf_bytes(text);
+    for (size_t number = 1; text_next_line(&rest, &line); number++) {
+        struct tls_fingerprint key;
+
+        line = slice_trim(parse_until(line, '#'));
+        if (tls_fingerprint_parse(line, &key)) {
+            (void)tls_revoked_add(list, key);
+        } else if (line.len > 0) {
+            buf_printf(why,
+                       "%s: line %zu: expected \"" TLS_FINGERPRINT_PREFIX
+                       "\" and 64 hexadecimal digits",
+                       file, number);
+            return ERR_INVALID;
+        }
+    }
+    return 0;
+}
+
+void tls_revoked_deinit(struct tls_revoked *list)
+{
+    mem_free(list->keys);
+    *list = (struct tls_revoked){0};
+}
