@@ -6,7 +6,6 @@
 #include "replica/inspect.h"
 #include "server/certificates.h"
 #include "server/clients/clients.h"
-#include "server/config/config.h"
 #include "server/disk.h"
 #include "server/history_thread.h"
 #include "server/log/audit.h"
@@ -65,10 +64,10 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .audit_lost = audit_lost_count(),
         .quorum_certificate_expired =
             net_peer_certificate_has_expired(loop->peers),
+        .quorum_crl_expired = net_peer_crl_has_expired(loop->peers),
         .quorum_secret_shared = net_peer_secret_is_shared(loop->peers),
     };
     view_certificates(net_peer_certificates(loop->peers), view);
-    view->quorum_crl_expired = view->crl_expired && loop->config->peers_use_tls;
     view_certificates(net_client_certificates(loop->clients), view);
     view_certificates(web_certificates(loop->web), view);
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);

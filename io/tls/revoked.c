@@ -119,6 +119,7 @@ int tls_revoked_read(struct tls_revoked *list, const char *file,
         return ERR_INVALID;
     }
     rest = buf_bytes(text);
+    list->has_text = rest.len > 0;
     for (size_t number = 1; text_next_line(&rest, &line); number++) {
         struct tls_fingerprint key;
 

@@ -31,6 +31,7 @@ struct tls_revoked {
     struct tls_fingerprint *keys;
     size_t count, capacity;
     uint32_t checksum; /* independent of the order in which keys were added */
+    bool has_text;     /* the file exists and is not empty */
 };
 
 /* Adds the keys in a file to the list, and stores the file's contents in text,

@@ -215,6 +215,23 @@ static int run_check(struct tls_load *load, const struct check *check,
     return err;
 }
 
+/* Keeps the installation of an outdated directory from restoring the access of
+ * all revoked keys. */
+static int check_list_is_kept(struct tls_load *load,
+                              const struct tls_contexts *current)
+{
+    if (tls_context_revoked(current->accepts)->count == 0 ||
+        tls_context_revoked(load->contexts.accepts)->has_text) {
+        return 0;
+    }
+    buf_printf(&load->why,
+               "tlsDir: %s: the file is missing or empty (restore it; to undo "
+               "a revocation, put # at the start of the key's line)",
+               load->tls->revoked_keys_file);
+    load->summary = "the revocation list is missing or empty";
+    return ERR_INVALID;
+}
+
 int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
 {
     int err = config_tls_create_context(load->tls, true,
@@ -226,6 +243,8 @@ int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
     }
     if (err != 0) {
         load->summary = "a file is unreadable or invalid";
+    } else if (current != NULL) {
+        err = check_list_is_kept(load, current);
     }
     for (size_t i = 0; i < ARRAY_SIZE(checks) && load->summary == NULL; i++) {
         err = run_check(load, &checks[i], current, true);

@@ -105,6 +105,8 @@ void net_peer_list_foreign(const struct net_peer *net,
 /* Returns the number of days until the quorum certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_peer_certificate_days(const struct net_peer *net);
+/* Returns true if an expired CRL prevents new links between the servers. */
+bool net_peer_crl_has_expired(const struct net_peer *net);
 /* Returns NULL if net is NULL. */
 const struct certificates *net_peer_certificates(const struct net_peer *net);
 /* Returns true if new links require TLS and would fail because the quorum

@@ -105,7 +105,8 @@ struct peer_secrets {
 /* TLS state shared by all links (see secure.c). */
 struct peer_secure {
     struct certificates certificates;
-    int64_t next_check_ms; /* time of the next update of chain_expired */
+    int64_t next_check_ms; /* time of the next update of the flags below */
+    bool crl_expired;      /* the CRL that covers the certificate has expired */
     bool chain_expired;    /* the certificate or one of its CAs has expired */
     int64_t daily_ms;      /* time of the next daily expiry check */
     /* Rate limiter for TLS handshakes from unknown addresses. Each handshake

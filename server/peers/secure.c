@@ -161,12 +161,23 @@ static void fail_revoked_links(struct net_peer *net)
     }
 }
 
+static void update_expiry_flags(struct peer_secure *secure)
+{
+    const struct tls_contexts *current = &secure->certificates.current;
+
+    secure->chain_expired = tls_context_chain_has_expired(current->accepts);
+    /* The expired CRL may belong to a CA that certifies only clients. */
+    secure->crl_expired =
+        tls_context_crl_has_expired(current->dials) &&
+        tls_context_verify(current->accepts, current->dials, true) != NULL;
+}
+
 static void note_new_certificates(struct peer_secure *secure)
 {
     const struct tls_context *context = secure->certificates.current.accepts;
 
     secure->daily_ms = 0;
-    secure->chain_expired = tls_context_chain_has_expired(context);
+    update_expiry_flags(secure);
     log_event(LOG_INFO, "quorum_certificates_read", "revoked_keys=%zu",
               tls_context_revoked(context)->count);
 }
@@ -221,7 +232,7 @@ void peer_check_certificates(struct net_peer *net, int64_t now_ms)
         &secure->daily_ms, now_ms);
     if (now_ms >= secure->next_check_ms) {
         secure->next_check_ms = now_ms + CHAIN_CHECK_INTERVAL_MS;
-        secure->chain_expired = tls_context_chain_has_expired(current->accepts);
+        update_expiry_flags(secure);
     }
 }
 
@@ -242,6 +253,11 @@ bool net_peer_certificate_has_expired(const struct net_peer *net)
 {
     return net != NULL && net->config->peers_use_tls &&
            (net->secure.chain_expired || net_peer_certificate_days(net) < 0);
+}
+
+bool net_peer_crl_has_expired(const struct net_peer *net)
+{
+    return net != NULL && net->config->peers_use_tls && net->secure.crl_expired;
 }
 
 /* ---- The handshake ---- */

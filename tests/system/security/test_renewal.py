@@ -5,7 +5,6 @@ that work can still start and be renewed."""
 import contextlib
 import os
 import shutil
-import signal
 import socket
 import ssl
 import tempfile
@@ -151,15 +150,19 @@ def test_a_renewal_is_installed_when_it_becomes_valid() -> None:
 
 
 def test_the_status_names_an_expired_crl() -> None:
-    def write_crl(hours: str) -> None:
+    def crl(issuer: str, hours: str) -> str:
         openssl('ca', '-gencrl', '-config', 'cnf', '-name', 'c', '-md',
-                'sha256', '-crlhours', hours, '-cert', 'ca.crt', '-keyfile',
-                'ca.key', '-out', 'new')
-        os.replace('new', 'crl')
+                'sha256', '-crlhours', hours, '-cert', issuer + '.crt',
+                '-keyfile', issuer + '.key', '-out', 'signed')
+        return Path('signed').read_text()
 
+    def plaintext_status() -> bytes:
+        return b' '.join(Cli(e.hosts).result('status')[1].split())
+
+    Authority(os.getcwd(), 'other')
     Path('index').touch()
     Path('cnf').write_text('[c]\ndatabase=index\n')
-    write_crl('1')
+    replace('crl', crl('ca', '1'))
     with tls_ensemble(config=tls_dir() + 'client.portUnification=true\n'
                       'ssl.crlFile=' + os.path.abspath('crl')) as e:
         member = e.servers[0]
@@ -169,11 +172,12 @@ def test_the_status_names_an_expired_crl() -> None:
         wait_for_status(e.hosts, 'Healthy')
         clock.shift_clock(2 * HOUR_MS)
         wait_for_status(e.hosts, "the other end's CRL")
-        text = b' '.join(Cli(e.hosts).result('status')[1].split())
-        assert b'a CRL has expired' in text, text
-        assert b'cannot tolerate a failure' in text, text
-        write_crl('3')
-        os.kill(member.pid, signal.SIGHUP)
+        wait_for(lambda: b'cannot tolerate' in plaintext_status(), 'the loss')
+        assert b'a CRL has expired' in plaintext_status()
+        # The servers do not depend on the other CA.
+        replace('crl', crl('ca', '3') + crl('other', '1'))
+        assert 'a CRL has expired' in wait_for_status(e.hosts, 'can tolerate')
+        replace('crl', crl('ca', '1') + crl('ca', '3'))
         wait_for_status(e.hosts, 'Healthy')
 
 

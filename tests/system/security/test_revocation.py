@@ -191,11 +191,13 @@ def test_a_shared_key_is_replaced_and_then_revoked() -> None:
                      'the list')
         wait_for_status(e.hosts, 'Healthy')
 
-        # A corrupt list does not restore the key's access.
+        # A corrupt or missing list does not restore the key's access.
         file = Path(scene.tls_dir(member), 'revoked.txt')
         file.write_text(keys['server1'][:40])
         wait_for_status(e.hosts, 'new TLS files were rejected')
         member.wait_log('revoked.txt: line 1')
+        file.unlink()
+        wait_for_status(e.hosts, 'list is missing or empty')
         assert b'revoked' in Cli(member.hosts).result(
             '--tls-dir', old, 'whoami')[2]
         # The status compares the keys, regardless of the file's format.
