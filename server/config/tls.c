@@ -103,13 +103,13 @@ static void format_store_key(const struct config_tls *tls, enum store_kind kind,
     }
 }
 
-void config_tls_describe_key_store(const struct config_tls *tls, bool accepts,
-                                   struct buf *out)
+void config_tls_append_store_key(const struct config_tls *tls, bool accepts,
+                                 struct buf *out)
 {
     char key[CONFIG_KEY_MAX];
 
     format_store_key(tls, select_key_store(tls, accepts), key, sizeof(key));
-    buf_printf(out, "%s: %s", key, config_tls_key_store(tls, accepts)->file);
+    buf_append_text(out, key);
 }
 
 static int format_key_error(const struct config_tls *tls, const char *key,

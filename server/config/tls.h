@@ -58,9 +58,9 @@ const struct config_store *config_tls_trust_store(const struct config_tls *tls,
                                                   bool accepts);
 /* Returns the key that configures the certificate for incoming connections. */
 const char *config_tls_certificate_key(const struct config_tls *tls);
-/* Appends "KEY: FILE" for the store that config_tls_key_store() returns. */
-void config_tls_describe_key_store(const struct config_tls *tls, bool accepts,
-                                   struct buf *out);
+/* Appends the key of the store that config_tls_key_store() returns. */
+void config_tls_append_store_key(const struct config_tls *tls, bool accepts,
+                                 struct buf *out);
 /* Returns the store's password, reading its password file if it has one, or
  * NULL if there is no password. The caller must free the result. */
 char *config_store_password(const struct config_store *store);

@@ -2,7 +2,6 @@
  * problems as errors and warnings. */
 #include <sys/stat.h>
 
-#include "base/parse.h"
 #include "io/tls/tls.h"
 #include "server/config/config_internal.h"
 #include "server/config/tls_load.h"
@@ -12,8 +11,7 @@ static void warn(struct config_parser *parser, const struct config_tls *tls,
 {
     struct buf why = {0};
 
-    config_tls_describe_key_store(tls, accepts, &why);
-    why.len = parse_until(buf_bytes(&why), ':').len;
+    config_tls_append_store_key(tls, accepts, &why);
     buf_printf(&why, ": %s", text);
     config_tls_report(parser, false, &why);
 }

@@ -202,7 +202,11 @@ static int run_check(struct tls_load *load, const struct check *check,
 
     if ((current == NULL || !fails(check, load, current, accepts, &cause)) &&
         fails(check, load, &load->contexts, accepts, &cause)) {
-        config_tls_describe_key_store(tls, accepts, &load->why);
+        config_tls_append_store_key(tls, accepts, &load->why);
+        if (current != NULL || check->level != ADVISORY) {
+            buf_printf(&load->why, ": %s",
+                       config_tls_key_store(tls, accepts)->file);
+        }
         buf_printf(&load->why, ": %s", buf_text(&cause));
         load->summary = check->summary;
         load->violates_tls_dir =

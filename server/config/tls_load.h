@@ -26,7 +26,7 @@ struct tls_load {
     uint64_t server_number;
     /* The results of tls_load_run(). */
     struct tls_contexts contexts;
-    /* An error or a warning in the form "KEY: FILE: CAUSE", or empty. */
+    /* An error or a warning in the form "KEY: CAUSE", or empty. */
     struct buf why;
     /* A static summary of why that reveals no paths or names, or NULL. */
     const char *summary;

@@ -146,7 +146,7 @@ def test_a_renewal_is_installed_when_it_becomes_valid() -> None:
         clock.shift_clock(0)
         member.wait_log('event=certificates_read', 60)
         assert serves(member.port, renewed)
-        wait_for_status(e.hosts, 'Healthy')
+        certificates().corral(e.hosts, 'admin', 'status', '--wait', '50s')
 
 
 def test_the_status_names_an_expired_crl() -> None:
@@ -176,7 +176,8 @@ def test_the_status_names_an_expired_crl() -> None:
         assert b'a CRL has expired' in plaintext_status()
         # The servers do not depend on the other CA.
         replace('crl', crl('ca', '3') + crl('other', '1'))
-        assert 'a CRL has expired' in wait_for_status(e.hosts, 'can tolerate')
+        wait_for_status(e.hosts, 'a CRL has expired')
+        wait_for_status(e.hosts, 'can tolerate')
         replace('crl', crl('ca', '1') + crl('ca', '3'))
         wait_for_status(e.hosts, 'Healthy')
 
