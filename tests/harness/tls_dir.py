@@ -94,6 +94,8 @@ def tls_ensemble(kind: Any = NamedPorts, **options: Any) -> Ensemble:
 def wait_for_status(hosts: str, text: str, count: int = 1) -> str:
     """Waits until the output of corral status contains the text this many
     times. Returns that output without line breaks."""
+    output = ''
+
     def matches() -> bool:
         nonlocal output
         output = ' '.join(capture(
@@ -103,7 +105,6 @@ def wait_for_status(hosts: str, text: str, count: int = 1) -> str:
             time.sleep(0.3)  # Each attempt costs several handshakes.
         return output.count(text) == count
 
-    output = ''
     try:
         wait_for(matches, 'the status "%s"' % text, 60)
     except BaseException:
