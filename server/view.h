@@ -90,14 +90,14 @@ struct loop_view {
     /* True if the links between servers require TLS, and this server's
      * certificate for those links or one of its CAs has expired. */
     bool quorum_certificate_expired;
-    /* Why a listener has rejected its new certificate files, or NULL. */
-    const char *certificates_rejected;
     /* Whether any CRL, or a CRL for the links between servers, has expired. */
     bool crl_expired, quorum_crl_expired;
-    /* The size and checksum of the shortest revocation list that a listener
+    /* The checksum and size of the shortest revocation list that a listener
      * uses. The lists differ only until every listener has loaded the file. */
-    size_t revoked_keys;
     uint32_t revoked_keys_checksum;
+    size_t revoked_keys;
+    /* Why a listener has rejected its new certificate files, or NULL. */
+    const char *certificates_rejected;
 };
 void loop_view(struct loop *loop, struct loop_view *view);
 /* Returns the monotonic time of the current wake-up. */
