@@ -145,6 +145,12 @@ bool config_four_letter_allowed(const struct config *config, const char *word)
            strcmp(word, "stmk") == 0;
 }
 
+const struct server_line *config_own_server_line(const struct config *config)
+{
+    (void)config;
+    return NULL;
+}
+
 struct admin_job {
     const char *word;
     int steps;
