@@ -522,6 +522,16 @@ static void check_revocation_list(struct server_state *state,
          state->revoked_keys_checksum == longest->revoked_keys_checksum)) {
         return;
     }
+    if (state->wait_code == WAIT_CODE_NO_QUORUM) {
+        state->advice =
+            "another server has a different revocation list, which may deny "
+            "this server's key; if this server's log contains \"revoked\", "
+            "install a new key from 'corral cert server'; otherwise, start the "
+            "missing servers or repair the network";
+    }
+    if (state->problem[0] != '\0') {
+        return;
+    }
     (void)snprintf(state->problem, sizeof(state->problem),
                    "revocation list differs from the list of server %llu: "
                    "revoked keys may still have access",
@@ -545,9 +555,8 @@ static void check_tls_files(struct server_state *states, size_t count)
                         "certificates from that CA",
                         "replace the file in ssl.crlFile or ssl.quorum.crlFile "
                         "with a current certificate revocation list (CRL)");
-        } else if (state->problem[0] != '\0') {
-            continue;
-        } else if (state->certificates_rejected[0] != '\0') {
+        } else if (state->problem[0] == '\0' &&
+                   state->certificates_rejected[0] != '\0') {
             (void)snprintf(state->problem, sizeof(state->problem),
                            "new TLS files were rejected: %s",
                            state->certificates_rejected);

@@ -207,6 +207,11 @@ def test_next_step_is_a_valid_command() -> None:
     hint = cli('cert', 'init', '--dir', "it's here").splitlines()[-1]
     cli(*shlex.split(hint)[1:])
     assert os.path.exists("it's here/servers/HOST/tls.crt")
+    cli('cert', 'server', 'beta', '*.example', '192.0.2.1')
+    hosts = [row['hosts'] for row in cli.json('cert', 'list')]
+    for name in 'beta', 'app':
+        cli(*shlex.split(cli('cert', 'revoke', name).splitlines()[2])[1:])
+    equal([row['hosts'] for row in cli.json('cert', 'list')], hosts)
 
 
 def test_no_server_or_configuration_file_is_needed() -> None:

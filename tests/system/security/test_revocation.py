@@ -170,6 +170,7 @@ def test_a_revoked_leader_is_cut_off_until_it_has_a_new_key() -> None:
         wait_for(lambda: 'members_absent\t2\n' in revoked.word('hlth'),
                  'all links to close')
         revoked.wait_log('rejected our certificate as revoked')
+        wait_for_status(e.hosts, "may deny this server's key")
         certificates().corral(others[0].hosts, 'admin', 'create', '/after')
         assert revoked.mode() not in ('leader', 'follower')
         scene.cert('server', name)

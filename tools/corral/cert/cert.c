@@ -251,7 +251,8 @@ static int init_ca(struct cert_directory *directory,
         print_next_step(
             directory->cli, "Next, issue a certificate for each server:",
             has_dir ? "corral cert server --dir " : "corral cert server ",
-            has_dir ? directory->path : "HOST", has_dir ? " HOST" : "");
+            has_dir ? directory->path : "HOST",
+            has_dir ? " HOST ADDRESS" : " ADDRESS");
     }
     return status;
 }
@@ -440,8 +441,8 @@ static int revoke_keys(struct cert_directory *directory,
                         "(no restart is needed):",
                         "", directory->path, "/ca/" TLS_REVOKED_FILE);
         print_next_step(directory->cli,
-                        "A revoked server also needs a new key. Then check "
-                        "'corral status'.",
+                        "The user that runs corrald must be able to read the "
+                        "file. Then check 'corral status'.",
                         NULL, NULL, NULL);
     }
     return status;

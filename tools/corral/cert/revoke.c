@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "tools/corral/output.h"
+#include "tools/corral/text.h"
 
 /* Returns a path such as "clients/billing". */
 static const char *relative_path(const struct cert_directory *directory,
@@ -50,8 +52,8 @@ static int find_key_by_name(const struct cert_directory *directory,
     if (found == NULL) {
         return cli_error_about(
             directory->cli, CLI_USAGE,
-            "cert revoke: expected the name of a server or client, or a "
-            "fingerprint (see 'corral cert list --fingerprints')",
+            "cert revoke: no server or client has this name, or it is already "
+            "revoked (see 'corral cert list --fingerprints')",
             name);
     }
     if (found->pair.cert == NULL) {
@@ -121,6 +123,36 @@ static void report(const struct cli *cli, const char *fingerprint,
     }
 }
 
+/* Prints the command that issues a new key for the same names. */
+static void print_reissue_command(const struct cert_directory *directory,
+                                  const struct cert_entry *entry)
+{
+    struct buf line = {0}, names = {0};
+
+    if (directory->cli->json || directory->cli->quiet) {
+        return;
+    }
+    if (entry->kind == CERT_SERVER) {
+        buf_append_text(&line, "    corral cert server --dir ");
+        cert_append_hosts(&entry->pair, &names);
+    } else {
+        buf_append_text(&line, "    corral cert client --dir ");
+        buf_append_text(&names, entry->name);
+    }
+    cli_word_quote(&line, directory->path);
+    for (struct slice rest = buf_bytes(&names); rest.len > 0;) {
+        char *name = text_copy(parse_field(&rest, ','));
+
+        buf_append_text(&line, " ");
+        cli_word_quote(&line, name);
+        mem_free(name);
+    }
+    cli_println(directory->cli, CLI_PLAIN, "To issue a new key, run:");
+    cli_println(directory->cli, CLI_PLAIN, buf_text(&line));
+    buf_deinit(&line);
+    buf_deinit(&names);
+}
+
 /* Moves an entry to revoked/NAME.N, so that the name can be issued again and
  * the certificate is no longer renewed. */
 static int move_entry(const struct cert_directory *directory,
@@ -136,6 +168,7 @@ static int move_entry(const struct cert_directory *directory,
         moved = rename(entry->path, path) == 0;
         if (moved) {
             report(directory->cli, fingerprint, path);
+            print_reissue_command(directory, entry);
         } else if (errno != EEXIST && errno != ENOTEMPTY) {
             status = cli_error(directory->cli, CLI_FAILED,
                                "the key is revoked, but %.512s cannot be moved "
