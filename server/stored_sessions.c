@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "proto/record.h"
 #include "proto/recovery.h"
+#include "proto/restore_part.h"
 #include "proto/txn.h"
 
 #define READ_BYTES (1U << 20)
@@ -86,6 +87,7 @@ static int scan_checkpoint_records(struct slice list, struct map *sessions)
 static int scan_transactions(struct slice list, struct map *sessions)
 {
     struct arena *arena = arena_create(ARENA_SIZE);
+    struct restore_part part;
     struct slice payload;
     struct txn txn;
     zxid_t zxid;
@@ -104,6 +106,12 @@ static int scan_transactions(struct slice list, struct map *sessions)
             remove_session(sessions, map_find_number(sessions, txn.session_id));
         } else if (txn.op == ZK_OP_RESTORE) {
             clear_sessions(sessions);
+            /* The last part of a restore may contain a placeholder session. */
+            if (!restore_part_decode(payload, &part) ||
+                scan_checkpoint_records(part.records, sessions) != 0) {
+                err = ERR_CORRUPT;
+                break;
+            }
         }
     }
     arena_destroy(arena);

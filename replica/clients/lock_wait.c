@@ -1,5 +1,5 @@
-/* Keeps clients from acquiring locks after corrald --new-ensemble, until former
- * lock holders that cannot reach any server have timed out.
+/* Keeps clients from acquiring locks after corrald --new-ensemble or a restore,
+ * until former lock holders that cannot reach any server have timed out.
  *
  * The recovery creates a placeholder session with the longest session timeout.
  * No client can resume that session, so the session expires after one leader

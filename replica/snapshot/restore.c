@@ -39,6 +39,8 @@
 struct restore {
     uint64_t conn_id; /* 0 if no restore is in progress. */
     uint64_t session_id;
+    int32_t first_step; /* Determines whether locks will be held back. */
+    uint8_t placeholder_password[16];
     /* The ID of the ZK_RESTORE_END request, or 0 if it has not arrived. */
     uint64_t request;
     /* The tree being restored, a discarded tree that is being freed, or
@@ -103,7 +105,8 @@ static enum zk_code check_ensemble(const struct replica *r)
     return status_disk_low(r) ? ZK_QUOTA_EXCEEDED : ZK_OK;
 }
 
-static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
+static enum zk_code begin_restore(struct replica *r, const struct conn *conn,
+                                  int32_t step)
 {
     struct restore *restore = r->restore;
     enum zk_code code = check_ensemble(r);
@@ -121,6 +124,9 @@ static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
     end_restore(r);
     restore->conn_id = conn_id(conn);
     restore->session_id = conn->session_id;
+    restore->first_step = step;
+    /* Only this administrator, who may end the wait, can know these bytes. */
+    memcpy(restore->placeholder_password, conn->random, sizeof(conn->random));
     replica_log(r, REPLICA_INFO, "restore_begins", "session=0x%llx",
                 (unsigned long long)conn->session_id);
     return ZK_OK;
@@ -382,6 +388,32 @@ static void propose_next_part(struct replica *r)
     prepare_next_part(r);
 }
 
+/* Adds the placeholder session that holds back locks (clients/lock_wait.c). The
+ * session is part of the restored state, so no lock can precede it. */
+static void add_placeholder_session(const struct replica *r, struct buf *list,
+                                    struct marker_record *marker)
+{
+    struct session_table *table = session_table_create(0, r->config.tick_ms);
+    struct session_record record = {
+        .id = recovery_session_id(marker->zxid),
+        .timeout_ms = r->config.session_timeout_ms_max,
+        .zxid = marker->zxid};
+    const struct session *old = NULL;
+
+    while ((old = session_next(r->sessions, old)) != NULL) {
+        if (session_timeout_ms(old) > record.timeout_ms) {
+            record.timeout_ms = session_timeout_ms(old);
+        }
+    }
+    memcpy(record.password, r->restore->placeholder_password,
+           sizeof(record.password));
+    record_put_session(list, &record);
+    (void)session_load(table, &record); /* The record is valid and unique. */
+    marker->session_count = session_count(table);
+    marker->session_digest = session_digest(table);
+    session_table_destroy(table);
+}
+
 /* Proposes the log record that commits the restore. */
 static void propose_last_part(struct replica *r)
 {
@@ -395,6 +427,11 @@ static void propose_last_part(struct replica *r)
     marker.tree_digest = restore->digest + tree_digest(restore->tree);
     /* tree_count() counts the root twice. */
     marker.znode_count = restore->znodes + tree_count(restore->tree) - 1;
+    if (restore->first_step == ZK_RESTORE_BEGIN_WAIT ||
+        (restore->first_step == ZK_RESTORE_BEGIN_WAIT_IF_HELD &&
+         tree_ephemerals_count(r->tree) > 0)) {
+        add_placeholder_session(r, &list, &marker);
+    }
     members_record_encode(r, &list, &marker);
     record_put_marker(&list, &marker);
     replica_log(r, REPLICA_WARN, "restore",
@@ -482,8 +519,8 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
         (void)conn_wait(r, conn, WAIT_LOCKS);
         return FRAME_THROTTLED;
     }
-    if (request.restore.step == ZK_RESTORE_BEGIN) {
-        code = begin_restore(r, conn);
+    if (zk_restore_step_begins(request.restore.step)) {
+        code = begin_restore(r, conn, request.restore.step);
     } else if (ours && request.restore.step == ZK_RESTORE_RECORDS) {
         code = append_restore_data(r, request.restore.records);
     } else if (ours && request.restore.step == ZK_RESTORE_END &&

@@ -191,5 +191,9 @@ bool restore_apply_continue(struct replica *r)
     staged->phase = RESTORE_STAGING;
     staged->bytes = 0;
     r->load.active = false;
+    if (r->role.leading) {
+        /* Start the timeout of the placeholder session, if there is one. */
+        session_touch_all(r->sessions, r->now_ms);
+    }
     return true;
 }

@@ -533,5 +533,6 @@ const struct cli_command cli_copy_commands[] = {
      1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes. Only administrators can restore a backup. While a "
-              "subtree ACL is enforced, a restore requires the superuser.\n"},
+              "subtree ACL is enforced, a restore requires the superuser.\n"
+              "If the restore deletes an ephemeral znode, the servers hold back new locks, other ephemeral znodes and restores for maxSessionTimeout, until former lock holders have timed out. The command exits without waiting for that period.\n"},
     {0}};

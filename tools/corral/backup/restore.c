@@ -41,6 +41,7 @@ struct restore {
      * Errors are not reported during that search. */
     bool again;
     bool lock_wait_reported;
+    enum zk_restore_step first_step; /* Selects the wait for locks. */
     /* The czxid of the new tree's config znode, or 0 if unknown. */
     int64_t zxid;
     int64_t before; /* The czxid of the old tree's config znode. */
@@ -57,7 +58,7 @@ struct restore {
     struct cli_progress progress;
 };
 
-enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID };
+enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID, OPTION_LOCK_WAIT, OPTION_NO_LOCK_WAIT };
 
 const struct cli_option cli_restore_options[] = {
     {'y', "yes", .help = "do not ask for confirmation"},
@@ -68,7 +69,29 @@ const struct cli_option cli_restore_options[] = {
              "archiveDir; requires --at)"},
     {OPTION_MIN_ZXID, "min-zxid", "ZXID",
      .help = "make new zxids and fencing tokens greater than ZXID"},
+    {OPTION_LOCK_WAIT, "lock-wait",
+     .help = "hold back locks even if no ephemeral znode exists; use\n"
+             "this option when you restore into a new ensemble"},
+    {OPTION_NO_LOCK_WAIT, "no-lock-wait",
+     .help = "do not hold back locks after the restore; use this option\n"
+             "only if all former lock holders have stopped"},
     {0}};
+
+static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
+                            struct restore *restore)
+{
+    bool always = cli_has_opt(args, OPTION_LOCK_WAIT);
+    bool never = cli_has_opt(args, OPTION_NO_LOCK_WAIT);
+
+    if (always && never) {
+        return cli_error(cli, CLI_USAGE,
+                         "restore: --lock-wait and --no-lock-wait cannot be used together");
+    }
+    restore->first_step = always  ? ZK_RESTORE_BEGIN_WAIT
+                          : never ? ZK_RESTORE_BEGIN
+                                  : ZK_RESTORE_BEGIN_WAIT_IF_HELD;
+    return CLI_OK;
+}
 
 /* Appends a record that tells the leader the last zxid that the old ensemble is
  * known to have issued, so that the leader issues only higher zxids after the
@@ -181,6 +204,15 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     int code = client_restore_wait(restore->client, step, records,
                                    cli_reset_result_slot(cli));
 
+    if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT) {
+        return cli_error(cli, CLI_FAILED,
+            "restore: the leader runs an older release that does not support --lock-wait; nothing was replaced (upgrade the servers, or stop all former lock holders and use --no-lock-wait)");
+    }
+    if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT_IF_HELD) {
+        cli_notice(cli, "the leader runs an older release and will not wait for former lock holders after the restore");
+        code = client_restore_wait(restore->client, ZK_RESTORE_BEGIN, records,
+                                   cli_reset_result_slot(cli));
+    }
     if (code == CORRAL_OK) {
         restore->leads = cli->answer->number == -1;
         restore->zxid = cli->answer->zxid;
@@ -190,7 +222,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     }
     switch (code) {
         case CORRAL_OK:
-            return restore->leads || step == ZK_RESTORE_BEGIN
+            return restore->leads || zk_restore_step_begins(step)
                        ? CLI_OK
                        : cli_error(cli, CLI_FAILED,
                                    "restore: the leader changed; nothing was "
@@ -254,7 +286,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
             if (!restore->again && !restore->lock_wait_reported) {
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
-            status = send_restore_step(cli, restore, ZK_RESTORE_BEGIN,
+            status = send_restore_step(cli, restore, restore->again ? ZK_RESTORE_BEGIN : restore->first_step,
                                        (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -508,14 +540,15 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
 {
     int64_t end_ms = clock_monotonic_ms() + RESULT_TIMEOUT_MS;
 
-    for (;;) {
+    for (bool first = true;; first = false) {
         int status;
         /* If the reply to ZK_RESTORE_END was lost, that request may still take
          * effect later. The outcome is certain only once the leader lets this
          * client begin a new restore, which proves that the old request was
-         * discarded. */
+         * discarded. Look for the new tree first, because the wait for locks
+         * would delay a new restore. */
         bool sure =
-            restore->zxid != 0 || confirm_request_discarded(cli, restore);
+            restore->zxid != 0 || (!first && confirm_request_discarded(cli, restore));
         struct corral *client = cli_get_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
         int64_t czxid =
@@ -525,6 +558,7 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
             (restore->zxid == 0 || czxid == restore->zxid)) {
             print_restore_result(cli, restore, czxid);
             warn_about_removed_fences(cli, restore);
+            (void)cli_report_lock_wait(cli);
             return CLI_OK;
         }
         if (code == CORRAL_OK && sure) {
@@ -558,6 +592,9 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
             cli, CLI_USAGE,
             "%.512s: file is an archived transaction log, not a backup",
             file.name);
+    }
+    if (status == CLI_OK) {
+        status = select_lock_wait(cli, args, &restore);
     }
     if (status == CLI_OK) {
         status = append_last_zxid_record(cli, args, &file, &restore.piece);

@@ -1,0 +1,125 @@
+#!/usr/bin/python3
+"""After corral restore, no client acquires a lock while a former holder that
+cannot reach any server may still be running."""
+
+import os
+
+from harness import named_tests, releases, zkwire
+from harness.checks import equal
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
+from harness.processes import capture
+from harness.server_process import ServerProcess
+from test_lock_wait import is_in_use, lock_holder, lock_wait, recover
+
+LONG_WAIT = 'maxSessionTimeout=600000\n'
+EPHEMERAL, CONTAINER = 1, 4
+
+
+def back_up(server: ServerProcess) -> str:
+    path = os.path.join(server.directory, 'backup')
+    server.corral('backup', path)
+    return path
+
+
+def abandon_ephemeral(server: ServerProcess) -> None:
+    conn = zkwire.open_session(server.address, timeout=600000)
+    conn.must('create', path='/held', flags=EPHEMERAL)
+
+
+def holders_overlap(timeout_ms: int, *words: str) -> bool:
+    """Cuts a holder off by killing the only server that it knows."""
+    with Ensemble(servers=1, observers=1, config='standaloneEnabled=false\n'
+                  'tickTime=200\nmaxSessionTimeout=%d' % timeout_ms
+                  ).running() as e:
+        leader, observer = e.servers
+        resource = os.path.join(e.directory, 'resource')
+        backup = back_up(leader)
+        with lock_holder(observer, '%dms' % timeout_ms, resource):
+            observer.kill()
+            leader.corral('restore', '--yes', *words, backup)
+            with Kazoo(leader.hosts) as zk:
+                assert zk.Lock('/lock').acquire(timeout=60)
+                return is_in_use(resource)
+
+
+def test_a_new_holder_waits_until_the_former_holder_has_stopped() -> None:
+    assert not holders_overlap(6000)
+
+
+def test_without_the_wait_two_clients_hold_the_lock() -> None:
+    assert holders_overlap(60000, '--no-lock-wait')
+
+
+def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
+    with CorralServer(LONG_WAIT) as server:
+        backup = back_up(server)
+        zkwire.open_session(server.address).must(
+            'createContainer', path='/container', flags=CONTAINER)
+        server.corral('restore', '--yes', '--lock-wait', '--no-lock-wait',
+                      backup, status=2)
+        assert 'held back' not in server.corral('restore', '--yes', backup)
+        equal(lock_wait(server), None)
+        for _ in range(2):  # Both placeholder sessions have the same ID.
+            text = server.corral('restore', '--yes', '--lock-wait', backup)
+            session = lock_wait(server)['session']
+            assert 'corral session close ' + session in text, text
+            server.corral('session', 'close', session)
+        server.corral('restore', '--yes', '--lock-wait', backup)
+        server.kill()
+        assert lock_wait(server.start())
+        server.stop()
+        recover(server, '--no-lock-wait')
+        abandon_ephemeral(server.start())
+
+
+def test_the_wait_covers_the_longest_stored_session_timeout() -> None:
+    with CorralServer(LONG_WAIT) as server:
+        abandon_ephemeral(server)
+        server.config = 'maxSessionTimeout=9000\n'
+        server.restart()
+        server.corral('restore', '--yes', back_up(server))
+        assert lock_wait(server)['remaining_ms'] > 400000
+
+
+def test_servers_of_release_0_5_0_keep_the_wait_but_cannot_start_it() -> None:
+    with Ensemble(config=LONG_WAIT) as e:
+        new, *old = e.servers
+        for server in old:
+            server.binary = releases.program('0.5.0')
+        e.running()
+        new.corral('leader', 'move', '1')
+        new.wait_until(lambda: new.mode() == 'leader', 'leadership', 60)
+        e.wait_serving()
+        backup = back_up(new)
+        abandon_ephemeral(new)
+        new.corral('restore', '--yes', backup)
+        new.kill()
+        leader = e.leader()
+        with Kazoo(leader.hosts) as zk:
+            pending = zk.create_async('/lock', ephemeral=True)
+            leader.corral('create', '/kept')
+            session = lock_wait(leader)['session']
+            assert not pending.ready()
+            leader.corral('session', 'close', session)
+            equal(pending.get(timeout=60), '/lock')
+        new.start().wait_serving()
+        assert 'does not support --lock-wait' in leader.corral(
+            'restore', '--yes', '--lock-wait', backup, status=1)
+        equal(leader.corral('ls'), 'kept\nzookeeper\n')
+        assert 'will not wait' in leader.corral('restore', '--yes', backup)
+        equal(leader.corral('ls'), 'zookeeper\n')
+
+
+def test_the_command_of_release_0_5_0_starts_no_wait() -> None:
+    with CorralServer(LONG_WAIT) as server:
+        abandon_ephemeral(server)
+        capture([releases.program('0.5.0', 'corral'), '-s', server.hosts,
+                 '--auth-file', server.operator_file, 'restore', '--yes',
+                 back_up(server)], status=0)
+        equal(lock_wait(server), None)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
