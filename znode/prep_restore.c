@@ -167,6 +167,20 @@ static bool may_read(struct prep_work *work, struct slice path,
            prep_has_permission(work, node, ZK_PERM_READ);
 }
 
+/* Requires ADMIN permission to raise the counter of an existing znode beyond
+ * the range that the recipes of ZooKeeper's clients can sort, because a counter
+ * can never be lowered. */
+static bool may_raise_counter(struct prep_work *work,
+                              const struct zk_restore_znode_request *request,
+                              const struct pending_view *node)
+{
+    return request->sequence <= INT32_MAX ||
+           (uint64_t)request->sequence <= node->sequence ||
+           node->czxid == work->context->zxid ||
+           (prep_authorize_path(work, request->path, ZK_PERM_ADMIN) == ZK_OK &&
+            prep_has_permission(work, node, ZK_PERM_ADMIN));
+}
+
 /* Handles a request that leaves the ACL of an existing znode unchanged. Any
  * client that may create children can already raise the counter and prevent
  * expiry, so the request needs CREATE permission. READ suffices if nothing
@@ -199,6 +213,9 @@ static enum zk_code update_znode(struct prep_work *work,
                        may_read(work, request->path, &node)
                    ? ZK_OK
                    : ZK_NO_AUTH;
+    }
+    if (!may_raise_counter(work, request, &node)) {
+        return ZK_NO_AUTH;
     }
     if (acl.count != count) {
         set_temporary_entries(work, request->path, &node, acl);

@@ -340,6 +340,27 @@ static size_t count_unresumable_sessions(const struct loaded_data *loaded)
     return count;
 }
 
+/* Names the znodes whose sequence counters do not fit into the signed 32-bit
+ * field of a ZooKeeper snapshot. */
+static void print_truncated_counters(const struct tree *tree)
+{
+    const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
+    struct buf path = {0};
+
+    for (const struct znode *node = root; node != NULL;
+         node = znode_walk_next(root, node)) {
+        struct znode_record record;
+
+        if (znode_sequence(node) > INT32_MAX) {
+            tree_fill_znode_record(tree, node, &path, &record);
+            (void)printf("The sequence counter of %.*s was truncated from %" PRIu64 " to %" PRId32 ".\nRe-create that znode before clients add sequential children to it.\n",
+                         (int)record.path.len, (const char *)record.path.ptr,
+                         record.sequence, (int32_t)record.sequence);
+        }
+    }
+    buf_deinit(&path);
+}
+
 static void print_export_summary(const struct export_state *state)
 {
     const struct loaded_data *loaded = &state->loaded;
@@ -370,6 +391,7 @@ static void print_export_summary(const struct export_state *state)
                      "larger -Djute.maxbuffer.\n",
                      state->largest);
     }
+    print_truncated_counters(loaded->tree);
     import_warn_subtree_acls(loaded->tree, "ZooKeeper");
 }
 

@@ -150,6 +150,14 @@ static enum zk_code keep_acl(struct restore *restore)
          !model_fences_allow(view, path, ZK_PERM_READ))) {
         return ZK_NO_AUTH;
     }
+    /* A counter above 31 bits needs ADMIN, unless the znode is new. */
+    if (restore->request->sequence > INT32_MAX &&
+        (uint64_t)restore->request->sequence > node->sequence &&
+        node->czxid != restore->w->zxid &&
+        !(model_fences_allow(view, path, ZK_PERM_ADMIN) &&
+          model_acl_allows(view, node->acl, ZK_PERM_ADMIN))) {
+        return ZK_NO_AUTH;
+    }
     if (changes_acl) {
         if (restore->unfinished) {
             *acl = with_temporary_entry(view, *acl, 0);

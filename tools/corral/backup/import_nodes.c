@@ -155,6 +155,21 @@ static void on_only_data_written(void *arg, const struct corral_result *result)
     }
 }
 
+/* Returns the counter that the znode must be given together with its ACL, or 0.
+ * Raising a counter above 31 bits later would need ADMIN permission, which that
+ * ACL may deny. If is_new is true, leaves room for creating the children. */
+static int64_t early_counter(const struct import_node *node, bool is_new)
+{
+    const struct import_parent *parent =
+        import_parents_find(&node->import->parents, node->line.path);
+
+    if (parent == NULL || parent->next < 0 ||
+        import_parent_target_counter(parent) <= INT32_MAX) {
+        return 0;
+    }
+    return import_parent_target_counter(parent) - (is_new ? parent->children : 0);
+}
+
 static void overwrite_atomically(struct import_node *node)
 {
     /* Write the data first, because the new ACL may deny the write. */
@@ -166,6 +181,7 @@ static void overwrite_atomically(struct import_node *node)
                 .version = node->version}},
         {.znode = {.path = node->path,
                    .flags = ZK_ZNODE_SET_ACL | node->flags,
+                   .sequence = early_counter(node, false),
                    .create.acl = node->acl}}};
 
     check_sent(node, client_restore_multi(node->import->client, ops, 2,
@@ -411,6 +427,7 @@ static int send_create(struct import_node *node)
         node->flags = ZK_ZNODE_UNFINISHED;
     }
     znode.flags = ZK_ZNODE_CREATE | node->flags;
+    znode.sequence = early_counter(node, true);
     if (import->skip && parent != NULL && parent->next >= 0 &&
         parent->highest >= 0) {
         znode.sequence = import_parent_target_counter(parent);
