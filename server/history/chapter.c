@@ -137,6 +137,16 @@ static int fail_and_delay_retry(struct chapter *chapter,
     return ERR_IO;
 }
 
+void chapter_evict_index(struct chapter *chapter, bool in_use, int64_t now_ms)
+{
+    if (in_use) {
+        chapter_log_failure(chapter, "not enough free disk space for the index; free up disk space and repeat the query");
+        chapter->retry_ms = now_ms + RETRY_MS;
+    }
+    chapter_remove_index(chapter);
+    chapter->index_evicted = true;
+}
+
 void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,
                         const char *reason)
 {
@@ -197,6 +207,9 @@ int chapter_update_summary(struct chapter *chapter, zxid_t now,
 bool chapter_is_indexed_in_advance(const struct chapter *chapter,
                                    const struct indexing_context *indexing)
 {
+    if (chapter->index_evicted) {
+        return chapter->summary.failed && chapter->newer == NULL;
+    }
     return indexing->in_advance || chapter->summary.failed;
 }
 

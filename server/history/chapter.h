@@ -27,12 +27,15 @@ struct chapter {
     bool base_corrupt; /* True if the base checkpoint is corrupt. */
     /* True if the base checkpoint is known to contain no redacted values. */
     bool erased;
-    /* The last measured size of all the chapter's files, and of its retained
-     * log segments alone. */
-    uint64_t bytes, log_bytes;
-    /* The number of bytes by which indexing is expected to enlarge `bytes`. */
-    uint64_t reserved_bytes;
+    /* The last measured size of all the chapter's files, of its retained log
+     * segments alone, and of its indexes alone. */
+    uint64_t bytes, log_bytes, index_bytes;
     struct chapter_summary summary;
+    /* The summary as of the last background work. It determines the space that
+     * is reserved for the index, which a query therefore cannot change. */
+    struct chapter_summary reserved;
+    bool index_evicted; /* True if the index was ever deleted to free space. */
+    bool had_subscribers; /* True if the change feed has needed the index. */
 
     /* The scope of the path index, or NULL if the chapter uses the full index.
      * The fields from `index` on describe the index that is in use. */
@@ -120,5 +123,9 @@ void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);
 /* Deletes both the full index and the path index. */
 void chapter_remove_index(struct chapter *chapter);
+/* Deletes the indexes to free space. Only a query rebuilds them. If in_use is
+ * true, queries fail for a while, because they would otherwise rebuild the
+ * index and lose it again forever. */
+void chapter_evict_index(struct chapter *chapter, bool in_use, int64_t now_ms);
 
 #endif

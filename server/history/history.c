@@ -123,12 +123,13 @@ static bool work_is_due(struct history *history, const struct chapter *chapter,
 static bool work_on_chapter(struct history *history, struct chapter *chapter)
 {
     struct query_sources *sources = &history->sources;
-    const struct chapter_summary *summary = &chapter->summary;
+    const struct chapter_summary *summary = &chapter->reserved;
     zxid_t now = sources->retention.now.zxid;
 
     if (!summary->failed &&
         work_is_due(history, chapter, summary->has_base, summary->zxid)) {
         (void)chapter_update_summary(chapter, now, &sources->indexing);
+        chapter->reserved = chapter->summary;
         return true;
     }
     if (history->busy) {

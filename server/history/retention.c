@@ -3,7 +3,12 @@
  *
  * A chapter consists of a base checkpoint, the log segments that follow it, and
  * an index. The store starts a new log generation whenever a snapshot
- * replaces the data tree. */
+ * replaces the data tree.
+ *
+ * A query must not cause the deletion of the history that it is looking for.
+ * Chapters are therefore deleted according to the estimated size of their
+ * indexes, whether or not those have been built. If the actual indexes exceed a
+ * limit, indexes are deleted instead. */
 #include "server/history/retention.h"
 
 #include <errno.h>
@@ -322,24 +327,17 @@ oldest_chapter_using_segment(const struct retention *retention, size_t at)
     return NULL;
 }
 
-/* Measures a chapter whose log_bytes is up to date. Reserves space for the part
- * of the index that has not been built, because otherwise the first query would
- * cause the deletion of the oldest chapters, which the query may need. */
+/* Measures a chapter whose log_bytes is up to date. */
 static void measure_chapter(struct chapter *chapter)
 {
-    uint64_t expected = summary_index_bytes(&chapter->summary), index_bytes;
-    bool is_built = chapter->scope == NULL && chapter->has_base &&
-                    chapter->indexed >= chapter->summary.zxid;
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
-    index_bytes = file_dir_bytes(path, NULL);
+    chapter->index_bytes = file_dir_bytes(path, NULL);
     store_fs_join_path(path, chapter->dir, CHAPTER_SCRATCH);
-    index_bytes += file_dir_bytes(path, NULL);
-    chapter->bytes =
-        chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) + index_bytes;
-    chapter->reserved_bytes =
-        !is_built && expected > index_bytes ? expected - index_bytes : 0;
+    chapter->index_bytes += file_dir_bytes(path, NULL);
+    chapter->bytes = chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) +
+                     chapter->index_bytes;
 }
 
 /* Measures the disk usage of each chapter, and deletes the retained segments
@@ -356,7 +354,7 @@ static void measure_disk_usage(struct retention *retention)
     if (atomic_load(&retention->store->additions) != retention->additions) {
         retention_refresh(retention, retention->now);
     }
-    retention->bytes = retention->reserved_bytes = 0;
+    retention->bytes = retention->index_bytes = retention->reserved_bytes = 0;
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         c->log_bytes = 0;
     }
@@ -378,7 +376,8 @@ static void measure_disk_usage(struct retention *retention)
     }
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         measure_chapter(c);
-        retention->reserved_bytes += c->reserved_bytes;
+        retention->reserved_bytes += summary_index_bytes(&c->reserved);
+        retention->index_bytes += c->index_bytes;
         retention->bytes += c->bytes;
     }
     retention->changed = false;
@@ -439,6 +438,13 @@ static const char *chapter_deletion_reason(const struct retention *retention,
     return NULL;
 }
 
+static bool index_is_idle(const struct retention *retention,
+                          const struct chapter *chapter)
+{
+    return chapter->loader == NULL &&
+           retention->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+}
+
 /* Returns true if the history is paused or the index is idle. Also returns true
  * as soon as a finished chapter is fully indexed, so that a query across all
  * chapters does not keep the write buffers of every index in memory. */
@@ -450,8 +456,7 @@ static bool should_close_index(const struct retention *retention,
          chapter_is_indexed(chapter, retention->now.zxid))) {
         return true;
     }
-    return chapter->loader == NULL &&
-           retention->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+    return index_is_idle(retention, chapter);
 }
 
 static void delete_outdated_chapters(struct retention *retention)
@@ -551,8 +556,7 @@ static void log_pause_or_resume(struct retention *retention)
     }
 }
 
-/* Returns the space that must stay available for indexes that have not been
- * built. The current chapter is never deleted to obtain that space. */
+/* Returns the space that is reserved for indexes. The current chapter is never deleted to obtain that space. */
 static uint64_t space_for_indexes(const struct retention *retention)
 {
     return retention->oldest != retention->newest ? retention->reserved_bytes
@@ -563,10 +567,34 @@ static uint64_t space_for_indexes(const struct retention *retention)
  * The live chapter is normally kept until a new chapter replaces it. */
 static bool exceeds_size_limit(const struct retention *retention)
 {
-    return retention->bytes + space_for_indexes(retention) >
+    return retention->bytes - retention->index_bytes + space_for_indexes(retention) >
                retention->bytes_max &&
            (retention->oldest != retention_current_chapter(retention) ||
             atomic_load(&retention->store->failure) != NULL);
+}
+
+/* Deletes indexes that do not fit within the limits, oldest first. Indexes that
+ * are in use may exceed historyBytes, but must not fill the disk. */
+static void evict_indexes(struct retention *retention, bool in_use)
+{
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        bool is_due = index_is_idle(retention, c) != in_use && c->index_bytes > 0 &&
+            ((!in_use && retention->bytes > retention->bytes_max) ||
+             disk_space_left_for_history(retention) < 0);
+
+        if (!is_due) {
+            continue;
+        }
+        if (in_use && c->had_subscribers && c->newer == NULL && c->older != NULL) {
+            /* Keep the change feed working. Its index grows with the writes. */
+            delete_chapter(retention, retention->oldest, LOG_WARN,
+                           CHAPTERS_NO_SPACE);
+        } else {
+            chapter_evict_index(c, in_use, retention->now.monotonic_ms);
+            retention->bytes -= c->index_bytes;
+            retention->changed = true;
+        }
+    }
 }
 
 /* Deletes the oldest chapters until the size and free space limits are met, and
@@ -589,7 +617,7 @@ static void enforce_size_limits(struct retention *retention)
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
                            "the history exceeds historyBytes");
-        } else if (disk_space_left_for_history(retention) <
+        } else if (disk_space_left_for_history(retention) + (int64_t)retention->index_bytes <
                    (int64_t)space_for_indexes(retention)) {
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
@@ -598,10 +626,12 @@ static void enforce_size_limits(struct retention *retention)
         }
         measure_disk_usage(retention);
     }
+    evict_indexes(retention, false);
+    evict_indexes(retention, true);
     live = retention_current_chapter(retention);
-    if (live != NULL && live->bytes > retention->bytes_max &&
-        live->log_bytes == 0 && live->indexed <= live->head.base) {
-        /* The base checkpoint and its index alone exceed the limit, so pause
+    if (live != NULL && live->bytes - live->index_bytes > retention->bytes_max &&
+        live->log_bytes == 0) {
+        /* The base checkpoint alone exceeds the limit, so pause
          * until the tree has shrunk. */
         retention->tree_bytes_max = tree_bytes / 4 * 3;
     }
@@ -634,7 +664,7 @@ static uint64_t target_chapter_size(const struct retention *retention)
 static bool chapter_is_full(const struct retention *retention,
                             const struct chapter *live)
 {
-    return live->bytes > retention->bytes_max ||
+    return live->bytes - live->index_bytes > retention->bytes_max ||
            live->log_bytes >= atomic_load(&retention->store->chapter_bytes) ||
            (retention->age_ms_max > 0 &&
             retention->now.wall_ms - live->head.began_ms >

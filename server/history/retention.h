@@ -25,7 +25,9 @@ struct retention {
     struct history_now now;
 
     uint64_t bytes, bytes_max;
-    uint64_t reserved_bytes; /* The sum of the chapters' reserved_bytes. */
+    /* The part of `bytes` that the indexes use, and the estimated size of the
+     * indexes of all chapters. */
+    uint64_t index_bytes, reserved_bytes;
     int64_t age_ms_max; /* The maximum age of a chapter, or 0 for no limit. */
     /* True if files have changed since their sizes were last measured. */
     bool changed;

@@ -122,6 +122,56 @@ def test_write_burst_drops_only_the_oldest_history() -> None:
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
 
 
+def write_history_with_large_index(wire: h.Wire) -> int:
+    """Long random paths make the index much larger than the estimate. Returns
+    the zxid at which /a had its first value."""
+    zxid = wire.must('create', path='/a', data=b'first').zxid
+    chapters(wire)
+    overwrite(wire, '/a', 3)
+    paths = ['/' + os.urandom(1500).hex() for _ in range(50)]
+    wire.each([('create', {'path': path}) for path in paths])
+    for _ in range(50):
+        wire.each([('setData', {'path': path}) for path in paths])
+    return zxid
+
+
+def search_all_chapters(wire: h.Wire) -> int:
+    return int(wire.query(h.LOG, '/', depth=h.ALL,
+                          options=h.ONLY_DELETED)['outcome'])
+
+
+def expect_first_value(server: CorralServer, wire: h.Wire, zxid: int) -> None:
+    page = wire.page(h.STATE, '/a', zxid=zxid, options=h.VALUES)
+    equal([entry['data'] for entry in page['entries']], [b'first'])
+    assert 'history_dropped' not in server.log_text()
+
+
+def test_indexes_that_exceed_the_size_limit_delete_no_history() -> None:
+    with CorralServer('historyBytes=20M\npreAllocSize=1024\n') as server, \
+            h.Wire(server.address) as wire:
+        zxid = write_history_with_large_index(wire)
+        equal(search_all_chapters(wire), h.ANSWERED)
+        wait_for(lambda: 'history_dropped' in server.log_text() or
+                 int(server.metrics()['zk_corral_history_bytes']) > 20 * MB,
+                 'the indexes to be measured')
+        expect_first_value(server, wire, zxid)
+
+
+def test_indexes_are_deleted_first_if_disk_space_is_low() -> None:
+    config = 'historyBytes=1G\ndiskReserve=8M\npreAllocSize=1024\n'
+    with SmallDiskServer(160, config) as server, \
+            h.Wire(server.address) as wire:
+        zxid = write_history_with_large_index(wire)
+        equal(search_all_chapters(wire), h.ANSWERED)
+        # The history leaves about 4.5 times diskReserve free.
+        wait_for(lambda: server.fill_disk(36 * MB), 'the disk to fill up')
+        server.wait_log('not enough free disk space for the index')
+        wire.must('create', path='/written')
+        os.remove(server.disk() + '/other')
+        wait_for(lambda: search_all_chapters(wire) == h.ANSWERED, 'a reply')
+        expect_first_value(server, wire, zxid)
+
+
 def deleted_segment_sizes(server: CorralServer) -> List[int]:
     sizes = []
     for path in glob.glob('/proc/%d/fd/*' % server.pid):

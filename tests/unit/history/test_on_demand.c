@@ -253,6 +253,25 @@ Test(history_on_demand,
     cr_expect_eq(status().chapters[0].first, 0);
 }
 
+Test(history_on_demand, an_oversized_index_is_deleted_instead_of_the_history)
+{
+    past.options.bytes_max = 1 << 20;
+    past_reopen(NULL);
+    change("create /a first");
+    begin_chapter();
+    set_many_times("/a", 8);
+    for (int i = 0; i < 2; i++) {
+        expect_text(changes_of("/b", ZK_HISTORY_START), "");
+        settle();
+        cr_expect_gt(status().bytes, 1 << 20);
+        past.now.monotonic_ms += 60000;
+        settle();
+        cr_expect_leq(status().bytes, 1 << 20);
+        cr_expect_eq(status().chapters[0].first, 0);
+    }
+    expect_text(state_of("/a", 1), "/a=first");
+}
+
 Test(history_on_demand, a_bus_error_in_a_path_index_is_not_fatal)
 {
     change("create /a 1");
