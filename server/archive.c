@@ -4,12 +4,16 @@
 
 #include <errno.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/portable.h"
 #include "io/thread.h"
 #include "server/config/config.h"
@@ -20,6 +24,9 @@ enum {
     /* The maximum number of log segments that are kept while archiving fails.
      * That many segments occupy 1 GB on the log's disk. */
     WAITING_MAX = 16,
+    /* Archiving counts as failing if one operation takes longer than this,
+     * because an unreachable NFS server causes no error. */
+    STALL_MS = 120000,
     EXPIRE_EVERY_S = 3600,
     DAY_S = 86400,
 };
@@ -31,7 +38,9 @@ static struct {
     pthread_mutex_t mutex;
     pthread_cond_t stop;
     bool stopping; /* protected by the mutex */
+    char failure[80]; /* protected by the mutex; see archive_counts */
     atomic_uint_fast64_t waiting, lost;
+    atomic_int_fast64_t progress_ms; /* when the last operation returned */
 } state = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 static void log_failure(const struct archive *archive)
@@ -44,10 +53,48 @@ static void log_failure(const struct archive *archive)
     log_end(&line);
 }
 
-/* Archives all waiting segments. If archiving fails, drops segments until at
- * most WAITING_MAX remain. Logs one warning when the failures begin and one
- * message when archiving works again. */
-static void archive_segments(struct archive *archive, bool *failed)
+/* Publishes the result of an attempt. Logs one warning when the failures begin
+ * and one message when archiving works again. */
+static void record_result(const struct archive *archive, int err)
+{
+    /* Publish only the cause at the end of the message, because any client can
+     * read the status. */
+    const char *colon = strrchr(archive->error, ':');
+    const char *cause = colon != NULL && colon[1] == ' ' && strchr(colon, '/') == NULL
+                            ? colon + 2 : "unknown error";
+    bool was_failing;
+
+    atomic_store(&state.progress_ms, clock_monotonic_ms());
+    CHECK(pthread_mutex_lock(&state.mutex) == 0);
+    was_failing = state.failure[0] != '\0';
+    (void)snprintf(state.failure, sizeof(state.failure), "%s", err != 0 ? cause : "");
+    CHECK(pthread_mutex_unlock(&state.mutex) == 0);
+    if (err != 0 && !was_failing) {
+        log_failure(archive);
+    } else if (err == 0 && was_failing) {
+        log_event(LOG_INFO, "archive_works", "waiting=%zu", archive->waiting);
+    }
+}
+
+/* Detects an unusable directory before the first segment is due, which can be
+ * long after the operator has checked the status. */
+static int check_directory(struct archive *archive)
+{
+    char *path = text_printf("%s/.", archive->dir);
+    int err = access(path, W_OK | X_OK) == 0 ? 0 : ERR_IO;
+
+    if (err != 0) {
+        (void)snprintf(archive->error, sizeof(archive->error),
+                       "cannot write to %.300s: %s", archive->dir, errno_text(errno));
+    }
+    mem_free(path);
+    return err;
+}
+
+/* Archives all waiting segments, and sets *was_writable if any is archived. If
+ * archiving fails, drops segments until at most WAITING_MAX remain, and returns
+ * ERR_IO. */
+static int archive_segments(struct archive *archive, bool *was_writable)
 {
     int err;
 
@@ -55,15 +102,10 @@ static void archive_segments(struct archive *archive, bool *failed)
         if (err == ERR_CORRUPT) {
             log_failure(archive);
             atomic_fetch_add(&state.lost, 1);
-        } else if (*failed) {
-            log_event(LOG_INFO, "archive_works", "waiting=%zu",
-                      archive->waiting - 1);
-            *failed = false;
         }
-    }
-    if (err < 0 && !*failed) {
-        log_failure(archive);
-        *failed = true;
+        *was_writable = true;
+        archive->waiting--;
+        record_result(archive, 0);
     }
     while (err < 0 && archive->waiting > WAITING_MAX &&
            archive_discard_oldest(archive) == 0) {
@@ -71,6 +113,7 @@ static void archive_segments(struct archive *archive, bool *failed)
         archive->waiting--;
     }
     atomic_store(&state.waiting, archive->waiting);
+    return err;
 }
 
 /* Deletes archived files that are older than the retention period, at most once
@@ -110,11 +153,17 @@ static void *archive_thread_main(void *arg)
                               .log_dir = state.config->log_dir,
                               .dir = state.config->archive_dir};
     int64_t expired_s = 0;
-    bool failed = false;
+    bool was_writable = false;
 
     (void)arg;
     do {
-        archive_segments(&archive, &failed);
+        int err = archive_segments(&archive, &was_writable);
+
+        if (err == 0 && !was_writable) {
+            err = check_directory(&archive);
+            was_writable = err == 0;
+        }
+        record_result(&archive, err);
         delete_expired_files(&archive, &expired_s);
     } while (!wait_for_stop());
     return NULL;
@@ -128,6 +177,7 @@ void archive_start(const struct config *config)
     state.on = true;
     state.stopping = false;
     state.config = config;
+    atomic_store(&state.progress_ms, clock_monotonic_ms());
     CHECK(portable_cond_init_monotonic(&state.stop) == 0);
     thread_start(&state.thread, archive_thread_main, NULL);
 }
@@ -148,7 +198,13 @@ void archive_stop(void)
 
 void archive_get_counts(struct archive_counts *counts)
 {
+    bool stalled = state.on && clock_monotonic_ms() - atomic_load(&state.progress_ms) > STALL_MS;
+
     counts->on = state.on;
     counts->waiting = atomic_load(&state.waiting);
     counts->lost = atomic_load(&state.lost);
+    CHECK(pthread_mutex_lock(&state.mutex) == 0);
+    (void)snprintf(counts->failure, sizeof(counts->failure), "%s",
+                   stalled ? "archiveDir is not responding" : state.failure);
+    CHECK(pthread_mutex_unlock(&state.mutex) == 0);
 }

@@ -19,6 +19,8 @@ struct archive_counts {
     uint64_t waiting; /* log segments that are not archived yet */
     /* segments skipped as corrupt, or after prolonged archive failures */
     uint64_t lost;
+    /* why archiving fails, without any path, or "" if it works */
+    char failure[80];
 };
 void archive_get_counts(
     struct archive_counts *counts); /* callable on any thread */

@@ -296,6 +296,19 @@ void diagnose_absent_members(struct server_state *states, size_t count)
     }
 }
 
+void diagnose_archives(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->problem[0] == '\0' && state->archive_failure[0] != '\0') {
+            (void)snprintf(state->problem, sizeof(state->problem),
+                           "cannot archive the transaction log: %s", state->archive_failure);
+            state->advice = "make sure that archiveDir exists, has free space and is writable by the server's user; under systemd, add it to ReadWritePaths; see docs/operate/backup.md, \"Point-in-time recovery\"";
+        }
+    }
+}
+
 int64_t diagnose_slow_disk_ms(const struct server_state *state)
 {
     if (state->disk_slow == 1) {

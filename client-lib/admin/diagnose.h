@@ -88,6 +88,7 @@ struct server_state {
     int64_t damaged;
     /* The same for "lost.1", which holds writes that the ensemble has lost. */
     int64_t lost;
+    char archive_failure[80]; /* why archiving fails; empty if it does not */
     int64_t sync_ms; /* the recent latency of a disk write */
     /* The server's own verdict on its disk (0 or 1), and its latency estimate,
      * which includes a sync in progress. Release 0.4.0 reports neither. */
@@ -159,6 +160,9 @@ bool diagnose_all_members_connected(const struct server_state *state);
  * reports disconnected members. This detects failed members that were not
  * queried. Call this function after diagnose_ensemble(). */
 void diagnose_absent_members(struct server_state *states, size_t count);
+/* Records a problem for each server whose archive fails. Call this function
+ * last, so that the archive does not hide a threat to availability. */
+void diagnose_archives(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */
 bool diagnose_are_writes_refused(const struct server_state *states,

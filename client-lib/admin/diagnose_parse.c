@@ -172,6 +172,8 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         parse_number_field(hlth, "connections_full\t") > 0;
     state->damaged = parse_number_field(hlth, "damaged\t");
     state->lost = parse_number_field(hlth, "lost\t");
+    copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
+               state->archive_failure, sizeof(state->archive_failure));
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
     state->disk_slow = parse_number_field(hlth, "disk_slow\t");

@@ -445,6 +445,7 @@ static void diagnose_servers(struct servers *servers, const char *members,
         servers->failover.voters_up < servers->failover.voters) {
         diagnose_absent_members(states, servers->count);
     }
+    diagnose_archives(states, servers->count);
     servers->healthy = true;
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];

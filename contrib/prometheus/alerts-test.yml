@@ -145,6 +145,25 @@ tests:
         exp_samples:
           - {labels: '{alertname="CorralLostWrites", severity="critical"}', value: 1}
 
+  - name: the archive fails and then loses a segment
+    interval: 1m
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x30}
+      - {series: 'corral_archive_failing{job="corral", instance="1"}', values: 1x20 0x10}
+      - {series: 'corral_archive_lost_segments_total{job="corral", instance="1"}', values: 0x15 1x15}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="CorralArchiveFailing", severity="warning"}', value: 1}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="CorralArchiveGap", severity="warning"}', value: 1}
+
   - name: the disk becomes slow
     interval: 1m
     input_series:

@@ -121,6 +121,21 @@ groups:
           summary: >-
             {{ $labels.instance }} has quarantined writes that the ensemble has
             lost
+      - alert: CorralArchiveFailing
+        # Advice: A server cannot write to `archiveDir`. Run `corral status` for
+        # the reason.
+        expr: corral_archive_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot archive its transaction log'
+      - alert: CorralArchiveGap
+        # Advice: A log segment was not archived completely. Repair the archive,
+        # and take a new backup.
+        expr: increase(corral_archive_lost_segments_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The archive of {{ $labels.instance }} has a gap'
       - alert: CorralDiskFillsUp
         # Advice: A disk is predicted to be full within 24 hours. See
         # [Full disk](../operate/server.md#full-disk).

@@ -332,6 +332,14 @@ static void print_lock_wait(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "lock_wait_ms", (uint64_t)left_ms);
 }
 
+static void print_archive_failure(struct admin_job *job, struct buf *out)
+{
+    struct archive_counts archive;
+
+    archive_get_counts(&archive);
+    print_optional_text(job, out, "archive_failure", archive.failure);
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     static const char *const advice[] = {[ZAB_ADVICE_UNSURE] = "unsure",
@@ -376,6 +384,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_lock_wait(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
+    print_archive_failure(job, out);
     if (config->quorum_secret_file != NULL) {
         print_number_field(job, out, "quorum_secret_shared",
                            job->view.quorum_secret_shared);

@@ -183,6 +183,7 @@ static void add_resource_metrics(const struct admin_job *job,
     }
     archive_get_counts(&archive);
     metric(to, METRIC_archive_waiting, archive.waiting);
+    metric(to, METRIC_archive_failing, archive.failure[0] != '\0');
     metric(to, METRIC_archive_lost, archive.lost);
 }
 
