@@ -37,7 +37,7 @@ static struct {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t stop;
-    bool stopping; /* protected by the mutex */
+    bool stopping;    /* protected by the mutex */
     char failure[80]; /* protected by the mutex; see archive_counts */
     atomic_uint_fast64_t waiting, lost;
     atomic_int_fast64_t progress_ms; /* when the last operation returned */
@@ -60,14 +60,17 @@ static void record_result(const struct archive *archive, int err)
     /* Publish only the cause at the end of the message, because any client can
      * read the status. */
     const char *colon = strrchr(archive->error, ':');
-    const char *cause = colon != NULL && colon[1] == ' ' && strchr(colon, '/') == NULL
-                            ? colon + 2 : "unknown error";
+    const char *cause =
+        colon != NULL && colon[1] == ' ' && strchr(colon, '/') == NULL
+            ? colon + 2
+            : "unknown error";
     bool was_failing;
 
     atomic_store(&state.progress_ms, clock_monotonic_ms());
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
     was_failing = state.failure[0] != '\0';
-    (void)snprintf(state.failure, sizeof(state.failure), "%s", err != 0 ? cause : "");
+    (void)snprintf(state.failure, sizeof(state.failure), "%s",
+                   err != 0 ? cause : "");
     CHECK(pthread_mutex_unlock(&state.mutex) == 0);
     if (err != 0 && !was_failing) {
         log_failure(archive);
@@ -85,7 +88,8 @@ static int check_directory(struct archive *archive)
 
     if (err != 0) {
         (void)snprintf(archive->error, sizeof(archive->error),
-                       "cannot write to %.300s: %s", archive->dir, errno_text(errno));
+                       "cannot write to %.300s: %s", archive->dir,
+                       errno_text(errno));
     }
     mem_free(path);
     return err;
@@ -198,7 +202,9 @@ void archive_stop(void)
 
 void archive_get_counts(struct archive_counts *counts)
 {
-    bool stalled = state.on && clock_monotonic_ms() - atomic_load(&state.progress_ms) > STALL_MS;
+    bool stalled =
+        state.on &&
+        clock_monotonic_ms() - atomic_load(&state.progress_ms) > STALL_MS;
 
     counts->on = state.on;
     counts->waiting = atomic_load(&state.waiting);

@@ -37,6 +37,9 @@ struct net_peer_info {
     /* protocol version of the quorum link, else of the election link, else 0 */
     uint32_t version;
     char address[64]; /* last connected address, or "" if never connected */
+    /* The source address of the server's quorum link if it replicates from this
+     * server without being a member, and otherwise "". */
+    char non_member_address[64];
     uint64_t unsent[PEER_LINKS_COUNT]; /* bytes queued on each link */
     uint64_t bytes_in, bytes_out, connects, refused;
 };

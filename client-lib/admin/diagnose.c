@@ -303,8 +303,13 @@ void diagnose_archives(struct server_state *states, size_t count)
 
         if (state->problem[0] == '\0' && state->archive_failure[0] != '\0') {
             (void)snprintf(state->problem, sizeof(state->problem),
-                           "cannot archive the transaction log: %s", state->archive_failure);
-            state->advice = "make sure that archiveDir exists, has free space and is writable by the server's user; under systemd, add it to ReadWritePaths; see docs/operate/backup.md, \"Point-in-time recovery\"";
+                           "cannot archive the transaction log: %s",
+                           state->archive_failure);
+            state->advice =
+                "make sure that archiveDir exists, has free space and is "
+                "writable by the server's user; under systemd, add it to "
+                "ReadWritePaths; see docs/operate/backup.md, \"Point-in-time "
+                "recovery\"";
         }
     }
 }

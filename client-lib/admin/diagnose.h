@@ -89,6 +89,11 @@ struct server_state {
     /* The same for "lost.1", which holds writes that the ensemble has lost. */
     int64_t lost;
     char archive_failure[80]; /* why archiving fails; empty if it does not */
+    /* The number of servers that replicate from this server without being
+     * members, and their IDs and hosts, as in "4 10.0.0.4, 5 10.0.0.5". Servers
+     * that require authentication omit the list. */
+    int64_t non_members;
+    char non_member_list[STATE_IDS_MAX * 56];
     int64_t sync_ms; /* the recent latency of a disk write */
     /* The server's own verdict on its disk (0 or 1), and its latency estimate,
      * which includes a sync in progress. Release 0.4.0 reports neither. */

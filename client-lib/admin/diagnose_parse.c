@@ -174,6 +174,9 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->lost = parse_number_field(hlth, "lost\t");
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
                state->archive_failure, sizeof(state->archive_failure));
+    state->non_members = parse_number_field(hlth, "non_members\t");
+    copy_token(find_value(hlth, "non_member_list\t"), "\r\n",
+               state->non_member_list, sizeof(state->non_member_list));
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
     state->disk_slow = parse_number_field(hlth, "disk_slow\t");

@@ -7,6 +7,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/fence_change.c client-lib/admin/fence_change.h \
 	client-lib/admin/fence_list.c client-lib/admin/fence_list.h \
 	client-lib/admin/find_conditions.c client-lib/admin/find_conditions.h \
+	client-lib/admin/non_members.c client-lib/admin/non_members.h \
 	client-lib/admin/recovery.c client-lib/admin/recovery.h \
 	client-lib/admin/redact.c client-lib/admin/redact.h \
 	client-lib/admin/find_results.c client-lib/admin/find_results.h \

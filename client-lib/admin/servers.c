@@ -13,6 +13,7 @@
 #include "base/portable.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/members.h"
+#include "client-lib/admin/non_members.h"
 #include "client-lib/admin/operator_link.h"
 #include "client-lib/admin/recovery.h"
 #include "client-lib/auth/secure.h"
@@ -751,6 +752,7 @@ void servers_write_json(const struct servers *servers, struct json *json)
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);
     recovery_write_json(servers, json);
+    non_members_write_json(servers, json);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < servers->count; i++) {
         write_server_status(json, &servers->items[i]);

@@ -41,6 +41,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {number | null} tolerated_failures how many voters can be stopped
  * @property {{message: string} | null} newest_data set only if there is no quorum
  * @property {{message: string} | null} lock_wait set while a recovery holds back locks
+ * @property {{message: string} | null} non_members set if non-members receive the data
  * @property {Server[]} servers
  */
 
@@ -91,8 +92,9 @@ function describeProblems(servers) {
  */
 export function assessHealth(report) {
     const { servers, serves, whole, missing, voters, voters_up: up } = report;
-    const help = [...describeProblems(servers), ...[report.newest_data, report.lock_wait]
-        .flatMap((note) => note?.message.split("\n") ?? [])];
+    const help = [...describeProblems(servers),
+        ...[report.newest_data, report.lock_wait, report.non_members]
+            .flatMap((note) => note?.message.split("\n") ?? [])];
     const spare = report.tolerated_failures;
     /** @type {(state: State, text: string) => Verdict} */
     const verdict = (state, text) => ({ state, text, help });

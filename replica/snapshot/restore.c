@@ -394,10 +394,10 @@ static void add_placeholder_session(const struct replica *r, struct buf *list,
                                     struct marker_record *marker)
 {
     struct session_table *table = session_table_create(0, r->config.tick_ms);
-    struct session_record record = {
-        .id = recovery_session_id(marker->zxid),
-        .timeout_ms = r->config.session_timeout_ms_max,
-        .zxid = marker->zxid};
+    struct session_record record = {.id = recovery_session_id(marker->zxid),
+                                    .timeout_ms =
+                                        r->config.session_timeout_ms_max,
+                                    .zxid = marker->zxid};
     const struct session *old = NULL;
 
     while ((old = session_next(r->sessions, old)) != NULL) {

@@ -340,6 +340,30 @@ static void print_archive_failure(struct admin_job *job, struct buf *out)
     print_optional_text(job, out, "archive_failure", archive.failure);
 }
 
+/* Prints the servers that replicate from this server without being members, as
+ * in "4 10.0.0.4, 5 [fd00::5]". */
+static void print_non_members(struct admin_job *job, struct buf *out)
+{
+    struct net_peer_info peer;
+    struct buf list = {0};
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < INSPECT_MEMBERS_MAX && job->view.config->ensemble;
+         i++) {
+        const char *address = peer.non_member_address;
+
+        if (loop_peer_info(job->loop, i, &peer) && address[0] != '\0') {
+            buf_printf(&list, "%s%" PRIu64 " %.*s", count++ > 0 ? ", " : "",
+                       server_number(peer.id),
+                       (int)(strrchr(address, ':') - address), address);
+        }
+    }
+    print_number_field(job, out, "non_members", count);
+    print_optional_text(job, out, "non_member_list",
+                        may_list_members(job) ? buf_text(&list) : "");
+    buf_deinit(&list);
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     static const char *const advice[] = {[ZAB_ADVICE_UNSURE] = "unsure",
@@ -385,6 +409,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);
+    print_non_members(job, out);
     if (config->quorum_secret_file != NULL) {
         print_number_field(job, out, "quorum_secret_shared",
                            job->view.quorum_secret_shared);

@@ -140,7 +140,9 @@ static int fail_and_delay_retry(struct chapter *chapter,
 void chapter_evict_index(struct chapter *chapter, bool in_use, int64_t now_ms)
 {
     if (in_use) {
-        chapter_log_failure(chapter, "not enough free disk space for the index; free up disk space and repeat the query");
+        chapter_log_failure(chapter,
+                            "not enough free disk space for the index; free up "
+                            "disk space and repeat the query");
         chapter->retry_ms = now_ms + RETRY_MS;
     }
     chapter_remove_index(chapter);

@@ -556,7 +556,8 @@ static void log_pause_or_resume(struct retention *retention)
     }
 }
 
-/* Returns the space that is reserved for indexes. The current chapter is never deleted to obtain that space. */
+/* Returns the space that is reserved for indexes. The current chapter is never
+ * deleted to obtain that space. */
 static uint64_t space_for_indexes(const struct retention *retention)
 {
     return retention->oldest != retention->newest ? retention->reserved_bytes
@@ -567,7 +568,8 @@ static uint64_t space_for_indexes(const struct retention *retention)
  * The live chapter is normally kept until a new chapter replaces it. */
 static bool exceeds_size_limit(const struct retention *retention)
 {
-    return retention->bytes - retention->index_bytes + space_for_indexes(retention) >
+    return retention->bytes - retention->index_bytes +
+                   space_for_indexes(retention) >
                retention->bytes_max &&
            (retention->oldest != retention_current_chapter(retention) ||
             atomic_load(&retention->store->failure) != NULL);
@@ -578,14 +580,16 @@ static bool exceeds_size_limit(const struct retention *retention)
 static void evict_indexes(struct retention *retention, bool in_use)
 {
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
-        bool is_due = index_is_idle(retention, c) != in_use && c->index_bytes > 0 &&
-            ((!in_use && retention->bytes > retention->bytes_max) ||
-             disk_space_left_for_history(retention) < 0);
+        bool is_due = index_is_idle(retention, c) != in_use &&
+                      c->index_bytes > 0 &&
+                      ((!in_use && retention->bytes > retention->bytes_max) ||
+                       disk_space_left_for_history(retention) < 0);
 
         if (!is_due) {
             continue;
         }
-        if (in_use && c->had_subscribers && c->newer == NULL && c->older != NULL) {
+        if (in_use && c->had_subscribers && c->newer == NULL &&
+            c->older != NULL) {
             /* Keep the change feed working. Its index grows with the writes. */
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
@@ -617,7 +621,8 @@ static void enforce_size_limits(struct retention *retention)
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
                            "the history exceeds historyBytes");
-        } else if (disk_space_left_for_history(retention) + (int64_t)retention->index_bytes <
+        } else if (disk_space_left_for_history(retention) +
+                       (int64_t)retention->index_bytes <
                    (int64_t)space_for_indexes(retention)) {
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
@@ -629,7 +634,8 @@ static void enforce_size_limits(struct retention *retention)
     evict_indexes(retention, false);
     evict_indexes(retention, true);
     live = retention_current_chapter(retention);
-    if (live != NULL && live->bytes - live->index_bytes > retention->bytes_max &&
+    if (live != NULL &&
+        live->bytes - live->index_bytes > retention->bytes_max &&
         live->log_bytes == 0) {
         /* The base checkpoint alone exceeds the limit, so pause
          * until the tree has shrunk. */

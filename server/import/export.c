@@ -353,9 +353,12 @@ static void print_truncated_counters(const struct tree *tree)
 
         if (znode_sequence(node) > INT32_MAX) {
             tree_fill_znode_record(tree, node, &path, &record);
-            (void)printf("The sequence counter of %.*s was truncated from %" PRIu64 " to %" PRId32 ".\nRe-create that znode before clients add sequential children to it.\n",
-                         (int)record.path.len, (const char *)record.path.ptr,
-                         record.sequence, (int32_t)record.sequence);
+            (void)printf(
+                "The sequence counter of %.*s was truncated from %" PRIu64
+                " to %" PRId32 ".\nRe-create that znode before clients add "
+                               "sequential children to it.\n",
+                (int)record.path.len, (const char *)record.path.ptr,
+                record.sequence, (int32_t)record.sequence);
         }
     }
     buf_deinit(&path);

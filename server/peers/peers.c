@@ -696,6 +696,9 @@ bool net_peer_info(const struct net_peer *net, size_t member_index,
         if (conn == NULL || conn->stage != PEER_UP) {
             continue;
         }
+        if (link == PEER_LINK_LEARNER && !member->named) {
+            peer_address_text(&conn->at, info->non_member_address);
+        }
         info->up[link] = true;
         info->unsent[link] = peer_link_unsent(conn);
         if (info->version == 0 || link != PEER_LINK_ELECTION) {

@@ -46,6 +46,21 @@ static bool is_waiting_for_peers(const struct inspect_server *server)
            strcmp(server->phase, "sync") == 0;
 }
 
+/* Returns true if the server has loaded its data, but will not serve clients
+ * until an operator adds it to the ensemble. */
+static bool is_waiting_for_admission(const struct replica *replica,
+                                     const struct inspect_server *server)
+{
+    struct wait_reason reason;
+
+    inspect_not_serving_reason(replica, &reason);
+    return reason.code == WAIT_CODE_JOIN_SYNCED ||
+           (reason.code == WAIT_CODE_REMOVED &&
+            strcmp(server->phase, "new") != 0 &&
+            strcmp(server->phase, "tree") != 0 &&
+            strcmp(server->phase, "replay") != 0);
+}
+
 void service_status_update(struct service_status *known,
                            const struct replica *replica,
                            const struct net_peer *peers, bool migrates,
@@ -65,7 +80,8 @@ void service_status_update(struct service_status *known,
     }
     known->updated_ms = now_ms;
     inspect_server(replica, &server);
-    if (!is_waiting_for_peers(&server)) {
+    if (!is_waiting_for_peers(&server) &&
+        !is_waiting_for_admission(replica, &server)) {
         known->waits_since_ms = 0;
     } else if (known->waits_since_ms == 0) {
         known->waits_since_ms = now_ms;

@@ -19,5 +19,6 @@ EXTRA_DIST += \
 	tests/real/systemd-machine.sh \
 	tests/real/test_docker.py \
 	tests/real/test_dockerfile.py \
+	tests/real/test_systemd_backup.py \
 	tests/real/test_release.py \
 	tests/real/test_systemd.py tests/real/test_systemd_join.py

@@ -5,6 +5,7 @@ Run as root: tests/real/test_systemd_join.py [TEST...]"""
 
 import test_systemd  # This import makes the modules below available.
 from harness import named_tests
+from harness.checks import wait_for
 from test_systemd import put, run, show, try_run
 
 MEMBER = b'''dataDir=/srv/member/data
@@ -74,6 +75,10 @@ def test_join_reconfigures_the_packaged_service() -> None:
     run('systemctl restart corral; '
         'corral --timeout 30s -s 127.0.0.1:2181 %s create /joined' % ADMIN)
     run('corral -s 127.0.0.1:3181 %s server remove 2' % ADMIN)
+    run('timeout 60 systemctl restart corral')
+    wait_for(lambda: 'removed' in show('corral', 'StatusText'), 'the reason')
+    wait_for(lambda: 'Server 2 at 127.0.0.1 is not a member' in run(
+        'corral -s 127.0.0.1:3181 %s status' % ADMIN), 'the removed server')
     result = try_run(JOIN)
     assert result.returncode == 1, result
     assert 'is not in the ensemble' in result.stderr, result

@@ -534,5 +534,8 @@ const struct cli_command cli_copy_commands[] = {
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
-              "If the restore deletes an ephemeral znode, the servers hold back new locks, other ephemeral znodes and restores for maxSessionTimeout, until former lock holders have timed out. The command exits without waiting for that period.\n"},
+              "If the restore deletes an ephemeral znode, the servers hold "
+              "back new locks, other ephemeral znodes and restores for "
+              "maxSessionTimeout, until former lock holders have timed out. "
+              "The command exits without waiting for that period.\n"},
     {0}};

@@ -167,7 +167,8 @@ static int64_t early_counter(const struct import_node *node, bool is_new)
         import_parent_target_counter(parent) <= INT32_MAX) {
         return 0;
     }
-    return import_parent_target_counter(parent) - (is_new ? parent->children : 0);
+    return import_parent_target_counter(parent) -
+           (is_new ? parent->children : 0);
 }
 
 static void overwrite_atomically(struct import_node *node)

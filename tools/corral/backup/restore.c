@@ -58,7 +58,12 @@ struct restore {
     struct cli_progress progress;
 };
 
-enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID, OPTION_LOCK_WAIT, OPTION_NO_LOCK_WAIT };
+enum {
+    OPTION_ARCHIVE = CLI_OPTION_LAST,
+    OPTION_MIN_ZXID,
+    OPTION_LOCK_WAIT,
+    OPTION_NO_LOCK_WAIT
+};
 
 const struct cli_option cli_restore_options[] = {
     {'y', "yes", .help = "do not ask for confirmation"},
@@ -84,8 +89,9 @@ static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
     bool never = cli_has_opt(args, OPTION_NO_LOCK_WAIT);
 
     if (always && never) {
-        return cli_error(cli, CLI_USAGE,
-                         "restore: --lock-wait and --no-lock-wait cannot be used together");
+        return cli_error(
+            cli, CLI_USAGE,
+            "restore: --lock-wait and --no-lock-wait cannot be used together");
     }
     restore->first_step = always  ? ZK_RESTORE_BEGIN_WAIT
                           : never ? ZK_RESTORE_BEGIN
@@ -205,11 +211,15 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                                    cli_reset_result_slot(cli));
 
     if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT) {
-        return cli_error(cli, CLI_FAILED,
-            "restore: the leader runs an older release that does not support --lock-wait; nothing was replaced (upgrade the servers, or stop all former lock holders and use --no-lock-wait)");
+        return cli_error(
+            cli, CLI_FAILED,
+            "restore: the leader runs an older release that does not support "
+            "--lock-wait; nothing was replaced (upgrade the servers, or stop "
+            "all former lock holders and use --no-lock-wait)");
     }
     if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT_IF_HELD) {
-        cli_notice(cli, "the leader runs an older release and will not wait for former lock holders after the restore");
+        cli_notice(cli, "the leader runs an older release and will not wait "
+                        "for former lock holders after the restore");
         code = client_restore_wait(restore->client, ZK_RESTORE_BEGIN, records,
                                    cli_reset_result_slot(cli));
     }
@@ -286,7 +296,9 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
             if (!restore->again && !restore->lock_wait_reported) {
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
-            status = send_restore_step(cli, restore, restore->again ? ZK_RESTORE_BEGIN : restore->first_step,
+            status = send_restore_step(cli, restore,
+                                       restore->again ? ZK_RESTORE_BEGIN
+                                                      : restore->first_step,
                                        (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -547,8 +559,8 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
          * client begin a new restore, which proves that the old request was
          * discarded. Look for the new tree first, because the wait for locks
          * would delay a new restore. */
-        bool sure =
-            restore->zxid != 0 || (!first && confirm_request_discarded(cli, restore));
+        bool sure = restore->zxid != 0 ||
+                    (!first && confirm_request_discarded(cli, restore));
         struct corral *client = cli_get_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
         int64_t czxid =

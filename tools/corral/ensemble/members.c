@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/servers.h"
+#include "client-lib/admin/non_members.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/report.h"
 #include "proto/members_text.h"
@@ -457,6 +457,9 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
                     ? "is no longer in the ensemble; you can now stop it"
                     : "is not in the ensemble");
         }
+    }
+    if (status == CLI_OK && !cli->json) {
+        cli_notice(cli, NON_MEMBERS_ADVICE);
     }
     buf_deinit(&all);
     return end_membership_change(&change, status);

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "client-lib/admin/non_members.h"
 #include "client-lib/admin/recovery.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/status.h"
@@ -345,16 +346,15 @@ static void print_slow_disks(const struct cli *cli,
     }
 }
 
-/* Names the server with the newest data if there is no quorum, and describes
- * the wait for locks after a recovery. The lines are not wrapped, because they
- * contain commands. */
-static void print_recovery(const struct cli *cli, const struct servers *servers)
+/* Prints the lines that describe() produces. The lines are not wrapped, because
+ * they contain commands. */
+static void print_notes(const struct cli *cli, const struct servers *servers,
+                        void (*describe)(const struct servers *, struct buf *))
 {
     struct buf text = {0};
     struct slice rest;
 
-    recovery_describe_newest_data(servers, &text);
-    recovery_describe_lock_wait(servers, &text);
+    describe(servers, &text);
     for (rest = buf_bytes(&text); rest.len > 0;) {
         char *line = text_copy(parse_field(&rest, '\n'));
 
@@ -401,7 +401,9 @@ static void print_status(struct cli *cli, const struct servers *servers)
         print_slow_disks(cli, servers);
         print_quorum_summary(cli, servers);
         print_advice(cli, servers);
-        print_recovery(cli, servers);
+        print_notes(cli, servers, recovery_describe_newest_data);
+        print_notes(cli, servers, recovery_describe_lock_wait);
+        print_notes(cli, servers, non_members_describe);
         if (servers->limits_open) {
             print_wrapped(
                 cli, CLI_PLAIN,

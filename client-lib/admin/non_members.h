@@ -1,0 +1,21 @@
+/* Reports the servers that receive the ensemble's data without being members.
+ * Such a server has been removed or is about to be added. Both are normal steps
+ * of a membership change, so the ensemble remains healthy. */
+#ifndef CORRAL_CLIENT_LIB_ADMIN_NON_MEMBERS_H
+#define CORRAL_CLIENT_LIB_ADMIN_NON_MEMBERS_H
+
+#include "client-lib/admin/servers.h"
+
+#define NON_MEMBERS_ADVICE                                                     \
+    "A removed server receives all data while it is running. To cut it off, "  \
+    "run 'systemctl disable --now corral' on its machine. If you do not "      \
+    "control that machine, revoke its certificate with 'corral cert revoke', " \
+    "or block it in the firewall."
+
+/* Appends a line for each non-member, followed by the advice. Appends nothing
+ * if there are no non-members. */
+void non_members_describe(const struct servers *servers, struct buf *text);
+/* Writes the field "non_members". */
+void non_members_write_json(const struct servers *servers, struct json *json);
+
+#endif

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""corral status reports failing archives, and the servers that receive the
+data without being members."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+from harness import named_tests, releases
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.ensemble import NamedPorts
+from harness.notify_socket import Manager
+from harness.processes import capture
+from harness.programs import CORRAL
+from harness.server_process import ServerProcess
+
+
+def status(server: ServerProcess, program: str = CORRAL) -> Any:
+    return json.loads(
+        capture([program, '-s', server.hosts, '--json', 'status']).stdout)
+
+
+def expect_archive(server: ServerProcess, cause: str) -> None:
+    problem = 'cannot archive the transaction log: ' + cause if cause else None
+    wait_for(lambda: status(server)['servers'][0]['problem'] == problem,
+             problem or 'a working archive')
+    text = server.corral('status', status=1 if cause else 0)
+    equal('ReadWritePaths' in text, bool(cause))
+    equal(server.metrics()['zk_archive_failing'], '1' if cause else '0')
+
+
+def test_an_unusable_archive_is_reported_before_the_first_write() -> None:
+    with CorralServer(start=False) as server:
+        archive = Path(server.directory, 'server.archive')
+        archive.touch(0o777)
+        server.config = 'archiveDir=%s\n' % archive
+        expect_archive(server.start(), 'Not a directory')
+        assert archive.name not in server.word('hlth')
+        assert status(server, releases.program('0.5.0', 'corral'))['whole']
+        archive.unlink()
+        archive.mkdir()
+        expect_archive(server, '')
+
+
+def test_an_archive_that_fails_later_is_reported_and_catches_up() -> None:
+    with CorralServer(start=False) as server:
+        archive = Path(server.directory, 'archive')
+        archive.mkdir()
+        server.config = 'archiveSeconds=1\narchiveDir=%s\n' % archive
+        server.start().corral('create', '/before')
+        wait_for(lambda: list(archive.glob('log.*')), 'an archived segment')
+        expect_archive(server, '')
+        archive.rename(Path(server.directory, 'unmounted'))
+        server.corral('create', '/during')
+        expect_archive(server, 'No such file or directory')
+        archive.mkdir()
+        expect_archive(server, '')
+        wait_for(lambda: any(b'/during' in file.read_bytes()
+                             for file in archive.glob('log.*')), 'the write')
+
+
+def expect_non_members(server: ServerProcess, source: int, *ids: int) -> None:
+    expected = [{'number': number, 'host': '127.0.0.1', 'source': source}
+                for number in ids]
+    wait_for(lambda: expected == sorted(
+        (status(server)['non_members'] or {}).get('servers', []),
+        key=lambda item: item['number']), 'the non-members %s' % expected)
+
+
+def test_removed_servers_are_listed_until_they_stop() -> None:
+    with NamedPorts(servers=3, observers=1).running() as e, \
+            Manager() as systemd:
+        leader = e.leader()
+        voter, observer = e.followers()[0], e.servers[3]
+        equal(status(leader)['non_members'], None)
+        assert 'systemctl disable --now corral' in leader.corral(
+            'server', 'remove', str(voter.id), '4')
+        expect_non_members(leader, leader.id, voter.id, 4)
+        assert 'Server 4 at 127.0.0.1 is not a member' in \
+            leader.corral('status')
+        assert status(leader, releases.program('0.5.0', 'corral'))['whole']
+        observer.stop()
+        voter.stop()
+        wait_for(lambda: status(leader)['non_members'] is None, 'no report')
+        voter.env.update(systemd.env)
+        voter.start()
+        systemd.wait_for('READY=1')
+        expect_non_members(leader, leader.id, voter.id)
+
+
+def test_an_observer_master_reports_a_removed_observer() -> None:
+    with NamedPorts(servers=2, observers=1) as e:
+        port = e.ports.take()
+        for server in e.servers:
+            server.config += 'observerMasterPort=%d\n' % port
+        leader = e.running().leader()
+        leader.corral('server', 'remove', '3')
+        expect_non_members(leader, e.followers()[0].id, 3)
+
+
+def test_unauthenticated_clients_learn_only_the_count() -> None:
+    with NamedPorts(servers=2, observers=1, config='enforce.auth.enabled=true'
+                    '\nenforce.auth.schemes=digest').running() as e:
+        leader = e.leader()
+        leader.corral('server', 'remove', '3')
+        report = wait_for(lambda: status(leader)['non_members'], 'the report')
+        equal(report['servers'], [])
+        assert 'sends all data to 1 non-member.' in report['message'], report
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
