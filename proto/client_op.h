@@ -176,18 +176,7 @@ enum zk_restore_step {
     /* Carries znodes of the new tree, with parents before their children. */
     ZK_RESTORE_RECORDS = 2,
     ZK_RESTORE_END = 3, /* replaces the old tree with the new tree */
-    /* Like ZK_RESTORE_BEGIN, but the servers will hold back locks after the
-     * restore, either if the old tree has an ephemeral znode or always. Release
-     * 0.5.0 rejects these steps with ZK_BAD_ARGUMENTS. */
-    ZK_RESTORE_BEGIN_WAIT_IF_HELD = 4,
-    ZK_RESTORE_BEGIN_WAIT = 5,
 };
-
-static inline bool zk_restore_step_begins(int32_t step)
-{
-    return step == ZK_RESTORE_BEGIN || step == ZK_RESTORE_BEGIN_WAIT_IF_HELD ||
-           step == ZK_RESTORE_BEGIN_WAIT;
-}
 
 /* The kinds of membership changes. Each comment describes the list of servers
  * that the request carries. */

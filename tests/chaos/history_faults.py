@@ -290,7 +290,8 @@ class Run:
     def restore(self) -> None:
         self.any().corral('backup', self.backup)
         self.write()
-        self.ensemble.leader().corral('restore', '--yes', self.backup)
+        self.ensemble.leader().corral('restore', '--yes', '--no-lock-wait',
+                                      self.backup)
         os.unlink(self.backup)
 
     def members(self) -> None:

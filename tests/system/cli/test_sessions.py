@@ -266,7 +266,7 @@ def test_restore_accepts_the_operator_credentials_of_a_follower() -> None:
     file = os.path.join(ENSEMBLE.directory, 'backup')
     cli = operator(follower.hosts, follower.id - 1)
     cli('backup', file)
-    cli('restore', '--yes', file)
+    cli('restore', '--yes', '--no-lock-wait', file)
 
 
 def test_local_session_is_listed_and_closed_through_another_server() -> None:

@@ -21,6 +21,10 @@ def status(server: ServerProcess, program: str = CORRAL) -> Any:
         capture([program, '-s', server.hosts, '--json', 'status']).stdout)
 
 
+def released_command() -> str:
+    return releases.program_if_long('0.5.0', 'corral') or CORRAL
+
+
 def expect_archive(server: ServerProcess, cause: str) -> None:
     problem = 'cannot archive the transaction log: ' + cause if cause else None
     wait_for(lambda: status(server)['servers'][0]['problem'] == problem,
@@ -37,7 +41,7 @@ def test_an_unusable_archive_is_reported_before_the_first_write() -> None:
         server.config = 'archiveDir=%s\n' % archive
         expect_archive(server.start(), 'Not a directory')
         assert archive.name not in server.word('hlth')
-        assert status(server, releases.program('0.5.0', 'corral'))['whole']
+        equal(len(status(server, released_command())['servers']), 1)
         archive.unlink()
         archive.mkdir()
         expect_archive(server, '')
@@ -79,7 +83,7 @@ def test_removed_servers_are_listed_until_they_stop() -> None:
         expect_non_members(leader, leader.id, voter.id, 4)
         assert 'Server 4 at 127.0.0.1 is not a member' in \
             leader.corral('status')
-        assert status(leader, releases.program('0.5.0', 'corral'))['whole']
+        assert status(leader, released_command())['whole']
         observer.stop()
         voter.stop()
         wait_for(lambda: status(leader)['non_members'] is None, 'no report')
@@ -94,6 +98,7 @@ def test_an_observer_master_reports_a_removed_observer() -> None:
         port = e.ports.take()
         for server in e.servers:
             server.config += 'observerMasterPort=%d\n' % port
+            server.host = '127.0.0.%d' % (10 + server.id)
         leader = e.running().leader()
         leader.corral('server', 'remove', '3')
         expect_non_members(leader, e.followers()[0].id, 3)

@@ -115,7 +115,7 @@ def test_a_restore_recovers_all_persistent_znodes() -> None:
     CLI('backup', name)
     zk.delete('/kept', recursive=True)
     last = zk.create('/later', include_data=True)[1].czxid
-    CLI('restore', '--yes', name)
+    CLI('restore', '--yes', '--no-lock-wait', name)
     found = tree(ENSEMBLE.hosts)
     # The ephemeral znode has increased the cversion of the root.
     assert found.pop('/')[4] > wanted.pop('/')[4]

@@ -232,7 +232,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     }
     switch (code) {
         case CORRAL_OK:
-            return restore->leads || zk_restore_step_begins(step)
+            return restore->leads || zk_restore_step_begins((int32_t)step)
                        ? CLI_OK
                        : cli_error(cli, CLI_FAILED,
                                    "restore: the leader changed; nothing was "
