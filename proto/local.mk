@@ -33,7 +33,7 @@ proto_libproto_a_SOURCES = \
 	proto/record.c proto/record.h \
 	proto/server_id.h \
 	proto/restore_part.c proto/restore_part.h \
-	proto/restore_znode.h \
+	proto/restore_wait.h proto/restore_znode.h \
 	proto/resume.c proto/resume.h \
 	proto/operator_socket.c proto/operator_socket.h \
 	proto/server_line.c proto/server_line.h \

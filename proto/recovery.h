@@ -10,7 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/client_op.h"
 #include "proto/zxid.h"
 
 #define RECOVERY_SKIPPED_EPOCHS 4096
@@ -41,18 +40,6 @@ static inline uint64_t recovery_session_id(zxid_t zxid)
 static inline bool recovery_is_placeholder(uint64_t session_id, zxid_t zxid)
 {
     return zxid != 0 && session_id == recovery_session_id(zxid);
-}
-
-/* Alternatives to ZK_RESTORE_BEGIN with which the restore creates a placeholder
- * session, either if the old tree has an ephemeral znode or always. Release
- * 0.5.0 rejects these steps with ZK_BAD_ARGUMENTS. */
-#define ZK_RESTORE_BEGIN_WAIT_IF_HELD 4
-#define ZK_RESTORE_BEGIN_WAIT 5
-
-static inline bool zk_restore_step_begins(int32_t step)
-{
-    return step == ZK_RESTORE_BEGIN || step == ZK_RESTORE_BEGIN_WAIT_IF_HELD ||
-           step == ZK_RESTORE_BEGIN_WAIT;
 }
 
 /* Parses the argument of --min-zxid, which is either decimal, like a fencing

@@ -12,6 +12,7 @@
 #include "proto/path.h"
 #include "proto/recovery.h"
 #include "proto/restore_part.h"
+#include "proto/restore_wait.h"
 #include "replica/replica_internal.h"
 
 /* The highest epoch allowed in a restored znode. A higher one would leave too

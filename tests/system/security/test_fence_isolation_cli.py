@@ -67,7 +67,7 @@ def restore(asker: Asker) -> Any:
     assert run('backup {files}/to-restore')(
         asker._replace(login=SUPER))[0][0] == 0
     world.stir()
-    return run('restore --yes {files}/to-restore')(asker)
+    return run('restore --yes --no-lock-wait {files}/to-restore')(asker)
 
 
 def after_changes(*lines: str) -> Ask:

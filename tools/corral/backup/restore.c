@@ -15,6 +15,7 @@
 #include "client-lib/backup.h"
 #include "proto/record.h"
 #include "proto/recovery.h"
+#include "proto/restore_wait.h"
 #include "proto/txn.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"

@@ -1,0 +1,20 @@
+/* Defines how a client asks the servers to hold back locks after a restore
+ * (replica/clients/lock_wait.c). */
+#ifndef CORRAL_PROTO_RESTORE_WAIT_H
+#define CORRAL_PROTO_RESTORE_WAIT_H
+
+#include "proto/client_op.h"
+
+/* Alternatives to ZK_RESTORE_BEGIN with which the restore creates a placeholder
+ * session, either if the old tree has an ephemeral znode or always. Release
+ * 0.5.0 rejects these steps with ZK_BAD_ARGUMENTS. */
+#define ZK_RESTORE_BEGIN_WAIT_IF_HELD 4
+#define ZK_RESTORE_BEGIN_WAIT 5
+
+static inline bool zk_restore_step_begins(int32_t step)
+{
+    return step == ZK_RESTORE_BEGIN || step == ZK_RESTORE_BEGIN_WAIT_IF_HELD ||
+           step == ZK_RESTORE_BEGIN_WAIT;
+}
+
+#endif
