@@ -5,16 +5,18 @@
 
 #include "proto/client_op.h"
 
-/* Alternatives to ZK_RESTORE_BEGIN with which the restore creates a placeholder
- * session, either if the old tree has an ephemeral znode or always. Release
- * 0.5.0 rejects these steps with ZK_BAD_ARGUMENTS. */
+/* Alternatives to ZK_RESTORE_BEGIN that start a wait if the old tree has an
+ * ephemeral znode, always, or never. If a wait is in progress, it begins anew
+ * after the restore, whereas ZK_RESTORE_BEGIN is delayed until the wait is
+ * over. Release 0.5.0 rejects these steps with ZK_BAD_ARGUMENTS. */
 #define ZK_RESTORE_BEGIN_WAIT_IF_HELD 4
 #define ZK_RESTORE_BEGIN_WAIT 5
+#define ZK_RESTORE_BEGIN_NO_WAIT 6
 
 static inline bool zk_restore_step_begins(int32_t step)
 {
     return step == ZK_RESTORE_BEGIN || step == ZK_RESTORE_BEGIN_WAIT_IF_HELD ||
-           step == ZK_RESTORE_BEGIN_WAIT;
+           step == ZK_RESTORE_BEGIN_WAIT || step == ZK_RESTORE_BEGIN_NO_WAIT;
 }
 
 #endif

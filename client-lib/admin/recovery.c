@@ -219,8 +219,8 @@ void recovery_describe_lock_wait(const struct servers *servers,
 
     if (state != NULL) {
         buf_printf(text,
-                   "After the recovery, new locks, other ephemeral znodes and "
-                   "restores are held back for about %" PRId64
+                   "After the recovery, new locks and other ephemeral znodes "
+                   "are held back for about %" PRId64
                    " s more, until former lock holders have timed out.\nIf all "
                    "former holders have stopped, you can end the wait with "
                    "'corral session close 0x%" PRIx64 "'.",

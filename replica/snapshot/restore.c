@@ -429,6 +429,7 @@ static void propose_last_part(struct replica *r)
     /* tree_count() counts the root twice. */
     marker.znode_count = restore->znodes + tree_count(restore->tree) - 1;
     if (restore->first_step == ZK_RESTORE_BEGIN_WAIT ||
+        session_find_placeholder(r->sessions) != NULL ||
         (restore->first_step == ZK_RESTORE_BEGIN_WAIT_IF_HELD &&
          tree_ephemerals_count(r->tree) > 0)) {
         add_placeholder_session(r, &list, &marker);
@@ -515,8 +516,9 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
          * this server may have lost leadership. */
         return conn_wait(r, conn, WAIT_CAPACITY);
     }
-    if (session_find_placeholder(r->sessions) != NULL) {
-        /* A restore closes all sessions, and would end the wait for locks. */
+    if (request.restore.step == ZK_RESTORE_BEGIN &&
+        session_find_placeholder(r->sessions) != NULL) {
+        /* Older clients expect locks to be available after their restore. */
         (void)conn_wait(r, conn, WAIT_LOCKS);
         return FRAME_THROTTLED;
     }

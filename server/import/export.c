@@ -356,7 +356,7 @@ static void print_truncated_counters(const struct tree *tree)
             (void)printf(
                 "The sequence counter of %.*s was truncated from %" PRIu64
                 " to %" PRId32 ".\nRe-create that znode before clients add "
-                               "sequential children to it.\n",
+                "sequential children to it.\n",
                 (int)record.path.len, (const char *)record.path.ptr,
                 record.sequence, (int32_t)record.sequence);
         }

@@ -188,10 +188,14 @@ def test_a_restore_does_not_shorten_the_wait() -> None:
         backup = os.path.join(server.directory, 'backup')
         server.corral('backup', backup)
         server.stop()
-        session = recover(server).split()[-1]
+        recover(server)
         server.start()
-        server.corral('restore', '--yes', backup)
-        server.wait_log('event=session_expired session=' + session)
+        server.corral('restore', '--yes', '--no-lock-wait', backup)
+        with zkwire.open_session(server.address) as conn:
+            conn.must('create', path='/lock', flags=1)
+        server.wait_log('event=session_expired session=')
+        assert re.search(r'session_expired session=0x\w+00000000 ',
+                         server.log_text())
 
 
 def test_a_single_attempt_fails_without_blocking_its_session() -> None:
@@ -242,8 +246,8 @@ def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
             lock.send_signal(signal.SIGTERM)
             equal(lock.wait(30), 128 + signal.SIGTERM)
         with waiting('restore', '--yes', backup) as restore:
-            server.corral('session', 'end', session)
             equal(restore.wait(60), 0)
+        assert lock_wait(server)
 
 
 if __name__ == '__main__':

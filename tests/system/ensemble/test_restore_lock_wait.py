@@ -67,6 +67,8 @@ def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
             assert 'corral session close ' + session in text, text
             server.corral('session', 'close', session)
         server.corral('restore', '--yes', '--lock-wait', backup)
+        # Another restore neither waits nor ends the wait.
+        server.corral('restore', '--yes', '--no-lock-wait', backup)
         server.kill()
         assert lock_wait(server.start())
         server.stop()
@@ -113,7 +115,7 @@ def test_the_wait_survives_a_leader_change() -> None:
         assert 'does not support --lock-wait' in leader.corral(
             'restore', '--yes', '--lock-wait', backup, status=1)
         equal(leader.corral('ls'), 'kept\nzookeeper\n')
-        assert 'will not wait' in leader.corral('restore', '--yes', backup)
+        assert 'will not wait' in leader.corral('-q', 'restore', '-y', backup)
         equal(leader.corral('ls'), 'zookeeper\n')
 
 

@@ -535,7 +535,8 @@ const struct cli_command cli_copy_commands[] = {
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
               "If the restore deletes an ephemeral znode, the servers hold "
-              "back new locks, other ephemeral znodes and restores for "
+              "back new locks and other ephemeral znodes for "
               "maxSessionTimeout, until former lock holders have timed out. "
-              "The command exits without waiting for that period.\n"},
+              "The command exits without waiting for that period. A wait that "
+              "is already in progress always begins anew.\n"},
     {0}};

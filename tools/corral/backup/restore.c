@@ -79,7 +79,7 @@ const struct cli_option cli_restore_options[] = {
      .help = "hold back locks even if no ephemeral znode exists; use\n"
              "this option when you restore into a new ensemble"},
     {OPTION_NO_LOCK_WAIT, "no-lock-wait",
-     .help = "do not hold back locks after the restore; use this option\n"
+     .help = "do not start a wait for locks; use this option\n"
              "only if all former lock holders have stopped"},
     {0}};
 
@@ -95,7 +95,7 @@ static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
             "restore: --lock-wait and --no-lock-wait cannot be used together");
     }
     restore->first_step = always  ? ZK_RESTORE_BEGIN_WAIT
-                          : never ? ZK_RESTORE_BEGIN
+                          : never ? ZK_RESTORE_BEGIN_NO_WAIT
                                   : ZK_RESTORE_BEGIN_WAIT_IF_HELD;
     return CLI_OK;
 }
@@ -218,9 +218,11 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
             "--lock-wait; nothing was replaced (upgrade the servers, or stop "
             "all former lock holders and use --no-lock-wait)");
     }
-    if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT_IF_HELD) {
-        cli_notice(cli, "the leader runs an older release and will not wait "
-                        "for former lock holders after the restore");
+    if (code == CORRAL_BAD_ARGUMENTS && zk_restore_step_begins((int32_t)step)) {
+        if (step == ZK_RESTORE_BEGIN_WAIT_IF_HELD) {
+            cli_warn(cli, "the leader runs an older release and will not wait "
+                          "for former lock holders after the restore");
+        }
         code = client_restore_wait(restore->client, ZK_RESTORE_BEGIN, records,
                                    cli_reset_result_slot(cli));
     }
