@@ -137,12 +137,11 @@ static int fail_and_delay_retry(struct chapter *chapter,
     return ERR_IO;
 }
 
-void chapter_evict_index(struct chapter *chapter, bool in_use, int64_t now_ms)
+void chapter_evict_index(struct chapter *chapter, const char *failure,
+                         int64_t now_ms)
 {
-    if (in_use) {
-        chapter_log_failure(chapter,
-                            "not enough free disk space for the index; free up "
-                            "disk space and repeat the query");
+    if (failure != NULL) {
+        chapter_log_failure(chapter, failure);
         chapter->retry_ms = now_ms + RETRY_MS;
     }
     chapter_remove_index(chapter);

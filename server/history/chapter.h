@@ -35,7 +35,7 @@ struct chapter {
      * is reserved for the index, which a query therefore cannot change. */
     struct chapter_summary reserved;
     bool index_evicted; /* True if the index was ever deleted to free space. */
-    bool had_subscribers; /* True if the change feed has needed the index. */
+    int64_t feed_ms;    /* When subscribers last needed the index, or 0. */
 
     /* The scope of the path index, or NULL if the chapter uses the full index.
      * The fields from `index` on describe the index that is in use. */
@@ -123,9 +123,10 @@ void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);
 /* Deletes both the full index and the path index. */
 void chapter_remove_index(struct chapter *chapter);
-/* Deletes the indexes to free space. Only a query rebuilds them. If in_use is
- * true, queries fail for a while, because they would otherwise rebuild the
- * index and lose it again forever. */
-void chapter_evict_index(struct chapter *chapter, bool in_use, int64_t now_ms);
+/* Deletes the indexes to free space. Only a query rebuilds them. If failure is
+ * not NULL, logs it and makes queries of the chapter fail for a while, because
+ * they would otherwise rebuild the index and lose it again forever. */
+void chapter_evict_index(struct chapter *chapter, const char *failure,
+                         int64_t now_ms);
 
 #endif

@@ -38,6 +38,9 @@
 #define REQUEST_RETRY_MS 10000
 /* An index is closed after this much idle time, to free its memory. */
 #define INDEX_IDLE_MS 30000
+/* While indexes are in use, the history may exceed historyBytes by this amount
+ * or by historyBytes, whichever is greater. */
+#define INDEX_EXCESS_BYTES (UINT64_C(64) << 20)
 
 #define TOO_LARGE                                                            \
     "a snapshot of the tree needs more than half of historyBytes; increase " \
@@ -47,6 +50,7 @@ void retention_init(struct retention *retention,
                     const struct history_options *options)
 {
     struct store_fs *fs = MEM_NEW(struct store_fs);
+    struct stat data, log;
     char path[STORE_PATH_SIZE];
 
     (void)snprintf(fs->data_dir, STORE_PATH_SIZE, "%s", options->data_dir);
@@ -70,6 +74,9 @@ void retention_init(struct retention *retention,
             DISK_SHARE);
     }
     retention->tree_bytes_max = retention->bytes_max / 2;
+    retention->has_log_disk = stat(fs->data_dir, &data) == 0 &&
+                              stat(fs->log_dir, &log) == 0 &&
+                              data.st_dev != log.st_dev;
     /* Delete the temporary file that a crash during a redaction may have left,
      * because it is not counted toward any size limit. */
     store_fs_join_path(path, retention->store->log_dir, CHAPTERS_TEMPORARY);
@@ -520,8 +527,10 @@ static uint64_t required_free_space(const struct retention *retention,
 }
 
 /* Returns the free space that the history could still use on the fuller of the
- * two disks. The result is negative if the history must shrink. */
-static int64_t disk_space_left_for_history(const struct retention *retention)
+ * two disks, if index_bytes were freed on the data disk. The result is negative
+ * if the history must shrink. */
+static int64_t disk_space_left_for_history(const struct retention *retention,
+                                           uint64_t index_bytes)
 {
     const struct chapters *store = retention->store;
     const uint64_t most = INT64_MAX / 2;
@@ -536,6 +545,7 @@ static int64_t disk_space_left_for_history(const struct retention *retention)
         int64_t spare = (int64_t)(free_bytes[i] < most ? free_bytes[i] : most) -
                         (int64_t)(wanted[i] < most ? wanted[i] : most);
 
+        spare += i == 0 && retention->has_log_disk ? 0 : (int64_t)index_bytes;
         least = spare < least ? spare : least;
     }
     return least;
@@ -575,29 +585,61 @@ static bool exceeds_size_limit(const struct retention *retention)
             atomic_load(&retention->store->failure) != NULL);
 }
 
-/* Deletes indexes that do not fit within the limits, oldest first. Indexes that
- * are in use may exceed historyBytes, but must not fill the disk. */
-static void evict_indexes(struct retention *retention, bool in_use)
+static bool serves_feed(const struct retention *retention,
+                        const struct chapter *chapter)
 {
-    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
-        bool is_due = index_is_idle(retention, c) != in_use &&
-                      c->index_bytes > 0 &&
-                      ((!in_use && retention->bytes > retention->bytes_max) ||
-                       disk_space_left_for_history(retention) < 0);
+    return chapter->newer == NULL && chapter->feed_ms != 0 &&
+           retention->now.monotonic_ms - chapter->feed_ms <= INDEX_IDLE_MS;
+}
 
-        if (!is_due) {
-            continue;
+/* Returns the chapter with the least recently used index, or NULL. Ignores the
+ * index that the change feed is using. */
+static struct chapter *find_index_to_evict(const struct retention *retention)
+{
+    struct chapter *found = NULL;
+
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        if (c->index_bytes > 0 && !serves_feed(retention, c) &&
+            (found == NULL || c->used_ms < found->used_ms)) {
+            found = c;
         }
-        if (in_use && c->had_subscribers && c->newer == NULL &&
-            c->older != NULL) {
-            /* Keep the change feed working. Its index grows with the writes. */
-            delete_chapter(retention, retention->oldest, LOG_WARN,
-                           CHAPTERS_NO_SPACE);
-        } else {
-            chapter_evict_index(c, in_use, retention->now.monotonic_ms);
-            retention->bytes -= c->index_bytes;
-            retention->changed = true;
+    }
+    return found;
+}
+
+/* Deletes indexes until the actual size of the history meets the limits. */
+static void evict_indexes(struct retention *retention)
+{
+    struct chapter *c;
+
+    while ((c = find_index_to_evict(retention)) != NULL) {
+        uint64_t excess = retention->bytes > retention->bytes_max
+                              ? retention->bytes - retention->bytes_max
+                              : 0;
+        bool is_idle = index_is_idle(retention, c);
+        const char *failure = NULL;
+
+        if (disk_space_left_for_history(retention, 0) < 0) {
+            failure = "not enough free disk space for the index";
+        } else if (excess > retention->bytes_max &&
+                   excess > INDEX_EXCESS_BYTES) {
+            failure = "the indexes are too large; increase historyBytes";
+        } else if (!is_idle || excess == 0) {
+            return;
         }
+        chapter_evict_index(c, is_idle ? NULL : failure,
+                            retention->now.monotonic_ms);
+        retention->bytes -= c->index_bytes;
+        c->bytes -= c->index_bytes;
+        c->index_bytes = 0;
+        retention->changed = true;
+    }
+    /* Keep the change feed working, whose index grows with the writes. */
+    if (retention->newest != NULL &&
+        serves_feed(retention, retention->newest) &&
+        disk_space_left_for_history(retention, 0) < 0) {
+        delete_chapter(retention, retention->oldest, LOG_WARN,
+                       CHAPTERS_NO_SPACE);
     }
 }
 
@@ -610,7 +652,7 @@ static void enforce_size_limits(struct retention *retention)
 
     if (retention->keeps_unused_segments &&
         (retention->bytes > retention->bytes_max ||
-         disk_space_left_for_history(retention) < 0 ||
+         disk_space_left_for_history(retention, 0) < 0 ||
          retention->base_min != 0 ||
          (retention->oldest != NULL &&
           began_too_long_ago(retention, retention->oldest)))) {
@@ -621,8 +663,8 @@ static void enforce_size_limits(struct retention *retention)
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
                            "the history exceeds historyBytes");
-        } else if (disk_space_left_for_history(retention) +
-                       (int64_t)retention->index_bytes <
+        } else if (disk_space_left_for_history(retention,
+                                               retention->index_bytes) <
                    (int64_t)space_for_indexes(retention)) {
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
@@ -631,8 +673,7 @@ static void enforce_size_limits(struct retention *retention)
         }
         measure_disk_usage(retention);
     }
-    evict_indexes(retention, false);
-    evict_indexes(retention, true);
+    evict_indexes(retention);
     live = retention_current_chapter(retention);
     if (live != NULL &&
         live->bytes - live->index_bytes > retention->bytes_max &&
@@ -641,11 +682,12 @@ static void enforce_size_limits(struct retention *retention)
          * until the tree has shrunk. */
         retention->tree_bytes_max = tree_bytes / 4 * 3;
     }
-    retention->pause_reason = tree_bytes > retention->tree_bytes_max ? TOO_LARGE
-                              : retention->oldest == NULL &&
-                                      disk_space_left_for_history(retention) < 0
-                                  ? CHAPTERS_NO_SPACE
-                                  : NULL;
+    retention->pause_reason =
+        tree_bytes > retention->tree_bytes_max ? TOO_LARGE
+        : retention->oldest == NULL &&
+                disk_space_left_for_history(retention, 0) < 0
+            ? CHAPTERS_NO_SPACE
+            : NULL;
     atomic_store(&retention->store->on, retention->pause_reason == NULL);
 }
 
@@ -653,7 +695,7 @@ static void enforce_size_limits(struct retention *retention)
  * so each chapter must be a small fraction of the available space. */
 static uint64_t target_chapter_size(const struct retention *retention)
 {
-    int64_t spare = disk_space_left_for_history(retention);
+    int64_t spare = disk_space_left_for_history(retention, 0);
     uint64_t capacity = retention->bytes + (spare > 0 ? (uint64_t)spare : 0);
     uint64_t share =
         (capacity < retention->bytes_max ? capacity : retention->bytes_max) /
@@ -670,7 +712,9 @@ static uint64_t target_chapter_size(const struct retention *retention)
 static bool chapter_is_full(const struct retention *retention,
                             const struct chapter *live)
 {
-    return live->bytes - live->index_bytes > retention->bytes_max ||
+    uint64_t ignored = serves_feed(retention, live) ? 0 : live->index_bytes;
+
+    return live->bytes - ignored > retention->bytes_max ||
            live->log_bytes >= atomic_load(&retention->store->chapter_bytes) ||
            (retention->age_ms_max > 0 &&
             retention->now.wall_ms - live->head.began_ms >

@@ -28,6 +28,7 @@ struct retention {
     /* The part of `bytes` that the indexes use, and the estimated size of the
      * indexes of all chapters. */
     uint64_t index_bytes, reserved_bytes;
+    bool has_log_disk;  /* True if the log is on a separate file system. */
     int64_t age_ms_max; /* The maximum age of a chapter, or 0 for no limit. */
     /* True if files have changed since their sizes were last measured. */
     bool changed;

@@ -344,7 +344,7 @@ bool subscribers_notify(struct subscribers *subscribers,
         if (live != NULL) {
             int err = query_update_index(sources, live, NULL);
 
-            live->had_subscribers = true;
+            live->feed_ms = sources->indexing.now_ms;
             live = err == 0 ? retention_current_chapter(retention) : NULL;
         }
         subscriber->notified =
