@@ -308,8 +308,14 @@ void diagnose_archives(struct server_state *states, size_t count)
             state->advice =
                 "make sure that archiveDir exists, has free space and is "
                 "writable by the server's user; under systemd, add it to "
-                "ReadWritePaths; see docs/operate/backup.md, \"Point-in-time "
-                "recovery\"";
+                "ReadWritePaths and restart the service; see "
+                "docs/operate/backup.md, \"Point-in-time recovery\"";
+        } else if (state->problem[0] == '\0' && state->warning[0] == '\0' &&
+                   state->archive_lost > 0) {
+            (void)snprintf(state->warning, sizeof(state->warning),
+                           "the archive of the transaction log has a gap");
+            state->advice = "take a new backup; this warning remains until the "
+                            "server restarts";
         }
     }
 }

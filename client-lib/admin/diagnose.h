@@ -89,6 +89,7 @@ struct server_state {
     /* The same for "lost.1", which holds writes that the ensemble has lost. */
     int64_t lost;
     char archive_failure[80]; /* why archiving fails; empty if it does not */
+    int64_t archive_lost;     /* log segments not archived since startup */
     /* The number of servers that replicate from this server without being
      * members, and their IDs and hosts, as in "4 10.0.0.4, 5 10.0.0.5". Servers
      * that require authentication omit the list. */
@@ -165,8 +166,9 @@ bool diagnose_all_members_connected(const struct server_state *state);
  * reports disconnected members. This detects failed members that were not
  * queried. Call this function after diagnose_ensemble(). */
 void diagnose_absent_members(struct server_state *states, size_t count);
-/* Records a problem for each server whose archive fails. Call this function
- * last, so that the archive does not hide a threat to availability. */
+/* Records a problem for each server whose archive fails, or a warning if the
+ * archive has a gap. Call this function last, so that the archive does not hide
+ * a threat to availability. */
 void diagnose_archives(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */

@@ -174,6 +174,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->lost = parse_number_field(hlth, "lost\t");
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
                state->archive_failure, sizeof(state->archive_failure));
+    state->archive_lost = parse_number_field(hlth, "archive_lost\t");
     state->non_members = parse_number_field(hlth, "non_members\t");
     copy_token(find_value(hlth, "non_member_list\t"), "\r\n",
                state->non_member_list, sizeof(state->non_member_list));

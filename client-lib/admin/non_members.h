@@ -8,9 +8,9 @@
 
 #define NON_MEMBERS_ADVICE                                                     \
     "A removed server receives all data while it is running. To cut it off, "  \
-    "run 'systemctl disable --now corral' on its machine. If you do not "      \
-    "control that machine, revoke its certificate with 'corral cert revoke', " \
-    "or block it in the firewall."
+    "stop it permanently (under systemd: systemctl disable --now corral). If " \
+    "you do not control its machine, revoke its certificate with 'corral "     \
+    "cert revoke', or block it in the firewall."
 
 /* Appends a line for each non-member, followed by the advice. Appends nothing
  * if there are no non-members. */

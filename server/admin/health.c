@@ -338,6 +338,7 @@ static void print_archive_failure(struct admin_job *job, struct buf *out)
 
     archive_get_counts(&archive);
     print_optional_text(job, out, "archive_failure", archive.failure);
+    print_number_field(job, out, "archive_lost", archive.lost);
 }
 
 /* Prints the servers that replicate from this server without being members, as

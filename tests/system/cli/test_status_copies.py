@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from harness import named_tests, releases
+from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import NamedPorts
@@ -62,6 +62,20 @@ def test_an_archive_that_fails_later_is_reported_and_catches_up() -> None:
         expect_archive(server, '')
         wait_for(lambda: any(b'/during' in file.read_bytes()
                              for file in archive.glob('log.*')), 'the write')
+
+
+def test_a_gap_remains_visible_after_the_archive_has_recovered() -> None:
+    with CorralServer(start=False) as server:
+        archive = Path(server.directory, 'archive')
+        server.config = ('preAllocSize=64\ncheckpointRecords=1\nforceSync=no\n'
+                         'archiveDir=%s\n' % archive)
+        with zkwire.open_session(server.start().address) as conn:
+            wait_for(lambda: conn.must('setData', path='/', data=bytes(200000))
+                     and server.metrics()['zk_archive_lost'] != '0', 'a gap',
+                     60)
+        archive.mkdir()
+        expect_archive(server, '')
+        assert 'take a new backup' in server.corral('status')
 
 
 def expect_non_members(server: ServerProcess, source: int, *ids: int) -> None:
