@@ -161,7 +161,10 @@ static void *archive_thread_main(void *arg)
 
     (void)arg;
     do {
-        int err = archive_segments(&archive, &was_writable);
+        /* On the first start, the store may not have created its directory. */
+        int err = access(archive.log_dir, F_OK) != 0 && errno == ENOENT
+                      ? 0
+                      : archive_segments(&archive, &was_writable);
 
         if (err == 0 && !was_writable) {
             err = check_directory(&archive);

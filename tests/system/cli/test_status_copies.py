@@ -15,6 +15,8 @@ from harness.processes import capture
 from harness.programs import CORRAL
 from harness.server_process import ServerProcess
 
+METRICS = '4lw.commands.whitelist=*\n'
+
 
 def status(server: ServerProcess, program: str = CORRAL) -> Any:
     return json.loads(
@@ -35,10 +37,10 @@ def expect_archive(server: ServerProcess, cause: str) -> None:
 
 
 def test_an_unusable_archive_is_reported_before_the_first_write() -> None:
-    with CorralServer(start=False) as server:
+    with CorralServer(METRICS, start=False) as server:
         archive = Path(server.directory, 'server.archive')
         archive.touch(0o777)
-        server.config = 'archiveDir=%s\n' % archive
+        server.config += 'archiveDir=%s\n' % archive
         expect_archive(server.start(), 'Not a directory')
         assert archive.name not in server.word('hlth')
         equal(len(status(server, released_command())['servers']), 1)
@@ -48,12 +50,13 @@ def test_an_unusable_archive_is_reported_before_the_first_write() -> None:
 
 
 def test_an_archive_that_fails_later_is_reported_and_catches_up() -> None:
-    with CorralServer(start=False) as server:
+    with CorralServer(METRICS, start=False) as server:
         archive = Path(server.directory, 'archive')
         archive.mkdir()
-        server.config = 'archiveSeconds=1\narchiveDir=%s\n' % archive
+        server.config += 'archiveSeconds=1\narchiveDir=%s\n' % archive
         server.start().corral('create', '/before')
         wait_for(lambda: list(archive.glob('log.*')), 'an archived segment')
+        assert 'archive_failed' not in server.log_text()
         expect_archive(server, '')
         archive.rename(Path(server.directory, 'unmounted'))
         server.corral('create', '/during')
@@ -65,10 +68,10 @@ def test_an_archive_that_fails_later_is_reported_and_catches_up() -> None:
 
 
 def test_a_gap_remains_visible_after_the_archive_has_recovered() -> None:
-    with CorralServer(start=False) as server:
+    with CorralServer(METRICS, start=False) as server:
         archive = Path(server.directory, 'archive')
-        server.config = ('preAllocSize=64\ncheckpointRecords=1\nforceSync=no\n'
-                         'archiveDir=%s\n' % archive)
+        server.config += ('preAllocSize=64\ncheckpointRecords=1\n'
+                          'forceSync=no\narchiveDir=%s\n' % archive)
         with zkwire.open_session(server.start().address) as conn:
             wait_for(lambda: conn.must('setData', path='/', data=bytes(200000))
                      and server.metrics()['zk_archive_lost'] != '0', 'a gap',

@@ -31,7 +31,7 @@ def test_a_large_counter_needs_admin_permission() -> None:
             zkwire.open_session(server.address) as user:
         owner.must('create', path='/a', acl=WITHOUT_ADMIN + [(31, 'auth', '')])
         owner.must('create', path='/fenced')
-        server.corral('fence', 'set', '--yes', '/fenced', 'world:anyone:cdrw')
+        server.corral('fence', 'set', '/fenced', 'world:anyone:cdrw')
         for path in '/a', '/fenced':
             equal(raise_counter(user, path, LIMIT + 1), zkwire.NO_AUTH)
             equal(counter(user, path), 0)
@@ -58,6 +58,10 @@ def test_import_restores_a_large_counter_if_the_acl_denies_admin() -> None:
         for option, path in ('--overwrite', '/old'), ('--skip-existing', '/b'):
             cli('import', option, '--to', path, str(file))
             assert counter(conn, path) > 2 ** 32
+        conn.must('create', path='/closed', acl=WITHOUT_ADMIN)
+        status, _, errors = cli.result('import', '--skip-existing', '--to',
+                                       '/closed', str(file))
+        assert status != 0 and 'requires ADMIN' in errors, errors
 
 
 def test_export_names_the_counters_that_it_truncates() -> None:

@@ -147,8 +147,8 @@ def expect_first_value(server: CorralServer, wire: h.Wire, zxid: int) -> None:
 
 
 def test_indexes_that_exceed_the_size_limit_delete_no_history() -> None:
-    with CorralServer('historyBytes=20M\npreAllocSize=1024\n') as server, \
-            h.Wire(server.address) as wire:
+    config = 'historyBytes=20M\npreAllocSize=1024\n4lw.commands.whitelist=*\n'
+    with CorralServer(config) as server, h.Wire(server.address) as wire:
         zxid = write_history_with_large_index(wire)
         equal(search_all_chapters(wire), h.ANSWERED)
         wait_for(lambda: 'history_dropped' in server.log_text() or

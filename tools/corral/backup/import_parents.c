@@ -472,7 +472,18 @@ static int advance_counters(struct import *import)
  * earlier run of the import may have finished that parent. */
 static void on_denied_parent_stat(void *arg, const struct corral_result *result)
 {
-    complete_query(arg,
+    struct counter_query *query = arg;
+
+    if (query->parent->next > INT32_MAX) {
+        char *text =
+            text_printf("the sequence counter of %.512s may be too low: "
+                        "raising it above 2147483647 requires ADMIN permission",
+                        query->path);
+
+        cli_warn(query->pipe->cli, text);
+        mem_free(text);
+    }
+    complete_query(query,
                    result->code == CORRAL_NO_AUTH ? CORRAL_OK : CORRAL_NO_AUTH);
 }
 

@@ -300,7 +300,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
             status = send_restore_step(cli, restore,
-                                       restore->again ? ZK_RESTORE_BEGIN
+                                       restore->again ? ZK_RESTORE_BEGIN_NO_WAIT
                                                       : restore->first_step,
                                        (struct slice){0});
             if (status != CLI_OK) {
@@ -560,8 +560,8 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
         /* If the reply to ZK_RESTORE_END was lost, that request may still take
          * effect later. The outcome is certain only once the leader lets this
          * client begin a new restore, which proves that the old request was
-         * discarded. Look for the new tree first, because the wait for locks
-         * would delay a new restore. */
+         * discarded. Look for the new tree first, because an older leader
+         * delays a new restore during a wait for locks. */
         bool sure = restore->zxid != 0 ||
                     (!first && confirm_request_discarded(cli, restore));
         struct corral *client = cli_get_root_client(cli, &status);

@@ -20,7 +20,7 @@ int cli_redact_on_all_servers(struct cli *cli,
 /* Calls servers_query_number() with the options from the command line. */
 uint64_t cli_query_server_number(struct cli *cli, const char *address);
 /* Returns true, after telling the user, if the servers are holding back locks
- * and restores after a recovery. */
+ * after a recovery. */
 bool cli_report_lock_wait(struct cli *cli);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
