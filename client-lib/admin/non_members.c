@@ -37,19 +37,19 @@ void non_members_describe(const struct servers *servers, struct buf *text)
 
         if (state->non_members > 0 && list[0] == '\0') {
             buf_printf(text,
-                       "Server %" PRIu64 " sends all data to %" PRId64
+                       "%s sends all data to %" PRId64
                        " non-member%s. For details, run 'sudo corral status' "
                        "on that server's machine.\n",
-                       state->number, state->non_members,
+                       servers->items[i].address, state->non_members,
                        state->non_members == 1 ? "" : "s");
         }
         while (parse_next(&list, &found)) {
-            buf_printf(text,
-                       "Server %" PRId64
-                       " at %.*s is not a member, but receives all data from "
-                       "server %" PRIu64 ".\n",
-                       found.number, (int)found.host.len,
-                       (const char *)found.host.ptr, state->number);
+            buf_printf(
+                text,
+                "Server %" PRId64
+                " at %.*s is not a member, but receives all data from %s.\n",
+                found.number, (int)found.host.len, (const char *)found.host.ptr,
+                servers->items[i].address);
         }
     }
     if (text->len > start) {
@@ -77,7 +77,7 @@ void non_members_write_json(const struct servers *servers, struct json *json)
             json_open(json, NULL, '{');
             json_int(json, "number", found.number);
             json_slice(json, "host", found.host);
-            json_int(json, "source", (int64_t)state->number);
+            json_text(json, "source", servers->items[i].address);
             json_close(json, '}');
         }
     }

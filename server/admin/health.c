@@ -177,13 +177,17 @@ static void print_number_field(struct admin_job *job, struct buf *out,
 
 /* Returns false if authentication is required, because clients that cannot open
  * a session must not learn the membership here. */
-static bool may_list_members(const struct admin_job *job)
+static bool may_identify_servers(const struct admin_job *job)
 {
     const struct config *config = job->view.config;
 
-    return config->ensemble &&
-           (job->for_operator ||
-            (!config->sasl_required && config->schemes_required == NULL));
+    return job->for_operator ||
+           (!config->sasl_required && config->schemes_required == NULL);
+}
+
+static bool may_list_members(const struct admin_job *job)
+{
+    return job->view.config->ensemble && may_identify_servers(job);
 }
 
 static void print_members(struct admin_job *job, struct buf *out)
@@ -349,8 +353,7 @@ static void print_non_members(struct admin_job *job, struct buf *out)
     struct buf list = {0};
     uint64_t count = 0;
 
-    for (size_t i = 0; i < INSPECT_MEMBERS_MAX && job->view.config->ensemble;
-         i++) {
+    for (size_t i = 0; i < INSPECT_MEMBERS_MAX; i++) {
         const char *address = peer.non_member_address;
 
         if (loop_peer_info(job->loop, i, &peer) && address[0] != '\0') {
@@ -361,7 +364,7 @@ static void print_non_members(struct admin_job *job, struct buf *out)
     }
     print_number_field(job, out, "non_members", count);
     print_optional_text(job, out, "non_member_list",
-                        may_list_members(job) ? buf_text(&list) : "");
+                        may_identify_servers(job) ? buf_text(&list) : "");
     buf_deinit(&list);
 }
 

@@ -9,7 +9,7 @@ from typing import Any
 from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import NamedPorts
+from harness.ensemble import Growing, NamedPorts
 from harness.notify_socket import Manager
 from harness.processes import capture
 from harness.programs import CORRAL
@@ -81,7 +81,7 @@ def test_a_gap_remains_visible_after_the_archive_has_recovered() -> None:
         assert 'take a new backup' in server.corral('status')
 
 
-def expect_non_members(server: ServerProcess, source: int, *ids: int) -> None:
+def expect_non_members(server: ServerProcess, source: str, *ids: int) -> None:
     expected = [{'number': number, 'host': '127.0.0.1', 'source': source}
                 for number in ids]
     wait_for(lambda: expected == sorted(
@@ -97,7 +97,7 @@ def test_removed_servers_are_listed_until_they_stop() -> None:
         equal(status(leader)['non_members'], None)
         assert 'systemctl disable --now corral' in leader.corral(
             'server', 'remove', str(voter.id), '4')
-        expect_non_members(leader, leader.id, voter.id, 4)
+        expect_non_members(leader, leader.hosts, voter.id, 4)
         assert 'Server 4 at 127.0.0.1 is not a member' in \
             leader.corral('status')
         assert status(leader, released_command())['whole']
@@ -107,7 +107,17 @@ def test_removed_servers_are_listed_until_they_stop() -> None:
         voter.env.update(systemd.env)
         voter.start()
         systemd.wait_for('READY=1')
-        expect_non_members(leader, leader.id, voter.id)
+        expect_non_members(leader, leader.hosts, voter.id)
+
+
+def test_a_server_that_started_alone_reports_a_removed_server() -> None:
+    with Growing(servers=2) as e:
+        one, two = e.servers
+        one.start().wait_serving()
+        two.start()
+        one.corral('server', 'add', e.line(one), e.line(two))
+        one.corral('server', 'remove', '2')
+        expect_non_members(one, one.hosts, 2)
 
 
 def test_an_observer_master_reports_a_removed_observer() -> None:
@@ -118,7 +128,7 @@ def test_an_observer_master_reports_a_removed_observer() -> None:
             server.host = '127.0.0.%d' % (10 + server.id)
         leader = e.running().leader()
         leader.corral('server', 'remove', '3')
-        expect_non_members(leader, e.followers()[0].id, 3)
+        expect_non_members(leader, e.followers()[0].hosts, 3)
 
 
 def test_unauthenticated_clients_learn_only_the_count() -> None:

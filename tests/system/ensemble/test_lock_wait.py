@@ -191,11 +191,8 @@ def test_a_restore_does_not_shorten_the_wait() -> None:
         recover(server)
         server.start()
         server.corral('restore', '--yes', '--no-lock-wait', backup)
-        with zkwire.open_session(server.address) as conn:
-            conn.must('create', path='/lock', flags=1)
-        server.wait_log('event=session_expired session=')
-        assert re.search(r'session_expired session=0x\w+00000000 ',
-                         server.log_text())
+        wait_for(lambda: re.search(r'session_expired session=0x\w+00000000 ',
+                                   server.log_text()), 'the timeout', 60)
 
 
 def test_a_single_attempt_fails_without_blocking_its_session() -> None:

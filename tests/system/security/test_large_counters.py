@@ -61,7 +61,7 @@ def test_import_restores_a_large_counter_if_the_acl_denies_admin() -> None:
         conn.must('create', path='/closed', acl=WITHOUT_ADMIN)
         status, _, errors = cli.result('import', '--skip-existing', '--to',
                                        '/closed', str(file))
-        assert status != 0 and 'requires ADMIN' in errors, errors
+        assert status != 0 and b'requires ADMIN' in errors, errors
 
 
 def test_export_names_the_counters_that_it_truncates() -> None:

@@ -259,7 +259,9 @@ Test(history_on_demand, an_oversized_index_is_deleted_instead_of_the_history)
     past_reopen(NULL);
     change("create /a first");
     begin_chapter();
-    set_many_times("/a", 8);
+    set_many_times("/a", 5);
+    settle();
+    cr_assert_eq(status().chapters[0].first, 0);
     for (int i = 0; i < 2; i++) {
         expect_text(changes_of("/b", ZK_HISTORY_START), "");
         settle();

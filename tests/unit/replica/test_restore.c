@@ -7,6 +7,7 @@
 #include "proto/recovery.h"
 #include "proto/redaction.h"
 #include "proto/restore_part.h"
+#include "proto/restore_wait.h"
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
@@ -172,6 +173,22 @@ Test(replica_restore, backup_parts_must_be_requested_in_order)
     rig_ask(&rig, client, backup(2));
     buf_append(&client->text, slice_make("", 1));
     cr_assert(strstr((const char *)client->text.data, " -8\n") != NULL);
+}
+
+Test(replica_restore, the_wait_for_locks_delays_only_older_clients)
+{
+    put("/", 3, 0);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN_WAIT)), "");
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), "");
+    rig_send(&rig, client, restore(ZK_RESTORE_END));
+    rig_pass(&rig, 1000);
+    cr_assert_not_null(session_find_placeholder(rig.replica->sessions));
+    client = rig_connect(&rig);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN_NO_WAIT)), "");
+    buf_clear(&client->text);
+    rig_send(&rig, client, restore(ZK_RESTORE_BEGIN));
+    rig_pass(&rig, 1000);
+    cr_assert_eq(client->text.len, 0);
 }
 
 Test(replica_restore, a_restore_replaces_the_tree_and_closes_all_sessions)

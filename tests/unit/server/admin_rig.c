@@ -150,6 +150,9 @@ bool loop_peer_info(const struct loop *loop, size_t index,
                     struct net_peer_info *info)
 {
     (void)loop;
+    if (index >= sizeof(fake.peers) / sizeof(fake.peers[0])) {
+        return false;
+    }
     *info = fake.peers[index];
     return info->id != 0;
 }
