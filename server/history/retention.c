@@ -777,7 +777,9 @@ void retention_enforce(struct retention *retention)
     }
     prune_deleted_chapters(retention);
     end_replaced_chapters(retention, retention->generation);
-    if (retention->changed || now_ms - retention->measured_ms >= MEASURE_MS) {
+    /* LevelDB compacts open indexes in the background. */
+    if (retention->changed || atomic_load(&retention->store->files_open) ||
+        now_ms - retention->measured_ms >= MEASURE_MS) {
         measure_disk_usage(retention);
     }
     enforce_size_limits(retention);

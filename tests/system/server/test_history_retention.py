@@ -163,9 +163,19 @@ def test_indexes_are_deleted_first_if_disk_space_is_low() -> None:
             h.Wire(server.address) as wire:
         zxid = write_history_with_large_index(wire)
         equal(search_all_chapters(wire), h.ANSWERED)
-        # The history leaves about 4.5 times diskReserve free.
-        wait_for(lambda: server.fill_disk(36 * MB), 'the disk to fill up')
-        server.wait_log('not enough free disk space for the index')
+
+        def fill_until_eviction() -> bool:
+            """The history leaves 39 MB free. Fills the disk in small steps,
+            because compactions and checkpoints may still free some space."""
+            excess = server.free_bytes() - 38 * MB
+            if 'disk space for the index' in server.log_text():
+                return True
+            with open(server.disk() + '/other', 'ab') as other:
+                other.write(bytes(max(0, min(excess, MB))))
+            return False
+
+        wait_for(lambda: server.fill_disk(48 * MB), 'the disk to fill up')
+        wait_for(fill_until_eviction, 'the deletion of an index')
         wire.must('create', path='/written')
         os.remove(server.disk() + '/other')
         wait_for(lambda: search_all_chapters(wire) == h.ANSWERED, 'a reply')

@@ -258,7 +258,7 @@ Test(history_on_demand, an_oversized_index_is_deleted_instead_of_the_history)
     char path[1002];
 
     (void)snprintf(path, sizeof(path), "/%01000d", 0);
-    past.options.bytes_max = 2600000;
+    past.options.bytes_max = 1600000;
     past_reopen(NULL);
     change("create /a first; create %s", path);
     begin_chapter();
@@ -268,10 +268,10 @@ Test(history_on_demand, an_oversized_index_is_deleted_instead_of_the_history)
     for (int i = 0; i < 2; i++) {
         expect_text(changes_of("/b", ZK_HISTORY_START), "");
         settle();
-        cr_expect_gt(status().bytes, 2600000);
+        cr_expect_gt(status().bytes, 1600000);
         past.now.monotonic_ms += 60000;
         settle();
-        cr_expect_leq(status().bytes, 2600000);
+        cr_expect_leq(status().bytes, 1600000);
         cr_expect_eq(status().chapters[0].first, 0);
     }
     expect_text(state_of("/a", 1), "/a=first");
