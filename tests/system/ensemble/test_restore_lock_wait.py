@@ -59,6 +59,7 @@ def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
             'createContainer', path='/container', flags=CONTAINER)
         server.corral('restore', '--yes', '--lock-wait', '--no-lock-wait',
                       backup, status=2)
+        assert 'held back' in server.corral('restore', backup, status=2)
         assert 'held back' not in server.corral('restore', '--yes', backup)
         equal(lock_wait(server), None)
         for _ in range(2):  # Both placeholder sessions have the same ID.

@@ -164,7 +164,7 @@ static int read_fences(struct cli *cli, struct fence_list *fences)
 }
 
 static int confirm_restore(struct cli *cli, const char *name,
-                           const struct backup_file *file)
+                           const struct backup_file *file, bool may_wait)
 {
     struct fence_list fences = {0};
     char time[40], text[1024];
@@ -186,6 +186,10 @@ static int confirm_restore(struct cli *cli, const char *name,
                    "close all sessions.",
                    (int64_t)cli->answer->number + 1, cli->hosts, name, time);
     cli_warn(cli, text);
+    if (may_wait) {
+        cli_warn(cli, "New locks and other ephemeral znodes may then be held "
+                      "back for maxSessionTimeout (see --no-lock-wait).");
+    }
     if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
         cli_warn(cli, "Subtree ACLs will also be replaced; any that are not in "
                       "the backup will be removed.");
@@ -618,7 +622,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = replay_if_requested(cli, args, &file, &tree);
     }
     if (status == CLI_OK && !cli_has_opt(args, 'y')) {
-        status = confirm_restore(cli, args->words[0], &file);
+        status = confirm_restore(cli, args->words[0], &file,
+                                 !cli_has_opt(args, OPTION_NO_LOCK_WAIT));
     }
     if (status == CLI_OK) {
         status = find_leader(cli, &restore);

@@ -459,6 +459,7 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
         }
     }
     if (status == CLI_OK && !cli->json) {
+        (void)fflush(stdout);
         cli_notice(cli, NON_MEMBERS_ADVICE);
     }
     buf_deinit(&all);
