@@ -49,7 +49,8 @@ NEED_LONG = {
     'client-cache_feed', 'http-console_pages', 'interop-fenced_systems',
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
     'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
-    'server-history_faults',
+    'server-history_faults', 'ensemble-restore_lock_wait',
+    'ensemble-memory_limit',
 }
 REAL_OPTIONS = {
     'real-kubernetes_faults': ' --sequences {3}',

@@ -188,10 +188,11 @@ def test_a_restore_does_not_shorten_the_wait() -> None:
         backup = os.path.join(server.directory, 'backup')
         server.corral('backup', backup)
         server.stop()
-        session = recover(server).split()[-1]
+        recover(server)
         server.start()
-        server.corral('restore', '--yes', backup)
-        server.wait_log('event=session_expired session=' + session)
+        server.corral('restore', '--yes', '--no-lock-wait', backup)
+        wait_for(lambda: re.search(r'session_expired session=0x\w+00000000 ',
+                                   server.log_text()), 'the timeout', 60)
 
 
 def test_a_single_attempt_fails_without_blocking_its_session() -> None:
@@ -242,8 +243,8 @@ def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
             lock.send_signal(signal.SIGTERM)
             equal(lock.wait(30), 128 + signal.SIGTERM)
         with waiting('restore', '--yes', backup) as restore:
-            server.corral('session', 'end', session)
             equal(restore.wait(60), 0)
+        assert lock_wait(server)
 
 
 if __name__ == '__main__':

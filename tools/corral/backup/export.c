@@ -533,5 +533,10 @@ const struct cli_command cli_copy_commands[] = {
      1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes. Only administrators can restore a backup. While a "
-              "subtree ACL is enforced, a restore requires the superuser.\n"},
+              "subtree ACL is enforced, a restore requires the superuser.\n"
+              "If the restore deletes an ephemeral znode, the servers hold "
+              "back new locks and other ephemeral znodes for "
+              "maxSessionTimeout, until former lock holders have timed out. "
+              "The command exits without waiting for that period. A wait that "
+              "is already in progress always begins anew.\n"},
     {0}};
