@@ -9,6 +9,7 @@ enum {
     TXN_PARTS = 7,
     CHANGE_DATA = 4,
     ZNODE_DATA = 3,
+    ZNODE_ACL = 11,
     ERASED = 15
 };
 /* The protobuf wire types, which are stored in the low three bits of a tag. */
@@ -59,6 +60,14 @@ struct stored_value stored_value_next(struct slice *rest)
 struct stored_value stored_value_of_znode(struct slice message)
 {
     return find_bytes_field(&message, ZNODE_DATA, ERASED);
+}
+
+size_t stored_value_acl_offset(struct slice message)
+{
+    struct slice rest = message;
+    const uint8_t *tag = find_bytes_field(&rest, ZNODE_ACL, ZNODE_ACL).tag;
+
+    return tag == NULL ? message.len : (size_t)(tag - message.ptr);
 }
 
 void stored_value_erase(const struct stored_value *value,

@@ -25,6 +25,9 @@ struct stored_value stored_value_next(struct slice *rest);
 /* Returns the data in a znode's checkpoint record. message must be a valid
  * record value. */
 struct stored_value stored_value_of_znode(struct slice message);
+/* Returns the offset of the ACL, which is the last field of a znode's
+ * checkpoint record, or message.len if the record contains no ACL. */
+size_t stored_value_acl_offset(struct slice message);
 /* Redacts a value in `copy`, which is a writable copy of the buffer `original`
  * in which the value was found. */
 void stored_value_erase(const struct stored_value *value,

@@ -78,6 +78,7 @@ replica_libreplica_a_SOURCES = \
 	replica/read/readonly.c \
 	replica/read/report.c replica/read/report.h \
 	replica/replica.c replica/replica.h replica/replica_internal.h \
+	replica/snapshot/part_queue.c replica/snapshot/part_queue.h \
 	replica/snapshot/restore.c replica/snapshot/restore_apply.c \
 	replica/ensemble/role.c \
 	replica/ensemble/route.c \

@@ -227,7 +227,7 @@ static inline bool leader_rejects_clients(const struct replica *r)
 /* Returns true if the last applied transaction was a part of a restore. */
 static inline bool restore_is_staged(const struct replica *r)
 {
-    return r->staged.parts.count > 0;
+    return part_queue_count(&r->staged.parts) > 0;
 }
 
 /* Returns the czxid of /zookeeper/config, which is the zxid at which the tree

@@ -175,9 +175,14 @@ int tree_load(struct tree *tree, const struct znode_record *record)
         return ERR_CORRUPT;
     }
     tree->loading = true;
-    /* Free a few znodes of the replaced tree. Later calls free the rest. */
-    (void)tree_free_replaced_znodes(
-        tree, max_size(FREED_PER_RECORD, record->data.len / BYTES_PER_FREED));
+    if (tree->retired != NULL) {
+        /* Free a few znodes of the replaced tree. Later calls free the rest. */
+        size_t extra = (path.len + record->data.len) / BYTES_PER_FREED;
+
+        if (!tree_free_replaced_znodes(tree, FREED_PER_RECORD + extra)) {
+            budget_charge(tree->budget, extra);
+        }
+    }
     while (slash > 0 && path.ptr[slash - 1] != '/') {
         slash--;
     }
@@ -248,8 +253,10 @@ bool tree_unload_next(struct tree *tree, struct buf *list)
 
         hash_table_remove(&tree->nodes, &node->link);
         node_unlink_child(node);
+        acl_table_unref_deferred(&tree->acls, node->acl_id);
         node_destroy(node);
         node = parent;
     }
+    acl_table_flush_unrefs(&tree->acls);
     return true;
 }

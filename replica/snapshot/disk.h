@@ -5,6 +5,7 @@
 #define CORRAL_REPLICA_SNAPSHOT_DISK_H
 
 #include "replica/read/jobs.h"
+#include "replica/snapshot/part_queue.h"
 
 /* The state of the checkpoint in progress and of the last completed one
  * (checkpoint.c). */
@@ -48,8 +49,8 @@ enum restore_phase {
 /* The restore whose log records are being applied (restore_apply.c). */
 struct staged_restore {
     enum restore_phase phase;
-    struct ring parts; /* The records of each part (struct blob *). */
-    size_t bytes;      /* The total size of the backup's parts so far. */
+    struct part_queue parts;
+    size_t bytes; /* The total size of the backup's parts so far. */
     /* The next session and znode to delete from the checkpoint, or NULL. */
     const struct session *old_session;
     const struct znode *old_znode;

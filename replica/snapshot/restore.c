@@ -525,6 +525,8 @@ void restore_tick(struct replica *r)
         end_restore(r);
     }
     discard_abandoned_parts(r);
+    /* A restore or a snapshot may have replaced a much larger tree. */
+    (void)tree_free_old_znodes(r->tree);
     if (restore->tree == NULL || restore->conn_id != 0) {
         return;
     }

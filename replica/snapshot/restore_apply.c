@@ -8,6 +8,7 @@
  * The last log record replaces the tree, and writes a checkpoint that deletes
  * every old record and then adds the staged records. If the server crashes
  * before that checkpoint is durable, the server replays the restore. */
+#include "base/bytes.h"
 #include "base/mem.h"
 #include "proto/restore_part.h"
 #include "replica/replica_internal.h"
@@ -16,23 +17,20 @@
 
 void restore_apply_init(struct replica *r)
 {
-    ring_init(&r->staged.parts, sizeof(struct blob *));
+    part_queue_init(&r->staged.parts, bytes_load64(r->config.entropy));
 }
 
 void restore_discard_staged(struct replica *r)
 {
-    struct staged_restore *staged = &r->staged;
-
-    for (; staged->parts.count > 0; ring_pop(&staged->parts)) {
-        blob_unref(*(struct blob **)ring_at(&staged->parts, 0));
+    if (restore_is_staged(r)) {
+        part_queue_clear(&r->staged.parts);
     }
-    staged->bytes = 0;
+    r->staged.bytes = 0;
 }
 
 void restore_apply_deinit(struct replica *r)
 {
-    restore_discard_staged(r);
-    ring_deinit(&r->staged.parts);
+    part_queue_deinit(&r->staged.parts);
 }
 
 void restore_stage_txn(struct replica *r, struct slice payload)
@@ -50,7 +48,7 @@ void restore_stage_txn(struct replica *r, struct slice payload)
         /* An older release has taken a checkpoint after the first part. */
         return;
     }
-    *(struct blob **)ring_push(&staged->parts) = blob_copy(part.records);
+    part_queue_push(&staged->parts, part.records);
     staged->bytes += part.records.len;
 }
 
@@ -123,11 +121,9 @@ static bool write_old_tree(struct replica *r)
  * Returns true if that was the last part. */
 static bool load_next_part(struct replica *r)
 {
-    struct staged_restore *staged = &r->staged;
-    struct blob *records = *(struct blob **)ring_at(&staged->parts, 0);
-    bool last = staged->parts.count == 1;
+    struct blob *records = part_queue_pop(&r->staged.parts);
+    bool last = !restore_is_staged(r);
 
-    ring_pop(&staged->parts);
     load_records(r, blob_bytes(records));
     budget_yield(&r->budget);
     /* The last part contains the marker, which must complete the checkpoint
