@@ -73,9 +73,9 @@ struct znode *node_create(struct slice name, struct slice data, uint64_t owner)
     if (capacity < CAPACITY_MIN) {
         capacity = CAPACITY_MIN;
     }
-    /* The usable size of a block in glibc is 8 more than a multiple of 16, so
-     * let the data grow into the padding. */
-    capacity = ((fixed + capacity + 7) & ~(size_t)15) + 8 - fixed;
+    /* The allocator rounds sizes up to a multiple of at least 8 bytes, so let
+     * the data grow into the padding. */
+    capacity = ((fixed + capacity + 7) & ~(size_t)7) - fixed;
     CHECK(capacity <= UINT16_MAX);
     CHECK(name.len <= UINT32_MAX);
     node = mem_alloc(fixed + capacity);

@@ -10,9 +10,9 @@
 
 /* Approximate size of a node with small data. */
 #define EXPECTED_SIZE ((size_t)256)
-/* The approximate memory per znode in the hash table, the dirty list and the
- * allocator's header. */
-#define NODE_OVERHEAD 32
+/* The approximate memory per znode in the hash table and the dirty list. A
+ * higher value would make existing trees exceed their treeMemoryMax. */
+#define NODE_OVERHEAD 24
 
 static const struct zk_acl open_acl[] = {
     {ZK_PERM_ALL,
