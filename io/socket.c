@@ -72,13 +72,29 @@ bool socket_peer_has_closed(int fd)
     return poll(&entry, 1, 0) > 0;
 }
 
+uint32_t socket_queued_bytes(int fd)
+{
+    int bytes = 0;
+
+    return ioctl(fd, TIOCOUTQ, &bytes) == 0 ? (uint32_t)bytes : 0;
+}
+
+void socket_limit_buffers(int fd, int unsent_max, int receive_max)
+{
+    if (unsent_max != 0) {
+        set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, unsent_max);
+    }
+    if (receive_max != 0) {
+        set_option(fd, SOL_SOCKET, SO_RCVBUF, receive_max);
+    }
+}
+
 void socket_discard_unsent_on_close(int fd)
 {
     const struct linger reset = {.l_onoff = 1};
-    int bytes = 0;
 
     /* Prefer an ordinary close, because a lost reset is not retransmitted. */
-    if (ioctl(fd, TIOCOUTQ, &bytes) == 0 && bytes > 0) {
+    if (socket_queued_bytes(fd) > 0) {
         (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
     }
 }

@@ -34,6 +34,11 @@ bool socket_peer_has_closed(int fd);
 /* Makes close() discard any data that the peer has not acknowledged. The kernel
  * would otherwise deliver that data when the network recovers. */
 void socket_discard_unsent_on_close(int fd);
+/* Returns the number of written bytes that the peer has not acknowledged. */
+uint32_t socket_queued_bytes(int fd);
+/* Limits the data that the kernel buffers before sending it, and the receive
+ * buffer. 0 keeps the default. Accepted sockets inherit the limits. */
+void socket_limit_buffers(int fd, int unsent_max, int receive_max);
 
 /* Creates a listening socket with SO_REUSEADDR. */
 int socket_listen(const void *address, socklen_t len, unsigned options,

@@ -293,7 +293,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     role_tick(r, input->ticks_late);
     lock_wait_tick(r);
     update_disk_state(r);
-    space_set_pressure(r, input->memory_pressure);
+    space_set_pressure(r, input->pressure_limit);
     space_update_limit(r);
     status_tick(r);
     backup_tick(r);

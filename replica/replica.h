@@ -189,13 +189,6 @@ enum replica_sasl_outcome {
 /* The number of bytes that precede the frame in replica_input.frame_blob. */
 #define REPLICA_FRAME_HEADROOM ((size_t)16)
 
-/* How close the measured memory of the process is to memoryMax. */
-enum memory_pressure {
-    MEMORY_PRESSURE_NONE,
-    MEMORY_PRESSURE_HIGH,     /* New data may only replace deleted data. */
-    MEMORY_PRESSURE_CRITICAL, /* No data may be added. */
-};
-
 struct replica_input {
     enum replica_input_type type;
     int64_t now_ms;  /* The monotonic clock. */
@@ -214,7 +207,9 @@ struct replica_input {
     /* For REPLICA_TICK, the longest round-trip time to a connected voter, or 0
      * if unknown. */
     uint32_t round_trip_ms;
-    enum memory_pressure memory_pressure; /* For REPLICA_TICK. */
+    /* For REPLICA_TICK, the limit on the tree's memory while the process is
+     * short of memory, and otherwise 0. */
+    uint64_t pressure_limit;
     bool checkpoint_blocked; /* For REPLICA_TICK, as in struct zab_input. */
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */

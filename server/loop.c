@@ -221,7 +221,7 @@ static uint32_t take_suspended_ticks(struct loop *loop)
 }
 
 /* Measures the memory, and adjusts the clients' limits to the result. */
-static enum memory_pressure check_memory(struct loop *loop, int64_t now_ms)
+static void check_memory(struct loop *loop, int64_t now_ms)
 {
     struct memory_counts counts = {.tree_bytes =
                                        inspect_tree_memory(loop->replica),
@@ -230,10 +230,11 @@ static enum memory_pressure check_memory(struct loop *loop, int64_t now_ms)
 
     net_client_get_memory_usage(loop->clients, &clients);
     counts.client_bytes = clients.held;
+    counts.kernel_bytes = clients.kernel;
+    counts.connection_bytes = clients.connections;
     memory_monitor_update(&loop->memory, &counts, now_ms);
     net_client_set_memory_limits(loop->clients, loop->memory.clients_max,
                                  loop->memory.connections_max);
-    return loop->memory.pressure;
 }
 
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
@@ -249,7 +250,8 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     detect_suspend(loop, now_ms);
     input.ticks_suspended = take_suspended_ticks(loop);
     input.checkpoint_blocked = watchdog_checkpoint_is_blocked(loop->watchdog);
-    input.memory_pressure = check_memory(loop, now_ms);
+    check_memory(loop, now_ms);
+    input.pressure_limit = loop->memory.tree_max;
     input.round_trip_ms = net_peer_round_trip_ms(loop->peers);
     if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =

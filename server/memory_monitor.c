@@ -1,11 +1,14 @@
 /* Compares the measured memory of the process with memoryMax. */
 #include "server/memory_monitor.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/portable.h"
 
 /* The kernel's memory for an idle socket, which a cgroup also counts. */
@@ -22,6 +25,11 @@
  * plus TRIM_PAUSE_FACTOR times the duration of the last trim. */
 #define TRIM_PAUSE_MS 100
 #define TRIM_PAUSE_FACTOR 50
+/* Under pressure, the limit is below the size of the tree by this fraction,
+ * because the leader's count can be slightly lower than a learner's. */
+#define SLACK_SHARE 64
+/* The memory that a small server typically uses apart from its tree. */
+#define BASELINE_BYTES (UINT64_C(24) << 20)
 
 static uint64_t subtract_or_zero(uint64_t a, uint64_t b)
 {
@@ -33,13 +41,21 @@ static uint64_t lesser(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 void memory_monitor_init(struct memory_monitor *monitor,
                          const struct config *config)
 {
-    *monitor = (struct memory_monitor){
-        .budget = memory_budget_get(config),
-        .fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC),
-    };
+    *monitor = (struct memory_monitor){.budget = memory_budget_get(config)};
+    monitor->fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    if (monitor->fd < 0) {
+        log_event(LOG_WARN, "memory_not_measured",
+                  "reason=\"cannot open /proc/self/statm: %s\"",
+                  errno_text(errno));
+    }
 }
 
 void memory_monitor_deinit(struct memory_monitor *monitor)
@@ -51,7 +67,7 @@ void memory_monitor_deinit(struct memory_monitor *monitor)
 }
 
 /* Returns the memory that the kernel cannot reclaim, or 0 if it is unknown. */
-static uint64_t measure(const struct memory_monitor *monitor, size_t sockets)
+static uint64_t measure(const struct memory_monitor *monitor, const struct memory_counts *counts)
 {
     enum { VIRTUAL, RESIDENT, FILE_BACKED, FIELDS };
     uint64_t pages[FIELDS];
@@ -65,7 +81,7 @@ static uint64_t measure(const struct memory_monitor *monitor, size_t sockets)
     }
     return subtract_or_zero(pages[RESIDENT], pages[FILE_BACKED]) *
                (uint64_t)sysconf(_SC_PAGESIZE) +
-           (uint64_t)sockets * SOCKET_BYTES;
+           (uint64_t)counts->sockets * SOCKET_BYTES + counts->kernel_bytes;
 }
 
 static bool must_trim(const struct memory_monitor *monitor, uint64_t tree_bytes,
@@ -86,8 +102,62 @@ static bool must_trim(const struct memory_monitor *monitor, uint64_t tree_bytes,
            monitor->used - monitor->used_min > budget->margin / TRIM_SHARE;
 }
 
-static void derive_limits(struct memory_monitor *monitor,
-                          const struct memory_counts *counts)
+/* Under pressure, the limit does not follow a shrinking tree, because new
+ * znodes can usually reuse the memory of deleted znodes, although that memory
+ * stays resident. If the process grows along with the tree instead, the limit
+ * falls to the current size, until more znodes are deleted. */
+static void limit_tree(struct memory_monitor *monitor, uint64_t tree,
+                       uint64_t available)
+{
+    uint64_t margin = monitor->budget.margin, low;
+    bool grew = tree > monitor->tree_low &&
+                available + margin / 12 < monitor->available_at_low;
+
+    if (available >= margin) {
+        monitor->pressure = MEMORY_PRESSURE_NONE;
+        monitor->tree_max = 0;
+        return;
+    }
+    if (monitor->pressure == MEMORY_PRESSURE_NONE) {
+        monitor->tree_held = monitor->tree_low = tree;
+    } else if (grew) {
+        monitor->tree_held = lesser(monitor->tree_held, tree);
+        monitor->tree_low = tree;
+    }
+    if (tree <= monitor->tree_low) {
+        monitor->tree_low = tree;
+        monitor->available_at_low = available;
+    }
+    if (available >= margin / 2) {
+        monitor->pressure = MEMORY_PRESSURE_HIGH;
+        monitor->tree_max =
+            monitor->tree_held - monitor->tree_held / SLACK_SHARE;
+        return;
+    }
+    /* Exempt writes may reach 9/8 of the limit (replica/write/space.c), which
+     * would be more than the margin of a large server. */
+    low = lesser(monitor->tree_held, tree);
+    monitor->pressure = MEMORY_PRESSURE_CRITICAL;
+    monitor->tree_max =
+        lesser(low - low / SLACK_SHARE, (low + margin / 4) / 9 * 8);
+}
+
+/* Connections may borrow the memory that the tree does not use, provided that
+ * the measurement confirms that the memory is free. */
+static uint64_t connections_limit(const struct memory_budget *budget,
+                                  const struct memory_counts *counts,
+                                  uint64_t available)
+{
+    uint64_t counted = subtract_or_zero(budget->total - budget->margin,
+                                        counts->tree_bytes + BASELINE_BYTES);
+    uint64_t measured = subtract_or_zero(counts->connection_bytes + available,
+                                         budget->margin / 4 * 3);
+
+    return greater(budget->connections, lesser(counted, measured));
+}
+
+void memory_monitor_derive_limits(struct memory_monitor *monitor,
+                                  const struct memory_counts *counts)
 {
     const struct memory_budget *budget = &monitor->budget;
     /* Count the clients' memory as available, so that slow readers are
@@ -97,22 +167,9 @@ static void derive_limits(struct memory_monitor *monitor,
     uint64_t clients = lesser(
         budget->clients, subtract_or_zero(available, budget->margin / 6 * 5));
 
-    monitor->clients_max =
-        clients > budget->clients_min ? clients : budget->clients_min;
-    /* Connections may borrow half of the memory that the tree does not use. */
-    monitor->connections_max =
-        budget->connections +
-        subtract_or_zero(budget->total - budget->margin * 2,
-                         counts->tree_bytes) /
-            2;
-    if (available >= budget->margin) {
-        monitor->pressure = MEMORY_PRESSURE_NONE;
-    } else if (available >= budget->margin / 4 * 3) {
-        monitor->pressure = MEMORY_PRESSURE_HIGH;
-    } else {
-        monitor->pressure = MEMORY_PRESSURE_CRITICAL;
-        monitor->connections_max = budget->connections;
-    }
+    monitor->clients_max = greater(clients, budget->clients_min);
+    monitor->connections_max = connections_limit(budget, counts, available);
+    limit_tree(monitor, counts->tree_bytes, available);
 }
 
 void memory_monitor_update(struct memory_monitor *monitor,
@@ -126,7 +183,7 @@ void memory_monitor_update(struct memory_monitor *monitor,
     if (now_ms < monitor->measure_due_ms) {
         return;
     }
-    monitor->used = measure(monitor, counts->sockets);
+    monitor->used = measure(monitor, counts);
     monitor->used_min = lesser(monitor->used_min, monitor->used);
     if (must_trim(monitor, counts->tree_bytes, now_ms)) {
         portable_trim_heap();
@@ -134,9 +191,9 @@ void memory_monitor_update(struct memory_monitor *monitor,
             now_ms + TRIM_PAUSE_MS +
             TRIM_PAUSE_FACTOR * (clock_monotonic_ms() - now_ms);
         monitor->tree_peak = counts->tree_bytes;
-        monitor->used = monitor->used_min = measure(monitor, counts->sockets);
+        monitor->used = monitor->used_min = measure(monitor, counts);
     }
-    derive_limits(monitor, counts);
+    memory_monitor_derive_limits(monitor, counts);
     spare = subtract_or_zero(monitor->budget.total - monitor->budget.margin,
                              monitor->used);
     monitor->measure_due_ms =

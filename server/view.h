@@ -19,6 +19,8 @@ struct replica;
  * connections closed for exceeding the limit. */
 struct net_memory {
     uint64_t held, held_max, closed;
+    uint64_t kernel;      /* the part of `held` that is in send buffers */
+    uint64_t connections; /* the fixed memory of the opened connections */
 };
 
 /* The number of client connections that were closed for each reason. */

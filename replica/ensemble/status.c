@@ -219,8 +219,7 @@ void status_on_message(struct replica *r, uint64_t server_id,
 
     identities_on_status(r, msg);
     if (msg->observer == 0) {
-        r->space.reported[zab_member_index(r->zab, server_id)] =
-            msg->status.tree_memory_max;
+        space_record_limit(r, server_id, msg->status.tree_memory_max);
         record_learner_disk_state(r, server_id, msg->status.disk_low);
         replica_step_zab(
             r, &(struct zab_input){

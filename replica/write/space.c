@@ -11,30 +11,23 @@
  * CEILING_EXTRA_BYTES. */
 #define CEILING_SHARE 8
 #define CEILING_EXTRA_BYTES ((uint64_t)1024 * 1024)
-/* Under memory pressure, the limit is below the size of the tree by these
- * fractions, because the leader's count can be slightly lower than a learner's.
- */
-#define HIGH_PRESSURE_SHARE 64
-#define CRITICAL_PRESSURE_SHARE 16
-/* Three quarters of FIXED_BYTES in server/config/memory.c. */
-#define RESTORE_EXTRA_BYTES ((uint64_t)24 * 1024 * 1024)
+/* The limits of equal machines differ by less than this fraction. */
+#define SAME_SIZE_SHARE 32
 
-/* Under high pressure, the limit does not follow a shrinking tree, because new
- * znodes can usually reuse the memory of deleted znodes. If they cannot, the
- * pressure becomes critical. */
-void space_set_pressure(struct replica *r, enum memory_pressure pressure)
+void space_set_pressure(struct replica *r, uint64_t limit)
 {
-    uint64_t before = r->space.pressure_limit, limit = 0;
-    uint64_t used = tree_memory(r->tree);
-
-    if (pressure == MEMORY_PRESSURE_CRITICAL) {
-        limit = used - used / CRITICAL_PRESSURE_SHARE;
-    } else if (pressure == MEMORY_PRESSURE_HIGH) {
-        limit = used - used / HIGH_PRESSURE_SHARE;
-        limit = limit > before ? limit : before;
-    }
+    r->status.urgent |= limit != r->space.pressure_limit;
     r->space.pressure_limit = limit;
-    r->status.urgent |= limit != before;
+}
+
+void space_record_limit(struct replica *r, uint64_t server_id, uint64_t limit)
+{
+    size_t index = (size_t)zab_member_index(r->zab, server_id);
+
+    r->space.reported[index] = limit;
+    if (limit > r->space.highest[index]) {
+        r->space.highest[index] = limit;
+    }
 }
 
 uint64_t space_local_limit(const struct replica *r)
@@ -65,11 +58,16 @@ void space_update_limit(struct replica *r)
     space->requests_max = requests_share(r);
     space->limit = space_local_limit(r);
     space->limited_by = r->self_id;
+    space->under_pressure = space->pressure_limit != 0;
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         uint64_t limit = space->reported[i];
 
-        if ((synced >> i & 1) != 0 && zab_member_is_voter(r->zab, i) &&
-            limit != 0 && (space->limit == 0 || limit < space->limit)) {
+        if ((synced >> i & 1) == 0 || !zab_member_is_voter(r->zab, i)) {
+            space->highest[i] = 0;
+            continue;
+        }
+        space->under_pressure |= limit < space->highest[i];
+        if (limit != 0 && (space->limit == 0 || limit < space->limit)) {
             space->limit = limit;
             space->limited_by = zab_member_id(r->zab, i);
         }
@@ -92,30 +90,32 @@ bool space_ceiling_is_reached(const struct replica *r)
     return tree_memory(r->tree) >= ceiling_of(r->space.limit);
 }
 
-/* Returns the memory that a voter with this limit has for a restore. The leader
- * does not know the voter's memory, and assumes that the limit is the default.
+/* Returns true if a restore fits into the voter with the lowest limit. A voter
+ * with a clearly lower limit than the leader may run release 0.5.0, which
+ * stages the records unpacked, and whose default limit is half of its memory.
  */
-static uint64_t restore_memory_of(uint64_t limit)
+static bool records_fit_in_voters(const struct replica *r, uint64_t bytes)
 {
-    uint64_t extra = limit / 8 + RESTORE_EXTRA_BYTES;
+    uint64_t limit = r->space.limit, local = r->config.tree_memory_max;
 
-    return limit + (extra < limit / 2 ? extra : limit / 2);
+    return limit == 0 ||
+           (local != 0 && limit >= local - local / SAME_SIZE_SHARE) ||
+           tree_memory(r->tree) + bytes <= limit + limit / 2;
 }
 
 /* Every server holds the current tree and the backup, which is gradually
- * converted between records and znodes. The restored tree may exceed the limit,
- * because a full tree does so too. */
+ * converted between znodes and smaller, packed records. The restored tree may
+ * exceed the ceiling, because the writes in flight can take a tree that far. */
 bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes)
 {
-    uint64_t limit = r->space.limit, max = r->config.restore_memory_max;
-    uint64_t needed = tree_memory(r->tree) +
-                      (tree_bytes > records_bytes ? tree_bytes : records_bytes);
+    uint64_t max = r->config.restore_memory_max;
 
-    return r->space.pressure_limit == 0 && tree_bytes < ceiling_of(limit) &&
-           (max == 0 || needed <= max) &&
-           (limit == r->config.tree_memory_max ||
-            needed <= restore_memory_of(limit));
+    return !r->space.under_pressure &&
+           tree_bytes - tree_bytes / CEILING_SHARE <
+               ceiling_of(r->space.limit) &&
+           (max == 0 || tree_memory(r->tree) + tree_bytes <= max) &&
+           records_fit_in_voters(r, records_bytes);
 }
 
 void space_log_rejection(struct replica *r)

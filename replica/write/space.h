@@ -12,6 +12,9 @@ struct space {
     /* On the leader, the limit in each learner's last STATUS, by member
      * index. */
     uint64_t reported[MEMBERS_MAX];
+    /* The highest limit that each voter has reported since it synchronized. */
+    uint64_t highest[MEMBERS_MAX];
+    bool under_pressure; /* True if any voter has lowered its limit. */
     /* The limit that is in effect, and the ID of the server that has set it. */
     uint64_t limit, limited_by;
     uint64_t pressure_limit; /* The limit that memory pressure has imposed. */
@@ -20,9 +23,11 @@ struct space {
     int64_t logged_ms; /* The time at which a rejection was last logged. */
 };
 
-/* Lowers this server's limit to about the size of the tree for as long as the
- * process is short of memory. */
-void space_set_pressure(struct replica *r, enum memory_pressure pressure);
+/* Lowers this server's limit because the process is short of memory. The value
+ * 0 restores the configured limit. */
+void space_set_pressure(struct replica *r, uint64_t limit);
+/* Records the limit in a learner's STATUS message. */
+void space_record_limit(struct replica *r, uint64_t server_id, uint64_t limit);
 /* Returns this server's limit, which learners report to the leader. */
 uint64_t space_local_limit(const struct replica *r);
 /* Recomputes the limits that are in effect. Call this function on every tick,

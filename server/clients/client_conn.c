@@ -84,6 +84,7 @@ static void free_conn(struct net_client *net, struct client_conn *conn)
     free_slot(net, conn->id);
     net->count--;
     net->fixed_bytes -= conn->fixed_bytes;
+    net->opened_bytes -= conn->opened ? conn->fixed_bytes : 0;
     net->operators_count -= conn->is_operator;
     conn->io_thread->count--;
     net->closing_bytes -= conn->closing_bytes;
@@ -458,6 +459,7 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
         net->fixed_bytes -= TLS_CONN_BYTES - PLAIN_CONN_BYTES;
         conn->fixed_bytes = PLAIN_CONN_BYTES;
     }
+    net->opened_bytes += conn->fixed_bytes;
     loop_input(net->loop, &input);
     if (conn->io_thread->handshakes_only) {
         conn->io_thread->count--;

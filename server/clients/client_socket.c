@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "io/socket.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -210,6 +211,21 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size)
                                     memory_order_relaxed);
 }
 
+/* Counts the kernel's send buffer as the client's memory while the buffer is
+ * full. */
+static void count_send_buffer(struct client_socket *sock, bool full)
+{
+    if (full && sock->kernel_bytes == 0 && sock->sockets->total->counts_kernel) {
+        sock->kernel_bytes = socket_queued_bytes(sock->stream.fd);
+        sock->sockets->total->kernel += sock->kernel_bytes;
+        client_socket_add_memory(sock, sock->kernel_bytes);
+    } else if (!full && sock->kernel_bytes > 0) {
+        sock->sockets->total->kernel -= sock->kernel_bytes;
+        client_socket_sub_memory(sock, sock->kernel_bytes);
+        sock->kernel_bytes = 0;
+    }
+}
+
 static void release_socket_resources(struct client_socket *sock)
 {
     if (sock->stream.fd < 0) {
@@ -220,6 +236,7 @@ static void release_socket_resources(struct client_socket *sock)
     client_socket_detach(sock);
     client_socket_end_handshake(sock);
     client_socket_sub_memory(sock, sock->encrypted);
+    count_send_buffer(sock, false);
     stream_close(&sock->stream);
 }
 
@@ -290,6 +307,7 @@ void client_socket_update_events(struct client_socket *sock)
         }
         sock->reads = reads;
         sock->writes = writes;
+        count_send_buffer(sock, writes);
         if (reads || writes) {
             CHECK(event_assign(&sock->event, sock->sockets->base,
                                sock->stream.fd, what, on_socket_ready,
@@ -476,6 +494,10 @@ static void handle_message(struct client_socket *sock,
             client_socket_update_events(sock);
             break;
         case SOCKET_BREAK:
+            if (sock->kernel_bytes > 0) {
+                /* The kernel would keep the buffer after the close. */
+                socket_discard_unsent_on_close(sock->stream.fd);
+            }
             client_socket_close(sock, message->why);
             break;
         case SOCKET_SEND_OWNED:

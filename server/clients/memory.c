@@ -86,20 +86,21 @@ struct multi_read_limits net_multi_read_limits(const struct config *config)
     };
 }
 
-void net_client_set_memory_limits(struct net_client *net, size_t held_max,
-                                  size_t connections_max)
+static void set_held_max(struct net_client *net, size_t held_max)
 {
     net->total.held_max = held_max;
     net->total.unsent_max = min_size(held_max / 2, UNSENT_MAX);
-    net->fixed_bytes_max =
-        net->config->conns_max != 0 ? SIZE_MAX : connections_max;
 }
 
 void net_memory_init(struct net_client *net)
 {
+    struct memory_budget budget = memory_budget_get(net->config);
+
     net->total.multi_read_max = net_multi_read_limits(net->config).request_max;
-    net->full_share = client_memory_limit(net->config);
-    net_client_set_memory_limits(net, net->full_share, SIZE_MAX);
+    net->total.counts_kernel = budget.socket_send != 0;
+    net->full_share = budget.clients;
+    net->fixed_bytes_max = SIZE_MAX;
+    set_held_max(net, net->full_share);
 }
 
 /* Returns the memory held for all clients, excluding connections that are
@@ -185,6 +186,28 @@ static bool excess_is_one_frame(const struct net_client *net, size_t held,
     return false;
 }
 
+/* Returns true if `held` bytes are within the limit. Raises a reduced limit for
+ * a large frame, because client threads stop reading above the limit. */
+static bool admit_client_memory(struct net_client *net, size_t held)
+{
+    if (held > net->total.held_max && held <= net->full_share &&
+        excess_is_one_frame(net, held, clock_monotonic_ms())) {
+        net->total.held_max =
+            min_size(net->full_share, held + held / HEADROOM_DIVISOR);
+    }
+    return held <= net->total.held_max;
+}
+
+void net_client_set_memory_limits(struct net_client *net, size_t held_max,
+                                  size_t connections_max)
+{
+    set_held_max(net, held_max);
+    /* The next net_memory_enforce_limit() handles any other excess. */
+    (void)admit_client_memory(net, total_client_memory(net));
+    net->fixed_bytes_max =
+        net->config->conns_max != 0 ? SIZE_MAX : connections_max;
+}
+
 void net_memory_enforce_limit(struct net_client *net)
 {
     size_t held = total_client_memory(net);
@@ -192,13 +215,10 @@ void net_memory_enforce_limit(struct net_client *net)
     unsigned last, closes = 0;
     int64_t now_ms;
 
-    if (held <= net->total.held_max) {
+    if (admit_client_memory(net, held)) {
         return;
     }
     now_ms = clock_monotonic_ms();
-    if (held <= net->full_share && excess_is_one_frame(net, held, now_ms)) {
-        return;
-    }
     wanted =
         held - net->total.held_max + net->total.held_max / HEADROOM_DIVISOR;
     last = find_cutoff_class(net, wanted, now_ms);

@@ -24,17 +24,27 @@ static uint64_t key_or(uint64_t key, uint64_t derived)
     return key != 0 ? key : derived;
 }
 
-/* restore_memory_of() in replica/write/space.c inverts this function. */
 static uint64_t default_tree_limit(uint64_t total)
 {
     return total > 4 * FIXED_BYTES ? (total - FIXED_BYTES) / 3 * 2 : total / 2;
+}
+
+/* The margin yields to a raised treeMemoryMax, as far as that is safe. */
+static uint64_t margin_of(uint64_t total, uint64_t tree)
+{
+    uint64_t max = clamp(total / 16 * 3, 0, 384 * MIB);
+    uint64_t min = clamp(max / 4, 24 * MIB, UNLIMITED);
+
+    return max < min ? max
+                     : clamp(tree < total ? (total - tree) / 2 : 0, min, max);
 }
 
 struct memory_budget memory_budget_get(const struct config *config)
 {
     uint64_t total = key_or(config->memory_max, memory_usable());
     uint64_t tree = key_or(config->tree_memory_max, default_tree_limit(total));
-    uint64_t margin = clamp(total / 16 * 3, 0, 384 * MIB);
+    uint64_t margin = margin_of(total, tree);
+    bool limit_sockets = config->client_memory_max == 0;
     /* Even a small server must be able to send a reply of the maximum size. */
     uint64_t reply = config->reply_size_max + 4 * MIB;
 
@@ -46,7 +56,9 @@ struct memory_budget memory_budget_get(const struct config *config)
         .clients = key_or(config->client_memory_max,
                           clamp(total / 4, reply, UNLIMITED)),
         .clients_min = key_or(config->client_memory_max, margin / 3),
-        .connections = total / 16,
+        .connections = clamp(total / 16, 0, margin / 3),
+        .socket_send = limit_sockets && total < 4 * LARGE_SERVER_BYTES ? total / 2048 : 0,
+        .socket_receive = limit_sockets && total < LARGE_SERVER_BYTES / 2 ? total / 1024 : 0,
         .http =
             key_or(config->http_memory_max, clamp(total / 8, reply, UNLIMITED)),
         .writes = clamp(total / 32, MIB, UNLIMITED),

@@ -20,6 +20,9 @@ struct memory_budget {
     uint64_t clients; /* Requests, replies, watches and subscriptions. */
     uint64_t clients_min; /* The part of `clients` that is always available. */
     uint64_t connections; /* Sockets, sessions and TLS state. */
+    /* The kernel's buffers for each client socket, which cgroup v2 counts. 0
+     * selects the kernel's default, which is several megabytes. */
+    uint64_t socket_send, socket_receive;
     uint64_t http;
     uint64_t writes;     /* The uncommitted writes of the whole ensemble. */
     uint64_t backlog;    /* A learner's unapplied transactions. */

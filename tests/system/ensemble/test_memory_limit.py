@@ -10,12 +10,13 @@ import resource
 import ssl
 import zlib
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Sequence, Tuple
 
 from harness import named_tests, zkwire
 from harness.certificates import Authority
 from harness.cgroup import memory_cgroup
 from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 
 MB = 1 << 20
@@ -136,7 +137,7 @@ class Limited:
                 conn.send(zkwire.connect(timeout=600000))
                 conns.append(conn)
         server.wait_log('too many connections')
-        assert len(conns) > 2 * self.size // MB, len(conns)
+        assert len(conns) > 1.9 * self.size / MB, len(conns)
         assert all(conn.read_connect_response() for conn in conns)
         for conn in conns[::10]:
             conn.send_request(1, 'closeSession')
@@ -252,9 +253,56 @@ def check_fragmentation(count: int, size_mb: int) -> None:
         # The clients' reduced share must still admit a large reply.
         with connect(group.servers[0]) as conn:
             conn.must('multiRead', ops=[('getData', {'path': large[0]})] * 90)
-        group.delete(large[len(large) // 2:])
+        # These deletions free almost no page.
+        group.delete(small[::8])
         wait_for(lambda: group.fill(800, MB), 'an accepted write', DEADLINE_S)
-        group.check('deletions')
+        with contextlib.ExitStack() as stack:
+            group.open_tls_sessions(stack, group.servers[0])
+        group.check('scattered deletions')
+
+
+def check_restore_of_shape(count: int, config: str, parent: str,
+                           acl_of: Callable[[int], List[Any]]) -> None:
+    """Fills the tree with children of a znode, and restores the backup into
+    empty servers of the same size."""
+    with limited(1, 128, config) as source, \
+            limited(count, 128, config) as target:
+        with connect(source.servers[0]) as conn:
+            conn.must('create', path=parent, data=b'')
+            for first in itertools.count(step=50):
+                if conn.ask('multi', ops=[
+                    ('create', {'path': '%s/%d' % (parent, i),
+                                'data': bytes(800), 'acl': acl_of(i)})
+                    for i in range(first, first + 50)
+                ]).body['results'][0][0] == -1:
+                    break
+        source.ensemble.leader().wait_log('event=memory_low')
+        source.run('backup', '--rate', '0', target.backup)
+        target.restore({parent: 0})
+        if count > 1:
+            follower = target.ensemble.followers()[0]
+            follower.kill()
+            follower.wipe()
+            follower.start()
+            target.check('a snapshot')
+        for server in target.servers:
+            with connect(server) as conn:
+                equal(len(conn.must('getChildren', path=parent).body['names']),
+                      first)
+                equal(conn.must('getACL', path=parent + '/7').body['acl'],
+                      acl_of(7))
+
+
+def large_acl(number: int) -> List[Any]:
+    return [(31, b'world', b'anyone'), (1, b'digest', b'%02000d:x' % number)]
+
+
+def kernel_send_bytes(port: int) -> int:
+    """Returns the size of the send queues of a local port's sockets."""
+    rows = [line.split() for table in Path('/proc/net').glob('tcp*')
+            for line in table.read_text().splitlines()[1:]]
+    return sum(int(row[4].split(':')[0], 16) for row in rows
+               if row[1].endswith(':%04X' % port))
 
 
 def test_three_small_servers_survive_all_loads() -> None:
@@ -270,6 +318,42 @@ def test_a_write_may_be_larger_than_every_buffer() -> None:
         equal(len(group.fill(6 * LARGE, 18 * LARGE)), 3)
         group.run('backup', '--rate', '0', group.backup)
         group.restore(group.sizes)
+
+
+def test_slow_readers_hold_little_kernel_memory() -> None:
+    """Only cgroup v2 counts socket buffers, so the test measures them."""
+    with CorralServer(config='memoryMax=128M\n') as server, \
+            contextlib.ExitStack() as stack:
+        conns = [stack.enter_context(zkwire.open_session(server.address))
+                 for _ in range(56)]
+        conns[0].must('create', path='/a', data=bytes(LARGE))
+        for conn in conns[1:]:
+            with contextlib.suppress(ConnectionError):
+                for _ in range(8):
+                    conn.send_request(conn.next_xid(), 'getData', path='/a')
+        server.wait_log('event=client_memory')
+        assert 0 < kernel_send_bytes(server.address[1]) < 8 * MB
+        conns[0].must('setData', path='/a', data=b'')
+
+
+def test_a_backup_may_be_larger_than_the_memory() -> None:
+    check_restore_of_shape(1, 'treeMemoryMax=8M\n', '/' + 'p' * 15000,
+                           lambda i: large_acl(i % 3))
+
+
+def test_full_trees_with_long_paths_and_large_acls_can_be_restored() -> None:
+    named_tests.require_long()
+    check_restore_of_shape(3, '', '/' + 'p' * 1000, lambda i: large_acl(i % 3))
+    check_restore_of_shape(3, '', '/p', large_acl)
+
+
+def test_connections_of_an_empty_server_limit_the_tree() -> None:
+    named_tests.require_long()
+    with limited(1, 128) as group, contextlib.ExitStack() as stack:
+        group.open_tls_sessions(stack, group.servers[0])
+        assert group.fill(LARGE)
+        stack.close()
+        group.check('connections and a full tree')
 
 
 def test_a_full_tree_of_small_znodes_can_be_restored_and_replaced() -> None:

@@ -356,12 +356,12 @@ Test(replica_limits, a_full_tree_accepts_data_again_after_a_delete)
 
 /* Reports memory pressure, and returns true if a znode can then be created. */
 static bool can_create(struct test_client *client,
-                       enum memory_pressure pressure)
+                       uint64_t limit)
 {
     size_t before = rig_view(&rig).znodes;
 
     rig_step(&rig, &(struct replica_input){.type = REPLICA_TICK,
-                                           .memory_pressure = pressure});
+                                           .pressure_limit = limit});
     rig_ask(&rig, client, request_create("/n", "", ZK_PERSISTENT_SEQUENTIAL));
     return rig_view(&rig).znodes > before;
 }
@@ -373,12 +373,12 @@ Test(replica_limits, memory_pressure_stops_the_growth_of_the_tree)
 
     memset(data, 'x', sizeof(data) - 1);
     rig_make(&rig, client, "/a", data);
-    cr_assert_not(can_create(client, MEMORY_PRESSURE_HIGH));
+    cr_assert_not(can_create(client, sizeof(data)));
     cr_assert_not(rig_connect(&rig)->closed);
     rig_ask(&rig, client, request_delete("/a", -1));
-    cr_assert(can_create(client, MEMORY_PRESSURE_HIGH));
-    cr_assert_not(can_create(client, MEMORY_PRESSURE_CRITICAL));
-    cr_assert(can_create(client, MEMORY_PRESSURE_NONE));
+    cr_assert(can_create(client, sizeof(data)));
+    cr_assert_not(can_create(client, 1));
+    cr_assert(can_create(client, 0));
 }
 
 /* Sets an ACL on the root that has world:anyone and `count` addresses, and

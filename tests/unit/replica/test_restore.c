@@ -467,16 +467,16 @@ Test(replica_restore, a_backup_far_above_the_memory_limit_is_rejected)
     rig.replica->config.tree_memory_max = rig_view(&rig).tree_memory + 1;
     rig_pass(&rig, 20);
     cr_assert_str_eq(upload_small_backup(), "");
-    for (int i = 0; i < 110; i++) {
+    for (int i = 0; i < 130; i++) {
         buf_clear(&path);
         buf_printf(&path, "%s%d", long_path(), i);
-        if (i % 55 == 0) {
+        if (i % 65 == 0) {
             buf_clear(&records);
         }
         put(buf_text(&path), 1, 0);
-        if (i % 55 == 54) {
+        if (i % 65 == 64) {
             cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)),
-                             i < 55 ? "" : " -125");
+                             i < 65 ? "" : " -125");
         }
     }
     buf_deinit(&path);
@@ -502,8 +502,37 @@ Test(replica_restore,
     rig_make(&rig, client, long_path(), "");
     rig.replica->space.limit = 13000;
     cr_assert_str_eq(upload_small_backup(), " -125");
-    rig.replica->space.limit = 15500;
+    rig.replica->space.limit = 15000;
     cr_assert_str_eq(upload_small_backup(), "");
+}
+
+Test(replica_restore, a_voter_of_release_0_5_0_may_use_3_4_of_its_memory)
+{
+    const uint64_t mib = 1 << 20;
+
+    rig.replica->config.tree_memory_max = 2709 * mib;
+    rig.replica->space.limit = 2048 * mib;
+    cr_assert(space_restore_fits(rig.replica, mib, 3071 * mib));
+    cr_assert_not(space_restore_fits(rig.replica, mib, 3073 * mib));
+    /* A voter with about the leader's limit packs the records. */
+    rig.replica->space.limit = 2700 * mib;
+    cr_assert(space_restore_fits(rig.replica, mib, 9000 * mib));
+}
+
+Test(replica_restore, memory_pressure_aborts_a_partly_proposed_restore)
+{
+    send_large_backup();
+    while (!restore_is_staged(rig.replica)) {
+        cr_assert(advance_one_step());
+    }
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_TICK,
+                                           .pressure_limit = 1 << 30});
+    rig_settle(&rig);
+    rig_pass(&rig, 100);
+    cr_assert_not_null(strstr(buf_text(&client->text), " -125\n"));
+    cr_assert(exists("/old") && !restore_is_staged(rig.replica));
+    rig_make(&rig, client, "/later", "");
+    cr_assert(exists("/later"));
 }
 
 Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)

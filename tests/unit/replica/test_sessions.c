@@ -634,6 +634,17 @@ Test(replica_sessions,
     rig_expect(client, "3 create z3 /b\n");
 }
 
+Test(replica_sessions, a_voter_that_lowers_its_limit_prevents_a_restore)
+{
+    peers_lead(&peers);
+    say_memory_limit(2, 1000000);
+    cr_assert(space_restore_fits(rig->replica, 1, 1));
+    say_memory_limit(2, 900000);
+    cr_assert_not(space_restore_fits(rig->replica, 1, 1));
+    say_memory_limit(2, 1000000);
+    cr_assert(space_restore_fits(rig->replica, 1, 1));
+}
+
 static void say_disk(bool low)
 {
     struct replica_input space = {.type = REPLICA_DISK_SPACE};

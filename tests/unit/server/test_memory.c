@@ -8,6 +8,7 @@
 #include "server/config/config.h"
 #include "server/config/machine_memory.h"
 #include "server/config/memory.h"
+#include "server/memory_monitor.h"
 
 static char root[64];
 
@@ -119,4 +120,64 @@ Test(server_memory, a_full_tree_can_be_restored_without_memory_pressure)
         cr_expect_geq(budget.restore, budget.tree + budget.writes);
         cr_expect_lt(budget.restore, total - budget.margin);
     }
+}
+
+static struct memory_monitor monitor;
+
+static void set_budget(uint64_t total_mib, uint64_t tree_mib)
+{
+    struct config config = {.memory_max = total_mib * MIB,
+                            .tree_memory_max = tree_mib * MIB};
+
+    monitor = (struct memory_monitor){.budget = memory_budget_get(&config)};
+}
+
+/* Reports a measurement, and returns true if the tree may then grow. */
+static bool may_grow(uint64_t tree_mib, uint64_t used_mib)
+{
+    monitor.used = used_mib * MIB;
+    memory_monitor_derive_limits(
+        &monitor, &(struct memory_counts){.tree_bytes = tree_mib * MIB});
+    return monitor.tree_max == 0 || tree_mib * MIB < monitor.tree_max;
+}
+
+Test(server_memory, deleted_znodes_can_be_replaced_unless_the_process_grows)
+{
+    set_budget(128, 0);
+    cr_assert(may_grow(49, 103));
+    cr_assert_not(may_grow(50, 108));
+    cr_assert(may_grow(30, 111), "the deletions have freed no page");
+    cr_assert(may_grow(40, 111));
+    cr_assert_not(may_grow(43, 114));
+    cr_assert(may_grow(40, 114));
+    cr_assert_not(may_grow(30, 117), "half of the margin must stay free");
+    cr_assert(may_grow(30, 114));
+    cr_assert(may_grow(60, 100));
+}
+
+Test(server_memory, exempt_writes_cannot_use_up_the_margin)
+{
+    uint64_t tree = 8000, used = 16001;
+
+    set_budget(16384, 0);
+    do {
+        cr_assert_not(may_grow(++tree, ++used));
+    } while (tree * MIB < monitor.tree_max / 8 * 9);
+    cr_assert_gt(tree, 8010);
+    cr_assert_lt(used, 16384 - 100);
+}
+
+Test(server_memory, a_raised_tree_limit_can_be_reached)
+{
+    set_budget(4096, 3896);
+    cr_assert(may_grow(3895, 3950));
+}
+
+Test(server_memory, connections_may_use_only_memory_that_is_free)
+{
+    set_budget(512, 0);
+    cr_assert(may_grow(10, 30));
+    cr_assert_gt(monitor.connections_max, 350 * MIB);
+    cr_assert(may_grow(10, 400), "the heap is fragmented");
+    cr_assert_lt(monitor.connections_max, 50 * MIB);
 }
