@@ -338,6 +338,9 @@ struct peer_msg {
             uint64_t writer;
             /* The sender's treeMemoryMax, or 0 from an older release. */
             uint64_t tree_memory_max;
+            /* The sender's memory for its tree and a backup together, or 0 from
+             * an older release. */
+            uint64_t restore_memory_max;
         } status;
         /* DIGEST. Carries the digests of the tree and the sessions as of the
          * message's zxid. */

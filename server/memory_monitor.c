@@ -67,7 +67,8 @@ void memory_monitor_deinit(struct memory_monitor *monitor)
 }
 
 /* Returns the memory that the kernel cannot reclaim, or 0 if it is unknown. */
-static uint64_t measure(const struct memory_monitor *monitor, const struct memory_counts *counts)
+static uint64_t measure(const struct memory_monitor *monitor,
+                        const struct memory_counts *counts)
 {
     enum { VIRTUAL, RESIDENT, FILE_BACKED, FIELDS };
     uint64_t pages[FIELDS];

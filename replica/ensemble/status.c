@@ -67,6 +67,7 @@ static void send_status(struct replica *r)
         msg->status.lazy = r->status.lazy;
         identities_fill_status(r, msg);
         msg->status.tree_memory_max = space_local_limit(r);
+        msg->status.restore_memory_max = space_local_restore_limit(r);
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
             peer_attach_payload(
@@ -219,7 +220,10 @@ void status_on_message(struct replica *r, uint64_t server_id,
 
     identities_on_status(r, msg);
     if (msg->observer == 0) {
-        space_record_limit(r, server_id, msg->status.tree_memory_max);
+        r->space.reported[zab_member_index(r->zab, server_id)] =
+            msg->status.tree_memory_max;
+        r->space.reported_restore[zab_member_index(r->zab, server_id)] =
+            msg->status.restore_memory_max;
         record_learner_disk_state(r, server_id, msg->status.disk_low);
         replica_step_zab(
             r, &(struct zab_input){

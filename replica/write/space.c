@@ -11,8 +11,6 @@
  * CEILING_EXTRA_BYTES. */
 #define CEILING_SHARE 8
 #define CEILING_EXTRA_BYTES ((uint64_t)1024 * 1024)
-/* The limits of equal machines differ by less than this fraction. */
-#define SAME_SIZE_SHARE 32
 
 void space_set_pressure(struct replica *r, uint64_t limit)
 {
@@ -20,14 +18,14 @@ void space_set_pressure(struct replica *r, uint64_t limit)
     r->space.pressure_limit = limit;
 }
 
-void space_record_limit(struct replica *r, uint64_t server_id, uint64_t limit)
+uint64_t space_local_restore_limit(const struct replica *r)
 {
-    size_t index = (size_t)zab_member_index(r->zab, server_id);
+    uint64_t max = r->config.restore_memory_max;
 
-    r->space.reported[index] = limit;
-    if (limit > r->space.highest[index]) {
-        r->space.highest[index] = limit;
+    if (r->space.pressure_limit != 0) {
+        return 1;
     }
+    return max != 0 ? max : UINT64_MAX;
 }
 
 uint64_t space_local_limit(const struct replica *r)
@@ -58,16 +56,11 @@ void space_update_limit(struct replica *r)
     space->requests_max = requests_share(r);
     space->limit = space_local_limit(r);
     space->limited_by = r->self_id;
-    space->under_pressure = space->pressure_limit != 0;
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         uint64_t limit = space->reported[i];
 
-        if ((synced >> i & 1) == 0 || !zab_member_is_voter(r->zab, i)) {
-            space->highest[i] = 0;
-            continue;
-        }
-        space->under_pressure |= limit < space->highest[i];
-        if (limit != 0 && (space->limit == 0 || limit < space->limit)) {
+        if ((synced >> i & 1) != 0 && zab_member_is_voter(r->zab, i) &&
+            limit != 0 && (space->limit == 0 || limit < space->limit)) {
             space->limit = limit;
             space->limited_by = zab_member_id(r->zab, i);
         }
@@ -90,17 +83,22 @@ bool space_ceiling_is_reached(const struct replica *r)
     return tree_memory(r->tree) >= ceiling_of(r->space.limit);
 }
 
-/* Returns true if a restore fits into the voter with the lowest limit. A voter
- * with a clearly lower limit than the leader may run release 0.5.0, which
- * stages the records unpacked, and whose default limit is half of its memory.
- */
-static bool records_fit_in_voters(const struct replica *r, uint64_t bytes)
+static bool restore_fits_in_voter(const struct replica *r, size_t index,
+                                  uint64_t tree_bytes, uint64_t records_bytes)
 {
-    uint64_t limit = r->space.limit, local = r->config.tree_memory_max;
+    uint64_t max = r->space.reported_restore[index];
+    uint64_t limit = r->space.reported[index], staged = records_bytes;
 
-    return limit == 0 ||
-           (local != 0 && limit >= local - local / SAME_SIZE_SHARE) ||
-           tree_memory(r->tree) + bytes <= limit + limit / 2;
+    if (max == 0) {
+        /* Release 0.5.0 does not pack the records. Assume that a lower limit
+         * than the leader's is the default, which is half of the memory. */
+        max = limit != 0 && limit < r->config.tree_memory_max
+                  ? limit + limit / 2
+                  : space_local_restore_limit(r);
+    } else if (tree_bytes < staged) {
+        staged = tree_bytes;
+    }
+    return tree_memory(r->tree) + staged <= max;
 }
 
 /* Every server holds the current tree and the backup, which is gradually
@@ -109,13 +107,18 @@ static bool records_fit_in_voters(const struct replica *r, uint64_t bytes)
 bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes)
 {
-    uint64_t max = r->config.restore_memory_max;
+    uint64_t synced = zab_synced_learners(r->zab);
 
-    return !r->space.under_pressure &&
-           tree_bytes - tree_bytes / CEILING_SHARE <
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        if ((synced >> i & 1) != 0 && zab_member_is_voter(r->zab, i) &&
+            zab_member_id(r->zab, i) != r->self_id &&
+            !restore_fits_in_voter(r, i, tree_bytes, records_bytes)) {
+            return false;
+        }
+    }
+    return tree_bytes - tree_bytes / CEILING_SHARE <
                ceiling_of(r->space.limit) &&
-           (max == 0 || tree_memory(r->tree) + tree_bytes <= max) &&
-           records_fit_in_voters(r, records_bytes);
+           tree_memory(r->tree) + tree_bytes <= space_local_restore_limit(r);
 }
 
 void space_log_rejection(struct replica *r)

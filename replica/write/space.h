@@ -12,9 +12,7 @@ struct space {
     /* On the leader, the limit in each learner's last STATUS, by member
      * index. */
     uint64_t reported[MEMBERS_MAX];
-    /* The highest limit that each voter has reported since it synchronized. */
-    uint64_t highest[MEMBERS_MAX];
-    bool under_pressure; /* True if any voter has lowered its limit. */
+    uint64_t reported_restore[MEMBERS_MAX]; /* The same for restores. */
     /* The limit that is in effect, and the ID of the server that has set it. */
     uint64_t limit, limited_by;
     uint64_t pressure_limit; /* The limit that memory pressure has imposed. */
@@ -26,10 +24,11 @@ struct space {
 /* Lowers this server's limit because the process is short of memory. The value
  * 0 restores the configured limit. */
 void space_set_pressure(struct replica *r, uint64_t limit);
-/* Records the limit in a learner's STATUS message. */
-void space_record_limit(struct replica *r, uint64_t server_id, uint64_t limit);
 /* Returns this server's limit, which learners report to the leader. */
 uint64_t space_local_limit(const struct replica *r);
+/* Returns this server's memory for the tree and a backup together. The result
+ * is never 0, and is 1 under memory pressure. */
+uint64_t space_local_restore_limit(const struct replica *r);
 /* Recomputes the limits that are in effect. Call this function on every tick,
  * and when the server becomes the leader. */
 void space_update_limit(struct replica *r);

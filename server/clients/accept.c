@@ -188,7 +188,8 @@ static int add_listeners(struct net_client *net,
     for (int i = 0; i < count; i++) {
         struct net_listener *listener = &net->listeners[net->listeners_count++];
 
-        socket_limit_buffers(fds[i], (int)budget.socket_send, (int)budget.socket_receive);
+        socket_limit_buffers(fds[i], (int)budget.socket_send,
+                             (int)budget.socket_receive);
         listener->net = net;
         listener->protocol = protocol;
         CHECK(event_assign(&listener->event, net->base, fds[i],

@@ -215,7 +215,8 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size)
  * full. */
 static void count_send_buffer(struct client_socket *sock, bool full)
 {
-    if (full && sock->kernel_bytes == 0 && sock->sockets->total->counts_kernel) {
+    if (full && sock->kernel_bytes == 0 &&
+        sock->sockets->total->counts_kernel) {
         sock->kernel_bytes = socket_queued_bytes(sock->stream.fd);
         sock->sockets->total->kernel += sock->kernel_bytes;
         client_socket_add_memory(sock, sock->kernel_bytes);

@@ -48,7 +48,7 @@ struct net_total {
     atomic_size_t unsent; /* output that has not been sent yet */
     atomic_size_t kernel; /* the part of `held` that is in send buffers */
     atomic_size_t held_max;
-    bool counts_kernel; /* full send buffers count toward `held` */
+    bool counts_kernel;      /* full send buffers count toward `held` */
     uint32_t multi_read_max; /* the size limit of a multiRead request */
     /* While `unsent` exceeds this limit, the server does not read from
      * connections that have unsent output, and starts no new admin dump. */
@@ -131,7 +131,7 @@ struct client_socket {
     struct list ready; /* in sockets->readable, handshaking or waiting */
     struct list unfinished; /* in sockets->unfinished */
     struct buf input;       /* an incomplete frame or four-letter command */
-    uint32_t skipped; /* bytes of a rejected frame still to be discarded */
+    uint32_t skipped;      /* bytes of a rejected frame still to be discarded */
     uint32_t kernel_bytes; /* included in net_total.kernel */
     struct socket_output output;
     struct frame_position encrypting;

@@ -136,7 +136,7 @@ void net_client_get_memory_usage(const struct net_client *net,
     *memory = (struct net_memory){.held = atomic_load(&net->total.held) +
                                           loop_total_client_memory(net->loop),
                                   .held_max = net->total.held_max,
-.kernel = net->total.kernel,
-.connections = net->opened_bytes,
+                                  .kernel = net->total.kernel,
+                                  .connections = net->opened_bytes,
                                   .closed = net->closed_for_memory};
 }

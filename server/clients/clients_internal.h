@@ -142,7 +142,7 @@ struct net_client {
     /* the estimated memory that the connections use even while they are idle */
     size_t fixed_bytes, fixed_bytes_max;
     size_t opened_bytes; /* fixed_bytes without the pending TLS handshakes */
-    size_t full_share; /* the value of total.held_max while memory is ample */
+    size_t full_share;   /* the value of total.held_max while memory is ample */
     size_t operators_count; /* included in count, but exempt from count_max */
     struct map addresses;
     /* connections with buffered frames ready for the replica */

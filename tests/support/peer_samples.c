@@ -166,6 +166,7 @@ static const struct sample samples[] = {
      .payloads_count = 1,
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
     {.msg = {.type = PEER_STATUS, .status = {.tree_memory_max = MAX64}}},
+    {.msg = {.type = PEER_STATUS, .status = {.restore_memory_max = MAX64}}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = MAX64}}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = 1, .writer = MAX64}}},
     {.msg = {.type = PEER_COMMIT, .versions = {.oldest = 1, .leader = 255}}},
@@ -359,6 +360,8 @@ static bool replicas_are_equal(const struct peer_msg *a,
             return a->status.disk_low == b->status.disk_low &&
                    a->status.owned == b->status.owned &&
                    a->status.tree_memory_max == b->status.tree_memory_max &&
+                   a->status.restore_memory_max ==
+                       b->status.restore_memory_max &&
                    a->status.lazy == b->status.lazy &&
                    a->status.identity == b->status.identity &&
                    a->status.writer == b->status.writer;

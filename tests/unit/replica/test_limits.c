@@ -355,8 +355,7 @@ Test(replica_limits, a_full_tree_accepts_data_again_after_a_delete)
 }
 
 /* Reports memory pressure, and returns true if a znode can then be created. */
-static bool can_create(struct test_client *client,
-                       uint64_t limit)
+static bool can_create(struct test_client *client, uint64_t limit)
 {
     size_t before = rig_view(&rig).znodes;
 

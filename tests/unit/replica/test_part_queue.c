@@ -14,11 +14,11 @@ static struct buf make_records(void)
         struct zk_acl acl = {i % 2 == 0 ? ZK_PERM_READ : ZK_PERM_ALL,
                              {SLICE_LITERAL("ip"), SLICE_LITERAL("10.0.0.1")}};
 
-        record_put_znode(&list,
-                         &(struct znode_record){.path = slice_from_text(paths[i]),
-                                                .data = slice_from_text(paths[i]),
-                                                .acl = &acl,
-                                                .acl_count = 1});
+        record_put_znode(
+            &list, &(struct znode_record){.path = slice_from_text(paths[i]),
+                                          .data = slice_from_text(paths[i]),
+                                          .acl = &acl,
+                                          .acl_count = 1});
     }
     record_delete_znode(&list, SLICE_LITERAL("/c"));
     return list;

@@ -496,29 +496,6 @@ Test(replica_restore,
     cr_assert_str_eq(upload_small_backup(), "");
 }
 
-Test(replica_restore,
-     restore_fails_if_it_exceeds_the_lower_memory_limit_of_another_voter)
-{
-    rig_make(&rig, client, long_path(), "");
-    rig.replica->space.limit = 13000;
-    cr_assert_str_eq(upload_small_backup(), " -125");
-    rig.replica->space.limit = 15000;
-    cr_assert_str_eq(upload_small_backup(), "");
-}
-
-Test(replica_restore, a_voter_of_release_0_5_0_may_use_3_4_of_its_memory)
-{
-    const uint64_t mib = 1 << 20;
-
-    rig.replica->config.tree_memory_max = 2709 * mib;
-    rig.replica->space.limit = 2048 * mib;
-    cr_assert(space_restore_fits(rig.replica, mib, 3071 * mib));
-    cr_assert_not(space_restore_fits(rig.replica, mib, 3073 * mib));
-    /* A voter with about the leader's limit packs the records. */
-    rig.replica->space.limit = 2700 * mib;
-    cr_assert(space_restore_fits(rig.replica, mib, 9000 * mib));
-}
-
 Test(replica_restore, memory_pressure_aborts_a_partly_proposed_restore)
 {
     send_large_backup();

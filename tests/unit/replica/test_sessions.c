@@ -634,15 +634,33 @@ Test(replica_sessions,
     rig_expect(client, "3 create z3 /b\n");
 }
 
-Test(replica_sessions, a_voter_that_lowers_its_limit_prevents_a_restore)
+static void say_restore_limit(uint64_t from, uint64_t limit)
 {
+    peers_say(&peers, from,
+              &(struct peer_msg){.type = PEER_STATUS,
+                                 .status.restore_memory_max = limit});
+}
+
+Test(replica_sessions,
+     restore_fails_if_it_exceeds_the_lower_memory_limit_of_another_voter)
+{
+    const uint64_t mib = 1 << 20;
+
+    rig->config.tree_memory_max = 2709 * mib;
+    rig->config.restore_memory_max = 4000 * mib;
     peers_lead(&peers);
-    say_memory_limit(2, 1000000);
-    cr_assert(space_restore_fits(rig->replica, 1, 1));
-    say_memory_limit(2, 900000);
-    cr_assert_not(space_restore_fits(rig->replica, 1, 1));
-    say_memory_limit(2, 1000000);
-    cr_assert(space_restore_fits(rig->replica, 1, 1));
+    say_restore_limit(2, 100 * mib);
+    say_restore_limit(3, 4000 * mib);
+    say_restore_limit(4, 1); /* an observer */
+    cr_assert(space_restore_fits(rig->replica, 99 * mib, 9000 * mib));
+    cr_assert_not(space_restore_fits(rig->replica, 101 * mib, 9000 * mib));
+    /* Release 0.5.0 reports only the tree's limit, and stages whole records. */
+    say_memory_limit(2, 2048 * mib);
+    cr_assert(space_restore_fits(rig->replica, mib, 3071 * mib));
+    cr_assert_not(space_restore_fits(rig->replica, mib, 3073 * mib));
+    say_memory_limit(2, 2709 * mib);
+    cr_assert(space_restore_fits(rig->replica, mib, 3999 * mib));
+    cr_assert_not(space_restore_fits(rig->replica, mib, 4001 * mib));
 }
 
 static void say_disk(bool low)
