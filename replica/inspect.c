@@ -547,6 +547,11 @@ uint64_t inspect_tree_memory(const struct replica *replica)
     return tree_memory(replica->tree);
 }
 
+bool inspect_is_catching_up(const struct replica *replica)
+{
+    return replica->load.active || !replica->service.serving;
+}
+
 const struct zab *inspect_zab(const struct replica *replica)
 {
     return replica->zab;

@@ -120,6 +120,8 @@ size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
 /* Returns the memory of the tree. This function is cheap enough to call on
  * every tick. */
 uint64_t inspect_tree_memory(const struct replica *replica);
+/* Returns true if the tree is being loaded or may lag behind the leader's. */
+bool inspect_is_catching_up(const struct replica *replica);
 /* Returns the hash of the connection's identity for fair queuing, or 0 if the
  * connection does not exist. */
 uint64_t inspect_conn_identity(const struct replica *replica, uint64_t conn_id);

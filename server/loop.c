@@ -232,6 +232,7 @@ static void check_memory(struct loop *loop, int64_t now_ms)
     counts.client_bytes = clients.held;
     counts.kernel_bytes = clients.kernel;
     counts.connection_bytes = clients.connections;
+    counts.catching_up = inspect_is_catching_up(loop->replica);
     memory_monitor_update(&loop->memory, &counts, now_ms);
     net_client_set_memory_limits(loop->clients, loop->memory.clients_max,
                                  loop->memory.connections_max);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -107,10 +106,10 @@ static bool must_trim(const struct memory_monitor *monitor, uint64_t tree_bytes,
  * znodes can usually reuse the memory of deleted znodes, although that memory
  * stays resident. If the process grows along with the tree instead, the limit
  * falls to the current size, until more znodes are deleted. */
-static void limit_tree(struct memory_monitor *monitor, uint64_t tree,
-                       uint64_t available)
+static void limit_tree(struct memory_monitor *monitor,
+                       const struct memory_counts *counts, uint64_t available)
 {
-    uint64_t margin = monitor->budget.margin, low;
+    uint64_t margin = monitor->budget.margin, tree = counts->tree_bytes, low;
     bool grew = tree > monitor->tree_low &&
                 available + margin / 12 < monitor->available_at_low;
 
@@ -121,6 +120,9 @@ static void limit_tree(struct memory_monitor *monitor, uint64_t tree,
     }
     if (monitor->pressure == MEMORY_PRESSURE_NONE) {
         monitor->tree_held = monitor->tree_low = tree;
+    } else if (counts->catching_up) {
+        monitor->tree_held = greater(monitor->tree_held, tree);
+        monitor->tree_low = tree;
     } else if (grew) {
         monitor->tree_held = lesser(monitor->tree_held, tree);
         monitor->tree_low = tree;
@@ -144,17 +146,25 @@ static void limit_tree(struct memory_monitor *monitor, uint64_t tree,
 }
 
 /* Connections may borrow the memory that the tree does not use, provided that
- * the measurement confirms that the memory is free. */
-static uint64_t connections_limit(const struct memory_budget *budget,
-                                  const struct memory_counts *counts,
-                                  uint64_t available)
+ * the measurement confirms that the memory is free. Additional connections must
+ * not cause pressure, but closed ones can be replaced under mild pressure. */
+static void limit_connections(struct memory_monitor *monitor,
+                              const struct memory_counts *counts,
+                              uint64_t available)
 {
+    const struct memory_budget *budget = &monitor->budget;
+    uint64_t usable = counts->connection_bytes + available;
+    uint64_t peak =
+        greater(monitor->connections_peak, counts->connection_bytes);
     uint64_t counted = subtract_or_zero(budget->total - budget->margin,
                                         counts->tree_bytes + BASELINE_BYTES);
-    uint64_t measured = subtract_or_zero(counts->connection_bytes + available,
-                                         budget->margin / 4 * 3);
+    uint64_t measured =
+        greater(subtract_or_zero(usable, budget->margin / 4 * 5),
+                lesser(peak, subtract_or_zero(usable, budget->margin / 4 * 3)));
 
-    return greater(budget->connections, lesser(counted, measured));
+    monitor->connections_peak = peak;
+    monitor->connections_max =
+        greater(budget->connections, lesser(counted, measured));
 }
 
 void memory_monitor_derive_limits(struct memory_monitor *monitor,
@@ -169,8 +179,8 @@ void memory_monitor_derive_limits(struct memory_monitor *monitor,
         budget->clients, subtract_or_zero(available, budget->margin / 6 * 5));
 
     monitor->clients_max = greater(clients, budget->clients_min);
-    monitor->connections_max = connections_limit(budget, counts, available);
-    limit_tree(monitor, counts->tree_bytes, available);
+    limit_connections(monitor, counts, available);
+    limit_tree(monitor, counts, available);
 }
 
 void memory_monitor_update(struct memory_monitor *monitor,

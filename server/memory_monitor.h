@@ -5,6 +5,7 @@
 #ifndef CORRAL_SERVER_MEMORY_MONITOR_H
 #define CORRAL_SERVER_MEMORY_MONITOR_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "server/config/memory.h"
@@ -27,6 +28,7 @@ struct memory_monitor {
     /* The smallest size of the tree since tree_held was last set, and the
      * memory that was available at that size. */
     uint64_t tree_low, available_at_low;
+    uint64_t connections_peak; /* The highest connection_bytes so far. */
 
     /* The results of memory_monitor_update(). */
     uint64_t used; /* Excludes the page cache. */
@@ -41,6 +43,7 @@ struct memory_counts {
     uint64_t kernel_bytes;     /* The part of client_bytes in the kernel. */
     uint64_t connection_bytes; /* Excludes pending TLS handshakes. */
     size_t sockets;
+    bool catching_up; /* True if the tree may be incomplete. */
 };
 
 void memory_monitor_init(struct memory_monitor *monitor,

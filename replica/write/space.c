@@ -83,12 +83,17 @@ bool space_ceiling_is_reached(const struct replica *r)
     return tree_memory(r->tree) >= ceiling_of(r->space.limit);
 }
 
-static bool restore_fits_in_voter(const struct replica *r, size_t index,
-                                  uint64_t tree_bytes, uint64_t records_bytes)
+static bool restore_fits_in_learner(const struct replica *r, size_t index,
+                                    uint64_t tree_bytes, uint64_t records_bytes)
 {
     uint64_t max = r->space.reported_restore[index];
     uint64_t limit = r->space.reported[index], staged = records_bytes;
 
+    if (!zab_member_is_voter(r->zab, index)) {
+        /* An observer must have at least as much memory as the voters. */
+        return max != 0 ||
+               tree_memory(r->tree) + staged <= space_local_restore_limit(r);
+    }
     if (max == 0) {
         /* Release 0.5.0 does not pack the records. Assume that a lower limit
          * than the leader's is the default, which is half of the memory. */
@@ -110,9 +115,8 @@ bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
     uint64_t synced = zab_synced_learners(r->zab);
 
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if ((synced >> i & 1) != 0 && zab_member_is_voter(r->zab, i) &&
-            zab_member_id(r->zab, i) != r->self_id &&
-            !restore_fits_in_voter(r, i, tree_bytes, records_bytes)) {
+        if ((synced >> i & 1) != 0 &&
+            !restore_fits_in_learner(r, i, tree_bytes, records_bytes)) {
             return false;
         }
     }

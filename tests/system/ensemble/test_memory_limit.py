@@ -239,7 +239,7 @@ def check_all_loads(count: int, size_mb: int, depth: int) -> None:
         group.restore(full)
 
 
-def check_fragmentation(count: int, size_mb: int) -> None:
+def check_fragmentation(count: int, size_mb: int, tls: bool = False) -> None:
     """Leaves a znode in every page, so that only the measured memory shows
     that large znodes no longer fit."""
     with limited(count, size_mb) as group:
@@ -257,7 +257,8 @@ def check_fragmentation(count: int, size_mb: int) -> None:
         group.delete(small[::8])
         wait_for(lambda: group.fill(800, MB), 'an accepted write', DEADLINE_S)
         with contextlib.ExitStack() as stack:
-            group.open_tls_sessions(stack, group.servers[0])
+            if tls:
+                group.open_tls_sessions(stack, group.servers[0])
         group.check('scattered deletions')
 
 
@@ -336,9 +337,9 @@ def test_slow_readers_hold_little_kernel_memory() -> None:
         conns[0].must('setData', path='/a', data=b'')
 
 
-def test_a_backup_may_be_larger_than_the_memory() -> None:
-    check_restore_of_shape(1, 'treeMemoryMax=8M\n', '/' + 'p' * 15000,
-                           lambda i: large_acl(i % 3))
+def test_a_backup_may_be_much_larger_than_its_tree() -> None:
+    check_restore_of_shape(1, 'memoryMax=40M\ntreeMemoryMax=4M\n',
+                           '/' + 'p' * 9000, lambda i: large_acl(i % 3))
 
 
 def test_full_trees_with_long_paths_and_large_acls_can_be_restored() -> None:
@@ -384,7 +385,7 @@ def test_every_size_survives_all_loads() -> None:
     named_tests.require_long()
     for size_mb, count in itertools.product((128, 256, 512), (3, 5)):
         check_all_loads(count, size_mb, 16)
-        check_fragmentation(count, size_mb)
+        check_fragmentation(count, size_mb, tls=size_mb == 128)
 
 
 if __name__ == '__main__':

@@ -155,6 +155,17 @@ Test(server_memory, deleted_znodes_can_be_replaced_unless_the_process_grows)
     cr_assert(may_grow(60, 100));
 }
 
+Test(server_memory, a_partly_loaded_tree_does_not_determine_the_limit)
+{
+    set_budget(128, 0);
+    cr_assert_not(may_grow(30, 108));
+    memory_monitor_derive_limits(
+        &monitor,
+        &(struct memory_counts){.tree_bytes = 60 * MIB, .catching_up = true});
+    cr_assert_not(may_grow(60, 108));
+    cr_assert(may_grow(58, 108));
+}
+
 Test(server_memory, exempt_writes_cannot_use_up_the_margin)
 {
     uint64_t tree = 8000, used = 16001;
