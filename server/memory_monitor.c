@@ -28,7 +28,7 @@
  * because the leader's count can be slightly lower than a learner's. */
 #define SLACK_SHARE 64
 /* The memory that a small server typically uses apart from its tree. */
-#define BASELINE_BYTES (UINT64_C(24) << 20)
+#define BASELINE_BYTES (UINT64_C(28) << 20)
 
 static uint64_t subtract_or_zero(uint64_t a, uint64_t b)
 {

@@ -651,7 +651,10 @@ Test(replica_sessions,
     peers_lead(&peers);
     say_restore_limit(2, 100 * mib);
     say_restore_limit(3, 4000 * mib);
-    say_restore_limit(4, 1); /* an observer */
+    say_restore_limit(4, 1); /* Servers 4 and 5 are observers. */
+    cr_assert_not(space_restore_fits(rig->replica, mib, 9000 * mib),
+                  "server 5 may run release 0.5.0");
+    say_restore_limit(5, 1);
     cr_assert(space_restore_fits(rig->replica, 99 * mib, 9000 * mib));
     cr_assert_not(space_restore_fits(rig->replica, 101 * mib, 9000 * mib));
     /* Release 0.5.0 reports only the tree's limit, and stages whole records. */
