@@ -175,8 +175,8 @@ void memory_monitor_derive_limits(struct memory_monitor *monitor,
      * disconnected instead of causing writes to fail. */
     uint64_t available =
         subtract_or_zero(budget->total + counts->client_bytes, monitor->used);
-    uint64_t clients = lesser(
-        budget->clients, subtract_or_zero(available, budget->margin / 6 * 5));
+    uint64_t clients =
+        lesser(budget->clients, subtract_or_zero(available, budget->margin));
 
     monitor->clients_max = greater(clients, budget->clients_min);
     limit_connections(monitor, counts, available);
