@@ -198,7 +198,8 @@ def fill_and_back_up(group: Limited,
 
 
 def check_all_loads(count: int, size_mb: int, depth: int) -> None:
-    with limited(count, size_mb) as group:
+    # The bursts must not push the queried zxid out of the history.
+    with limited(count, size_mb, 'historyBytes=3G\n') as group:
         paths, full = fill_and_back_up(group, LARGE)
         group.delete(paths[-4:])
         del paths[-4:]
