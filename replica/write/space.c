@@ -11,30 +11,21 @@
  * CEILING_EXTRA_BYTES. */
 #define CEILING_SHARE 8
 #define CEILING_EXTRA_BYTES ((uint64_t)1024 * 1024)
-/* Under memory pressure, the limit is below the size of the tree by these
- * fractions, because the leader's count can be slightly lower than a learner's.
- */
-#define HIGH_PRESSURE_SHARE 64
-#define CRITICAL_PRESSURE_SHARE 16
-/* Three quarters of FIXED_BYTES in server/config/memory.c. */
-#define RESTORE_EXTRA_BYTES ((uint64_t)24 * 1024 * 1024)
 
-/* Under high pressure, the limit does not follow a shrinking tree, because new
- * znodes can usually reuse the memory of deleted znodes. If they cannot, the
- * pressure becomes critical. */
-void space_set_pressure(struct replica *r, enum memory_pressure pressure)
+void space_set_pressure(struct replica *r, uint64_t limit)
 {
-    uint64_t before = r->space.pressure_limit, limit = 0;
-    uint64_t used = tree_memory(r->tree);
-
-    if (pressure == MEMORY_PRESSURE_CRITICAL) {
-        limit = used - used / CRITICAL_PRESSURE_SHARE;
-    } else if (pressure == MEMORY_PRESSURE_HIGH) {
-        limit = used - used / HIGH_PRESSURE_SHARE;
-        limit = limit > before ? limit : before;
-    }
+    r->status.urgent |= limit != r->space.pressure_limit;
     r->space.pressure_limit = limit;
-    r->status.urgent |= limit != before;
+}
+
+uint64_t space_local_restore_limit(const struct replica *r)
+{
+    uint64_t max = r->config.restore_memory_max;
+
+    if (r->space.pressure_limit != 0) {
+        return 1;
+    }
+    return max != 0 ? max : UINT64_MAX;
 }
 
 uint64_t space_local_limit(const struct replica *r)
@@ -92,30 +83,46 @@ bool space_ceiling_is_reached(const struct replica *r)
     return tree_memory(r->tree) >= ceiling_of(r->space.limit);
 }
 
-/* Returns the memory that a voter with this limit has for a restore. The leader
- * does not know the voter's memory, and assumes that the limit is the default.
- */
-static uint64_t restore_memory_of(uint64_t limit)
+static bool restore_fits_in_learner(const struct replica *r, size_t index,
+                                    uint64_t tree_bytes, uint64_t records_bytes)
 {
-    uint64_t extra = limit / 8 + RESTORE_EXTRA_BYTES;
+    uint64_t max = r->space.reported_restore[index];
+    uint64_t limit = r->space.reported[index], staged = records_bytes;
 
-    return limit + (extra < limit / 2 ? extra : limit / 2);
+    if (!zab_member_is_voter(r->zab, index)) {
+        /* An observer must have at least as much memory as the voters. */
+        return max != 0 ||
+               tree_memory(r->tree) + staged <= space_local_restore_limit(r);
+    }
+    if (max == 0) {
+        /* Release 0.5.0 does not pack the records. Assume that a lower limit
+         * than the leader's is the default, which is half of the memory. */
+        max = limit != 0 && limit < r->config.tree_memory_max
+                  ? limit + limit / 2
+                  : space_local_restore_limit(r);
+    } else if (tree_bytes < staged) {
+        staged = tree_bytes;
+    }
+    return tree_memory(r->tree) + staged <= max;
 }
 
 /* Every server holds the current tree and the backup, which is gradually
- * converted between records and znodes. The restored tree may exceed the limit,
- * because a full tree does so too. */
+ * converted between znodes and smaller, packed records. The restored tree may
+ * exceed the ceiling, because the writes in flight can take a tree that far. */
 bool space_restore_fits(const struct replica *r, uint64_t tree_bytes,
                         uint64_t records_bytes)
 {
-    uint64_t limit = r->space.limit, max = r->config.restore_memory_max;
-    uint64_t needed = tree_memory(r->tree) +
-                      (tree_bytes > records_bytes ? tree_bytes : records_bytes);
+    uint64_t synced = zab_synced_learners(r->zab);
 
-    return r->space.pressure_limit == 0 && tree_bytes < ceiling_of(limit) &&
-           (max == 0 || needed <= max) &&
-           (limit == r->config.tree_memory_max ||
-            needed <= restore_memory_of(limit));
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        if ((synced >> i & 1) != 0 &&
+            !restore_fits_in_learner(r, i, tree_bytes, records_bytes)) {
+            return false;
+        }
+    }
+    return tree_bytes - tree_bytes / CEILING_SHARE <
+               ceiling_of(r->space.limit) &&
+           tree_memory(r->tree) + tree_bytes <= space_local_restore_limit(r);
 }
 
 void space_log_rejection(struct replica *r)

@@ -484,16 +484,16 @@ Test(replica_restore, a_backup_far_above_the_memory_limit_is_rejected)
     rig.replica->config.tree_memory_max = rig_view(&rig).tree_memory + 1;
     rig_pass(&rig, 20);
     cr_assert_str_eq(upload_small_backup(), "");
-    for (int i = 0; i < 110; i++) {
+    for (int i = 0; i < 130; i++) {
         buf_clear(&path);
         buf_printf(&path, "%s%d", long_path(), i);
-        if (i % 55 == 0) {
+        if (i % 65 == 0) {
             buf_clear(&records);
         }
         put(buf_text(&path), 1, 0);
-        if (i % 55 == 54) {
+        if (i % 65 == 64) {
             cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)),
-                             i < 55 ? "" : " -125");
+                             i < 65 ? "" : " -125");
         }
     }
     buf_deinit(&path);
@@ -513,14 +513,20 @@ Test(replica_restore,
     cr_assert_str_eq(upload_small_backup(), "");
 }
 
-Test(replica_restore,
-     restore_fails_if_it_exceeds_the_lower_memory_limit_of_another_voter)
+Test(replica_restore, memory_pressure_aborts_a_partly_proposed_restore)
 {
-    rig_make(&rig, client, long_path(), "");
-    rig.replica->space.limit = 13000;
-    cr_assert_str_eq(upload_small_backup(), " -125");
-    rig.replica->space.limit = 15500;
-    cr_assert_str_eq(upload_small_backup(), "");
+    send_large_backup();
+    while (!restore_is_staged(rig.replica)) {
+        cr_assert(advance_one_step());
+    }
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_TICK,
+                                           .pressure_limit = 1 << 30});
+    rig_settle(&rig);
+    rig_pass(&rig, 100);
+    cr_assert_not_null(strstr(buf_text(&client->text), " -125\n"));
+    cr_assert(exists("/old") && !restore_is_staged(rig.replica));
+    rig_make(&rig, client, "/later", "");
+    cr_assert(exists("/later"));
 }
 
 Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)
