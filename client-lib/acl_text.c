@@ -2,6 +2,7 @@
 #include "client-lib/acl_text.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/array_size.h"
 
@@ -77,4 +78,54 @@ bool acl_is_masked(const struct corral_acl *items, size_t count)
         }
     }
     return false;
+}
+
+/* Returns the standard spelling of the attribute type with which text begins,
+ * or NULL if servers do not write that type by name. */
+static const char *find_attribute_type(const char *text)
+{
+    static const char *const types[] = {"CN", "C",      "L",  "ST", "O",
+                                        "OU", "STREET", "DC", "UID"};
+
+    text += strspn(text, " ");
+    for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
+        size_t len = strlen(types[i]);
+
+        if (strncasecmp(text, types[i], len) == 0 &&
+            text[len + strspn(text + len, " ")] == '=') {
+            return types[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns the text after the first attribute of a subject and its separator. */
+static const char *skip_attribute(const char *text)
+{
+    while (*text != '\0' && *text != ',' && *text != '+') {
+        text += text[0] == '\\' && text[1] != '\0' ? 2 : 1;
+    }
+    return *text == '\0' ? text : text + 1;
+}
+
+const char *acl_check_subject(const struct corral_acl *entry)
+{
+    /* An ID that is not a subject may be a subject alternative name. */
+    if (strcmp(entry->scheme, "x509") != 0 ||
+        find_attribute_type(entry->id) == NULL) {
+        return NULL;
+    }
+    for (const char *at = entry->id; *at != '\0'; at = skip_attribute(at)) {
+        const char *type = find_attribute_type(at);
+        size_t len = type == NULL ? 0 : strlen(type);
+
+        if (type != NULL && (strncmp(at, type, len) != 0 || at[len] != '=' ||
+                             at[len + 1] == ' ')) {
+            return "invalid ACL: the x509 subject would match no certificate "
+                   "(write attribute names in upper case and without "
+                   "surrounding spaces, as in x509:CN=NAME or "
+                   "x509:CN=NAME,O=COMPANY)";
+        }
+    }
+    return NULL;
 }

@@ -21,4 +21,10 @@ bool acl_is_open(const struct corral_acl *items, size_t count);
  * back would lock its users out. */
 bool acl_is_masked(const struct corral_acl *items, size_t count);
 
+/* Returns a static error message if the entry names a certificate subject in a
+ * spelling that matches no client, such as "cn=bob" or "CN=bob, O=Acme".
+ * Servers accept such entries, as ZooKeeper does, but compare subjects as
+ * strings. Returns NULL for all other entries. */
+const char *acl_check_subject(const struct corral_acl *entry);
+
 #endif

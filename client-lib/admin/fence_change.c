@@ -86,17 +86,24 @@ static void complete_update(struct fence_update *update, int code,
     free_update(update);
 }
 
-/* Returns an error message for a rejected ACL. The message is generic, because
+/* Returns an error message for a rejected ACL. The cause is a guess, because
  * the server does not report which entry it rejected. */
 static const char *explain_invalid_acl(const struct corral_acl_list *acl)
 {
     const char *problem = "invalid ACL scheme or ID: expected world:anyone, "
-                          "digest:USER:PASSWORD, sasl:NAME, x509:NAME or "
+                          "digest:USER:PASSWORD, sasl:NAME, x509:CN=NAME or "
                           "ip:ADDRESS[/BITS] (host names are not allowed)";
 
     for (size_t i = 0; i < acl->count; i++) {
-        if (strcmp(acl->items[i].scheme, "x509") == 0 ||
-            strcmp(acl->items[i].scheme, "sasl") == 0) {
+        const struct corral_acl *entry = &acl->items[i];
+        bool is_x509 = strcmp(entry->scheme, "x509") == 0;
+
+        if (is_x509 && strpbrk(entry->id, "=:") == NULL) {
+            return "invalid ACL scheme or ID: an x509 entry needs the "
+                   "certificate's subject, as in x509:CN=NAME:cdrwa ('corral "
+                   "whoami' shows a client's subject)";
+        }
+        if (is_x509 || strcmp(entry->scheme, "sasl") == 0) {
             problem = "invalid ACL scheme or ID (x509 requires TLS and sasl "
                       "requires SASL to be configured in zoo.cfg)";
         }

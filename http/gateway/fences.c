@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/acl_text.h"
 #include "client-lib/admin/fence_change.h"
 #include "client-lib/admin/password.h"
 #include "client-lib/caller.h"
@@ -161,7 +162,10 @@ static const char *copy_hashed_acl(struct fence_call *fence_call,
     for (size_t i = 0; i < acl->count && problem == NULL; i++) {
         struct buf id = {0};
 
-        problem = password_hash(&acl->items[i], &id);
+        problem = acl_check_subject(&acl->items[i]);
+        if (problem == NULL) {
+            problem = password_hash(&acl->items[i], &id);
+        }
         items[i] = (struct corral_acl){
             .perms = acl->items[i].perms,
             .scheme = copy_text(fence_call->arena, acl->items[i].scheme),

@@ -83,8 +83,11 @@ static int append_ambiguous_id(struct cli *cli, const struct corral_acl *entry,
 static int append_acl_id(struct cli *cli, const struct corral_acl *entry,
                          bool only_sha1, struct buf *text)
 {
-    const char *error;
+    const char *error = acl_check_subject(entry);
 
+    if (error != NULL) {
+        return cli_error_about(cli, CLI_USAGE, error, entry->id);
+    }
     if (strcmp(entry->scheme, "digest") == 0 && is_own_credential(cli, entry)) {
         error = password_hash_login(entry->id, text);
     } else if (only_sha1 || !password_resembles_long_hash(entry)) {

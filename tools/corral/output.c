@@ -83,7 +83,8 @@ static const char *error_details(int code)
             return "authenticate with --sasl or --auth-file";
         case CORRAL_INVALID_ACL:
             return "the servers do not recognize the scheme or the ID of an "
-                   "ACL entry, or an auth: entry was used without credentials";
+                   "ACL entry, or an auth: entry was used without credentials; "
+                   "for a certificate, write x509:CN=NAME:PERMS";
         case CORRAL_RECONFIG_DISABLED:
             return "set reconfigEnabled=true on the servers, or use 'corral "
                    "server', which does not require it";
@@ -408,8 +409,10 @@ int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
     return report_missing_privilege(
         cli, what, "the superuser",
-        "the user that superDigest or superUser in zoo.cfg defines (being "
-        "listed under 'administrators' is not sufficient)");
+        "a superuser that zoo.cfg defines: with "
+        "X509AuthenticationProvider.superUser=CN=NAME for a certificate, "
+        "superDigest for a password, or superUser for SASL (being listed under "
+        "'administrators' is not sufficient)");
 }
 
 bool cli_can_prompt(void)

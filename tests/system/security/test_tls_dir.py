@@ -92,6 +92,21 @@ def test_only_the_administrator_can_write_to_a_new_ensemble() -> None:
             refused(new, 'alice', 'create', '/a')
 
 
+def test_misspelled_subjects_do_not_lock_an_application_out() -> None:
+    superuser = 'X509AuthenticationProvider.superUser=CN='
+    with CorralServer(certificates().config + superuser + 'admin\n') as server:
+        corral(server, 'admin', 'create', '/a')
+        for words in (['create', '/b', ''], ['setacl', '/a'],
+                      ['subtree-acl', 'set', '/a']):
+            for subject, status in ('alice', 1), ('cn=alice', 2):
+                assert 'x509:CN=NAME' in corral(
+                    server, 'admin', *words, 'x509:%s:cdrwa' % subject,
+                    status=status)
+        corral(server, 'alice', 'set', '/a', 'still accessible')
+        assert superuser in corral(server, 'alice', 'subtree-acl', 'set', '/a',
+                                   'x509:CN=alice:r', status=6)
+
+
 def test_without_administrators_nobody_can_set_quotas() -> None:
     with CorralServer(certificates().config + 'administrators=\n') as server:
         refused(server, 'admin', 'create', '/a')

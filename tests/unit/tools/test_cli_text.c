@@ -233,6 +233,28 @@ Test(cli_text, permissions_are_formatted_in_cdrwa_order)
     }
 }
 
+static bool accepts_subject(const char *scheme, const char *id)
+{
+    struct corral_acl entry = {.scheme = scheme, .id = id};
+
+    return acl_check_subject(&entry) == NULL;
+}
+
+Test(cli_text, subjects_that_cannot_match_are_rejected)
+{
+    cr_expect_not(accepts_subject("x509", "cn=a"));
+    cr_expect_not(accepts_subject("x509", "CN =a"));
+    cr_expect_not(accepts_subject("x509", "CN= a"));
+    cr_expect_not(accepts_subject("x509", "CN=a, O=b"));
+    cr_expect_not(accepts_subject("x509", "CN=a+Ou=b"));
+    cr_expect(accepts_subject("x509", "CN=a b+OU=c,1.2.3=#1300,C=de"));
+    cr_expect(accepts_subject("x509", "CN=a\\, o=b\\"));
+    cr_expect(accepts_subject("x509", "spiffe://a/b,cn=c"));
+    cr_expect(accepts_subject("x509", "cn"));
+    cr_expect(accepts_subject("x509", ""));
+    cr_expect(accepts_subject("sasl", "cn=a"));
+}
+
 /* ---- bytes --------------------------------------------------------------- */
 
 static void check_escape(struct slice bytes, enum cli_escape how,
