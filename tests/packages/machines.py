@@ -33,7 +33,7 @@ PRIVATE_ETC = '''mkdir -p $0/upper $0/work
 mount -t overlay -o lowerdir=$1,upperdir=$0/upper,workdir=$0/work none /etc
 '''
 PRIVATE_STATE = '''mount -t tmpfs none /tmp
-for dir in /var/lib /var/log; do
+for dir in /var/backups /var/lib /var/log; do
     mount -t tmpfs -o mode=755 none $dir
 done
 mount -t tmpfs -o mode=755 none $0/run
@@ -132,30 +132,43 @@ class Server(Machine):
     def __init__(self, servers: Sequence[str], number: int) -> None:
         super().__init__(servers[number - 1])
         self.number = number
+        self.boot(servers)
+
+    def connect_to_network(self) -> None:
+        capture(['sh', '-ec', '''
+            ip link add port$0 type veth peer name eth0 netns $1
+            ip link set port$0 master lan up
+            nsenter --target $1 --net --uts sh -ec "hostname $2
+                ip link set lo up
+                ip address add $3/24 dev eth0; ip link set eth0 up"''',
+                 str(self.number), str(self.pid), self.name,
+                 address(self.number)], 0, env=self.env)
+
+    def boot(self, servers: Sequence[str]) -> None:
         self.log = self.home.parent / 'log'
         self.service: Optional['subprocess.Popen[str]'] = None
         self.holder = self.start(
             "unshare --net --mount --uts sh -c 'echo; exec sleep infinity'",
             stdout=subprocess.PIPE)
         next_line(self.holder, 'the namespaces')
-        self.run('''ip link add port$0 type veth peer name eth0 netns $1
-            ip link set port$0 master lan up''', str(number),
-                 str(self.holder.pid))
-        self.enter = ['nsenter', '--target', str(self.holder.pid), '--net',
+        self.pid: int = self.holder.pid
+        self.connect_to_network()
+        self.enter = ['nsenter', '--target', str(self.pid), '--net',
                       '--mount', '--uts']
         self.run('mkdir $0/run\n' + PRIVATE_ETC + PRIVATE_STATE,
                  str(self.home.parent), str(SHARED / 'etc'))
-        self.run('''hostname $0; ip link set lo up
-            ip address add $1/24 dev eth0; ip link set eth0 up
-            rm -rf /etc/corral; mkdir /etc/corral
-            printf %s "$2" | systemd-sysusers -''',
-                 self.name, address(number), service_file('corral.conf.in'))
+        self.run('''rm -rf /etc/corral; mkdir /etc/corral
+            printf %s "$0" | systemd-sysusers -''',
+                 service_file('corral.conf.in'))
         self.path('/etc/hosts').write_text(hosts_file(servers, self.name))
         self.path('/etc/corral/zoo.cfg').write_text(service_file('zoo.cfg.in'))
         self.restart_service()
 
     def path(self, path: str) -> Path:
-        return Path('/proc/%d/root%s' % (self.holder.pid, path))
+        return Path('/proc/%d/root%s' % (self.pid, path))
+
+    def read_log(self) -> str:
+        return self.log.read_text()
 
     def stop_service(self) -> None:
         if self.service is not None:

@@ -1,147 +1,54 @@
 """Follows docs/operate/secure-ensemble.md on a workstation and three servers
 (see machines.py), and opens the console in Chromium.
 
-The commands run as they are written, with two exceptions: the machines have no
-systemd and no SSH server, so the test performs the work of systemctl and scp.
-NSS's tools replace the browser's import dialogs."""
+The commands run as they are written, except that the test performs the work of
+systemctl, cron and scp. NSS's tools replace the browser's import dialogs.
+tests/real/test_systemd_secure.py uses a real systemd and cron, and also runs
+the Go example, which needs a download."""
 
 import contextlib
 import json
 import os
 import re
 import shutil
-import socket
-import ssl
 import subprocess
-import textwrap
 from pathlib import Path
-from typing import Dict, Iterator, List, NamedTuple
+from typing import Any, Dict, Iterator, List
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError
 from selenium.webdriver.common.by import By
 
 import machines
-from harness import SOURCE, named_tests
+from harness import named_tests
 from harness.browser import Browser
-from harness.checks import ServerFailed, equal, wait_for
+from harness.checks import equal, wait_for
 from harness.java_clients import JavaClient
 from harness.processes import end_hard, next_line
+from secure_ensemble_clients import JAVA_PROPERTIES, Example
+from secure_ensemble_page import (DENIED, HOSTS, PAGE, Site, added_settings,
+                                  code_block, steps)
 
-PAGE = Path(SOURCE, 'docs', 'operate', 'secure-ensemble.md').read_text()
-SECTIONS: Dict[str, str] = dict(
-    re.findall(r'^## (.*)\n((?:(?!## ).*\n)*)', PAGE, re.M))
 PROCEDURE = ['Create the certificates', 'Configure the servers',
              'Check the ensemble', 'Open the console']
-HOSTS = re.findall(r'^ +server\.\d=([^:]+):', PAGE, re.M)
-ADMIN = 'corral -s %s --tls-dir corral-certs/clients/admin ' % HOSTS[0]
 
 workstation: machines.Workstation = named_tests.UNSET
-servers: List[machines.Server] = []
-
-
-class Step(NamedTuple):
-    prompt: str
-    command: str
-    output: List[str]
-
-
-def steps(*titles: str) -> List[Step]:
-    return [Step(prompt, command, textwrap.dedent(output).splitlines())
-            for title in titles for prompt, command, output in re.findall(
-                r'^ {4,}([$#]) (.*)\n((?: {4,}[^$# ].*\n)*)', SECTIONS[title],
-                re.M)]
-
-
-def added_settings() -> List[str]:
-    return re.findall(r'^ {4,}([\w.]+=.*)', SECTIONS['Configure the servers'],
-                      re.M)
-
-
-def type_on_workstation(step: Step) -> None:
-    equal(step.prompt, '$')
-    if copy := re.fullmatch(r'scp (-r \S+) root@(\S+):', step.command):
-        workstation.run('cp %s %s' % (copy[1],
-                                      servers[HOSTS.index(copy[2])].home))
-    elif variable := re.fullmatch(r'export (\w+)=(\S+)', step.command):
-        workstation.env[variable[1]] = variable[2]
-    else:
-        workstation.run(step.command)
-
-
-def type_on_server(server: machines.Server, step: Step) -> None:
-    equal(step.prompt, '#')
-    if step.command == 'systemctl restart corral':
-        server.restart_service()
-    else:
-        server.run(step.command.replace(HOSTS[0], server.name)
-                   .replace('echo 1', 'echo %d' % server.number))
-
-
-def check_installation(server: machines.Server) -> None:
-    """Runs the last commands of install.md, which leads readers to this page.
-    Servers that still contain znodes afterwards cannot form an ensemble."""
-    _, section = Path(SOURCE, 'docs', 'install.md').read_text().split(
-        '## Checking the installation')
-    for command, output in re.findall(r'^    \$ (.*)\n((?:    [^$].*\n)*)',
-                                      section, re.M):
-        equal(server.run(command).split(), output.split())
-
-
-def edit_configuration(server: machines.Server) -> None:
-    key, = re.findall(r'remove the `(\w+)` line', PAGE)
-    file = server.path('/etc/corral/zoo.cfg')
-    kept = [line for line in file.read_text().splitlines()
-            if not line.startswith(key + '=')]
-    file.write_text('\n'.join(kept + added_settings()) + '\n')
-
-
-def wait_until_available() -> None:
-    """Ignores the first word of the summary, because a slow disk is enough to
-    make an ensemble degraded."""
-    status, = steps('Check the ensemble')
-    summary = status.output[-1].removeprefix('Healthy').rstrip('.')
-    for server in servers:
-        with contextlib.suppress(ServerFailed):
-            wait_for(lambda: summary in ' '.join(
-                server.run(status.command, status=None).split()), summary, 30)
-            continue
-        raise AssertionError(server.run(status.command, status=None))
+site: Site = named_tests.UNSET
 
 
 def script_fixture() -> Iterator[None]:
-    global workstation
+    global workstation, site
     if not shutil.which('certutil'):
         raise named_tests.Skip('libnss3-tools is not installed')
     machines.isolate()
     workstation = machines.Workstation(HOSTS)
     os.environ['HOME'] = str(workstation.home)  # Chromium's certificate store
-    try:
-        servers.extend(machines.Server(HOSTS, number) for number in (1, 2, 3))
-        for step in steps('Create the certificates'):
-            type_on_workstation(step)
-        install, *restart = steps('Configure the servers')
-        for server in servers:
-            check_installation(server)
-            type_on_server(server, install)
-            edit_configuration(server)
-            for step in restart:
-                type_on_server(server, step)
-        wait_until_available()
-        for step in steps('Add an application'):
-            type_on_workstation(step)
+    servers = [machines.Server(HOSTS, number) for number in (1, 2, 3)]
+    with Site(workstation, servers).running() as site:
         yield
-    except BaseException:
-        for server in servers:
-            print('---- %s ----\n%s' % (server.name,
-                                        server.log.read_text()[-3000:]))
-        raise
-    for server in servers:
-        server.close()
 
 
-def test_procedure_needs_eight_commands_and_one_security_setting() -> None:
-    commands = {re.sub('|'.join(HOSTS), 'HOST', step.command)
+def test_procedure_needs_eight_commands_and_two_security_settings() -> None:
+    commands = {re.sub(r'\w+\.example( [\d.]+)?', 'HOST', step.command)
                 for step in steps(*PROCEDURE)
                 if not step.command.startswith('scp ')}
     commands.add('edit zoo.cfg')
@@ -149,7 +56,8 @@ def test_procedure_needs_eight_commands_and_one_security_setting() -> None:
     assert not any(re.search(r'[;|&]', command) for command in commands)
     equal([line for line in added_settings()
            if not line.startswith('server.')],
-          ['tlsDir=/etc/corral/tls'])
+          ['tlsDir=/etc/corral/tls',
+           'X509AuthenticationProvider.superUser=CN=admin'])
 
 
 @named_tests.shared
@@ -205,65 +113,76 @@ def test_console_opens_through_corral_web() -> None:
 
 
 def test_only_the_administrator_has_administrative_access() -> None:
-    billing = ADMIN.replace('admin', 'billing')
-    workstation.run(ADMIN + 'sessions')
-    workstation.run(billing + 'sessions', status=6)
-    workstation.run(billing + 'create /other', status=6)
+    site.corral('admin', 'sessions')
+    site.corral('billing', 'sessions', DENIED)
+    site.corral('billing', 'create /other', DENIED)
     for host in HOSTS:
         assert '--tls-dir' in workstation.run(
             'corral -s %s -t 300ms ls /' % host, status=7)
 
 
+def test_three_commands_give_an_application_a_private_subtree() -> None:
+    equal(len([step for step in steps('Add an application')
+               if step.command.startswith('corral ') and
+               'clients/billing' not in step.command]), 3)
+    site.check_privacy()
+
+
 @contextlib.contextmanager
 def kazoo_client() -> Iterator[KazooClient]:
-    call, = re.findall(r'KazooClient\([^)]*\)', PAGE)
-    with contextlib.chdir(workstation.home / 'corral-certs' / 'clients'):
-        client = eval(call)
-        client.start(60)
+    names: Dict[str, Any] = {'KazooClient': KazooClient}
+    with contextlib.chdir(site.files / 'clients'):
+        exec(code_block('python'), names)
         try:
-            yield client
+            yield names['client']
         finally:
-            client.stop()
-            client.close()
+            names['client'].stop()
+            names['client'].close()
 
 
-def test_kazoo_connects_with_the_documented_arguments() -> None:
-    with kazoo_client() as client:
-        client.create('/billing/kazoo')
-        with contextlib.suppress(NoAuthError):
-            client.create('/kazoo')
-        assert not client.exists('/kazoo')
+def test_examples_write_to_the_subtree() -> None:
+    for language in 'c', 'python', 'java':
+        with contextlib.closing(Example(site, language, 'billing')) as example:
+            equal(example.create('/in-' + language), 'ok')
+            site.corral('billing', 'get /billing/in-' + language)
+            site.corral('shop', 'get /billing/in-' + language, DENIED)
+            equal(example.finish(60), 0)
 
 
 def test_java_connects_with_the_documented_properties() -> None:
-    options = re.findall(r'^    (-D.*)', PAGE, re.M)
-    with contextlib.chdir(workstation.home / 'corral-certs' / 'clients'), \
-            contextlib.closing(JavaClient(
-                ','.join(HOSTS), '-XX:TieredStopAtLevel=1', *options)) as java:
-        equal(java.ask('create /billing/java x PERSISTENT'), '/billing/java')
-        equal(java.ask('create /java x PERSISTENT'), 'NOAUTH')
+    hosts, = re.findall(r'connection string:\n\n +(\S+)', PAGE)
+    with contextlib.chdir(site.files / 'clients'), \
+            contextlib.closing(JavaClient(hosts, *JAVA_PROPERTIES)) as java:
+        equal(java.ask('create /java x PERSISTENT'), '/java')
+    equal(site.corral('billing', 'get /billing/java'), 'x')
 
 
-def serves_current_certificate(host: str, port: int) -> bool:
-    files = workstation.home / 'corral-certs'
-    context = ssl.create_default_context(cafile=files / 'ca' / 'ca.crt')
-    context.verify_flags |= ssl.VERIFY_X509_STRICT  # as in Python 3.13
-    context.load_cert_chain(files / 'clients' / 'admin' / 'tls-combined.pem')
-    with context.wrap_socket(socket.create_connection((host, port), 60),
-                             server_hostname=host) as connection:
-        return connection.getpeercert(True) == ssl.PEM_cert_to_DER_cert(
-            (files / 'servers' / host / 'tls.crt').read_text())
+def test_certificates_are_valid_for_the_addresses_of_the_servers() -> None:
+    for server in site.servers:
+        site.corral('billing', '-s %s ls /' % machines.address(server.number))
 
 
-def distribute_renewed_files(server: machines.Server) -> None:
-    assert not serves_current_certificate(server.name, 2181)
-    copy, = [step for step in steps('Create the certificates')
-             if step.command.endswith('@%s:' % server.name)]
-    type_on_workstation(copy)
-    type_on_server(server, steps('Configure the servers')[0])
-    for port in 2181, 8080:
-        wait_for(lambda: serves_current_certificate(server.name, port),
-                 'the renewed certificate on port %d' % port)
+def test_administrator_manages_quotas_and_backups_remotely() -> None:
+    site.corral('admin', 'quota set /shop -N 2')
+    site.corral('admin', 'backup saved')
+    site.corral('admin', 'quota delete /shop')
+    site.corral('shop', 'create /shop/third')
+    site.corral('admin', 'restore --yes saved')
+    site.wait_until_available()
+    site.corral('shop', 'quota delete /shop', DENIED)
+    assert 'quota' in site.corral('shop', 'create /shop/third', 1)
+    site.corral('admin', 'quota delete /shop')
+
+
+def test_scheduled_backup_can_be_restored() -> None:
+    server = site.servers[0]
+    site.corral('shop', 'set /shop/config saved')
+    server.run(code_block('crontab').split(maxsplit=5)[5].replace(r'\%', '%'))
+    site.corral('shop', 'set /shop/config damaged')
+    site.restore(server, server.run('ls /var/backups/corral.?').strip())
+    site.wait_until_available()
+    equal(site.corral('shop', 'get /shop/config'), 'saved')
+    site.check_privacy()
 
 
 def test_renewal_keeps_connections_open() -> None:
@@ -271,19 +190,39 @@ def test_renewal_keeps_connections_open() -> None:
         changes: List[str] = []
         client.add_listener(changes.append)
         for step in steps('Renew the certificates'):
-            type_on_workstation(step)
-        for server in servers:
-            distribute_renewed_files(server)
-        client.create('/billing/renewed')
+            site.on_workstation(step)
+        for host in HOSTS:
+            assert not site.serves_current_certificate(host, 2181)
+        site.update(site.servers)
+        client.create('/renewed')
         equal(changes, [])
 
 
 def test_server_with_a_renewed_ca_rejoins_servers_with_the_old_ca() -> None:
     command, = re.findall(r'`(corral cert renew --ca)`', PAGE)
     workstation.run(command)
-    distribute_renewed_files(servers[0])
-    servers[0].restart_service()
-    wait_until_available()
+    assert not site.serves_current_certificate(HOSTS[0], 2181)
+    site.update(site.servers[:1])
+    site.servers[0].restart_service()
+    site.wait_until_available()
+
+
+def test_leaked_application_key_is_replaced() -> None:
+    with kazoo_client() as client:
+        changes: List[str] = []
+        client.add_listener(changes.append)
+        site.revoke("An application's key", 'clients/billing')
+        wait_for(lambda: changes, 'the connection to be closed')
+    site.corral('billing', 'set /billing/config x')
+
+
+def test_leaked_administrator_key_is_replaced() -> None:
+    site.revoke("The administrator's key", 'clients/admin')
+
+
+def test_leaked_server_key_is_replaced() -> None:
+    site.revoke("A server's key", 'servers/' + HOSTS[2])
+    site.corral('billing', '-s %s set /billing/config x' % machines.address(3))
 
 
 if __name__ == '__main__':

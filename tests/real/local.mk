@@ -20,4 +20,5 @@ EXTRA_DIST += \
 	tests/real/test_docker.py \
 	tests/real/test_dockerfile.py \
 	tests/real/test_release.py \
-	tests/real/test_systemd.py tests/real/test_systemd_join.py
+	tests/real/test_systemd.py tests/real/test_systemd_join.py \
+	tests/real/test_systemd_secure.py
