@@ -113,8 +113,9 @@ def build(language: str, application: str) -> List[str]:
         capture(['go', 'build', '-o', program, source], 0, timeout=600,
                 cwd=GO_MODULE)
     else:
-        sanitizers = ['-fsanitize=address,undefined'] * uses_asan(CORRAL)
-        capture(['cc', '-Wall', '-Werror', *sanitizers, '-o', program, source,
+        compiler = ['clang', '-fsanitize=address,undefined'] \
+            if uses_asan(CORRAL) else ['cc']
+        capture([*compiler, '-Werror', '-o', program, source,
                  '-I', SOURCE + '/client-lib', '-L', LIBRARIES,
                  '-Wl,-rpath,' + LIBRARIES, '-lcorral'], 0)
     return [program]

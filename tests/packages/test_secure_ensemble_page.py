@@ -82,7 +82,7 @@ def browser() -> Iterator[Browser]:
 def check_console(url: str) -> None:
     page = browser()
     page.driver.get(url)
-    page.see('^CN=admin$', '#login')
+    page.see('^super, CN=admin$', '#login')
     page.click('.tree .row', 'billing')
     page.open_node('/billing/config')
     page.go('ensemble')
@@ -170,7 +170,7 @@ def test_administrator_manages_quotas_and_backups_remotely() -> None:
     site.corral('admin', 'restore --yes saved')
     site.wait_until_available()
     site.corral('shop', 'quota delete /shop', DENIED)
-    assert 'quota' in site.corral('shop', 'create /shop/third', 1)
+    assert 'quota' in site.corral('shop', 'create /shop/third', 9)
     site.corral('admin', 'quota delete /shop')
 
 

@@ -64,6 +64,20 @@ def test_tls_dir_requires_a_certificate_except_for_health_checks() -> None:
                   status, host)
 
 
+def test_subtree_acl_with_a_misspelled_subject_is_rejected() -> None:
+    certs = certificates()
+    superuser = 'X509AuthenticationProvider.superUser=CN=admin\n'
+    with CorralServer(certs.config + ADMIN + superuser) as server:
+        for subject, wanted in ('a', 400), ('cn=a', 400), ('CN=a', 204):
+            status, text = request(
+                server.http_port(), '/v1/fences/a',
+                certs.context(certs.client('admin')), 'PUT',
+                body='[{"scheme": "x509", "id": "%s", "perms": "r"}]'
+                % subject)
+            equal(status, wanted, text)
+            assert status == 204 or 'x509:CN=NAME' in text, text
+
+
 def host_statuses(port: int, *hosts: str) -> List[int]:
     return [request(port, '/v1', headers={'Host': '%s:%d' % (host, port)})[0]
             for host in hosts]
