@@ -99,13 +99,22 @@ static const char *find_attribute_type(const char *text)
     return NULL;
 }
 
-/* Returns the text after the first attribute of a subject and its separator. */
-static const char *skip_attribute(const char *text)
+/* Advances *text past an attribute and its separator. Returns false if servers
+ * would write the attribute in another case or without some of the spaces. */
+static bool consume_attribute(const char **text)
 {
-    while (*text != '\0' && *text != ',' && *text != '+') {
-        text += text[0] == '\\' && text[1] != '\0' ? 2 : 1;
+    const char *at = *text, *type = find_attribute_type(at);
+    size_t len = type == NULL ? 0 : strlen(type);
+    bool begins_well = type == NULL || (strncmp(at, type, len) == 0 &&
+                                        at[len] == '=' && at[len + 1] != ' ');
+    bool ends_with_space = false;
+
+    while (*at != '\0' && *at != ',' && *at != '+') {
+        ends_with_space = *at == ' ';
+        at += at[0] == '\\' && at[1] != '\0' ? 2 : 1;
     }
-    return *text == '\0' ? text : text + 1;
+    *text = *at == '\0' ? at : at + 1;
+    return begins_well && !ends_with_space;
 }
 
 const char *acl_check_subject(const struct corral_acl *entry)
@@ -115,16 +124,11 @@ const char *acl_check_subject(const struct corral_acl *entry)
         find_attribute_type(entry->id) == NULL) {
         return NULL;
     }
-    for (const char *at = entry->id; *at != '\0'; at = skip_attribute(at)) {
-        const char *type = find_attribute_type(at);
-        size_t len = type == NULL ? 0 : strlen(type);
-
-        if (type != NULL && (strncmp(at, type, len) != 0 || at[len] != '=' ||
-                             at[len + 1] == ' ')) {
+    for (const char *at = entry->id; *at != '\0';) {
+        if (!consume_attribute(&at)) {
             return "invalid ACL: the x509 subject would match no certificate "
-                   "(write attribute names in upper case and without "
-                   "surrounding spaces, as in x509:CN=NAME or "
-                   "x509:CN=NAME,O=COMPANY)";
+                   "(use upper-case attribute names and no spaces around ',' "
+                   "or '=', as in x509:CN=NAME or x509:CN=NAME,O=COMPANY)";
         }
     }
     return NULL;

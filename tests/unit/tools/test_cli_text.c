@@ -247,6 +247,8 @@ Test(cli_text, subjects_that_cannot_match_are_rejected)
     cr_expect_not(accepts_subject("x509", "CN= a"));
     cr_expect_not(accepts_subject("x509", "CN=a, O=b"));
     cr_expect_not(accepts_subject("x509", "CN=a+Ou=b"));
+    cr_expect_not(accepts_subject("x509", "CN=a ,O=b"));
+    cr_expect(accepts_subject("x509", "CN=\\ a\\ "));
     cr_expect(accepts_subject("x509", "CN=a b+OU=c,1.2.3=#1300,C=de"));
     cr_expect(accepts_subject("x509", "CN=a\\, o=b\\"));
     cr_expect(accepts_subject("x509", "spiffe://a/b,cn=c"));
