@@ -83,6 +83,9 @@ class Site:
                 copy[1], self.servers[HOSTS.index(copy[2])].home))
         elif variable := re.fullmatch(r'export (\w+)=(\S+)', command):
             self.workstation.env[variable[1]] = variable[2]
+        elif step.output:  # The page shows a part of an error message.
+            error = self.workstation.run('! ' + command)
+            assert step.output[0].strip('. ') in error, error
         else:
             self.workstation.run(command)
 
@@ -198,10 +201,11 @@ class Site:
         for step in checks:
             self.on_workstation(step)
 
-    def restore(self, server: machines.Server, backup: str) -> str:
-        """Verifies and restores a backup, and returns the output."""
+    def restore(self, server: machines.Server, backup: str) -> None:
+        """Verifies and restores a backup. The caller supplies the file name,
+        because the day of the week can change during a test."""
         verify, restore = (
-            step.command.replace('/var/backups/corral.1', backup) for step in
-            steps('Schedule backups', 'Restore a backup'))
+            re.sub('/var/backups/.*', backup, step.command)
+            for step in steps('Schedule backups', 'Restore a backup'))
         server.run(verify)
-        return server.run(restore + ' --yes')
+        server.run(restore + ' --yes')

@@ -25,8 +25,8 @@ from harness.checks import equal, wait_for
 from harness.java_clients import JavaClient
 from harness.processes import end_hard, next_line
 from secure_ensemble_clients import JAVA_PROPERTIES, Example
-from secure_ensemble_page import (DENIED, HOSTS, PAGE, Site, added_settings,
-                                  code_block, steps)
+from secure_ensemble_page import (APPLICATIONS, DENIED, HOSTS, PAGE, Site,
+                                  added_settings, code_block, steps)
 
 PROCEDURE = ['Create the certificates', 'Configure the servers',
              'Check the ensemble', 'Open the console']
@@ -223,6 +223,22 @@ def test_leaked_administrator_key_is_replaced() -> None:
 def test_leaked_server_key_is_replaced() -> None:
     site.revoke("A server's key", 'servers/' + HOSTS[2])
     site.corral('billing', '-s %s set /billing/config x' % machines.address(3))
+
+
+def test_leaked_ca_is_replaced() -> None:
+    workstation.run('mv corral-certs old')
+    for step in steps('Create the certificates'):
+        site.on_workstation(step)
+    for name in APPLICATIONS:
+        workstation.run('corral cert client ' + name)
+    for server in site.servers:
+        site.on_server(server, steps('Update the servers')[1])
+    for server in site.servers:
+        server.restart_service()
+    site.wait_until_available()
+    site.corral('billing', 'set /billing/config x')
+    workstation.run('corral --tls-dir old/clients/admin -t 1s '
+                    '--tls-ca corral-certs/ca/ca.crt ls /', status=7)
 
 
 if __name__ == '__main__':
