@@ -3,7 +3,12 @@
  *
  * A chapter consists of a base checkpoint, the log segments that follow it, and
  * an index. The store starts a new log generation whenever a snapshot
- * replaces the data tree. */
+ * replaces the data tree.
+ *
+ * A query must not cause the deletion of the history that it is looking for.
+ * Chapters are therefore deleted according to the estimated size of their
+ * indexes, whether or not those have been built. If the actual indexes exceed a
+ * limit, indexes are deleted instead. */
 #include "server/history/retention.h"
 
 #include <errno.h>
@@ -33,6 +38,9 @@
 #define REQUEST_RETRY_MS 10000
 /* An index is closed after this much idle time, to free its memory. */
 #define INDEX_IDLE_MS 30000
+/* While indexes are in use, the history may exceed historyBytes by this amount
+ * or by historyBytes, whichever is greater. */
+#define INDEX_EXCESS_BYTES (UINT64_C(64) << 20)
 
 #define TOO_LARGE                                                            \
     "a snapshot of the tree needs more than half of historyBytes; increase " \
@@ -42,6 +50,7 @@ void retention_init(struct retention *retention,
                     const struct history_options *options)
 {
     struct store_fs *fs = MEM_NEW(struct store_fs);
+    struct stat data, log;
     char path[STORE_PATH_SIZE];
 
     (void)snprintf(fs->data_dir, STORE_PATH_SIZE, "%s", options->data_dir);
@@ -65,6 +74,9 @@ void retention_init(struct retention *retention,
             DISK_SHARE);
     }
     retention->tree_bytes_max = retention->bytes_max / 2;
+    retention->has_log_disk = stat(fs->data_dir, &data) == 0 &&
+                              stat(fs->log_dir, &log) == 0 &&
+                              data.st_dev != log.st_dev;
     /* Delete the temporary file that a crash during a redaction may have left,
      * because it is not counted toward any size limit. */
     store_fs_join_path(path, retention->store->log_dir, CHAPTERS_TEMPORARY);
@@ -322,24 +334,17 @@ oldest_chapter_using_segment(const struct retention *retention, size_t at)
     return NULL;
 }
 
-/* Measures a chapter whose log_bytes is up to date. Reserves space for the part
- * of the index that has not been built, because otherwise the first query would
- * cause the deletion of the oldest chapters, which the query may need. */
+/* Measures a chapter whose log_bytes is up to date. */
 static void measure_chapter(struct chapter *chapter)
 {
-    uint64_t expected = summary_index_bytes(&chapter->summary), index_bytes;
-    bool is_built = chapter->scope == NULL && chapter->has_base &&
-                    chapter->indexed >= chapter->summary.zxid;
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
-    index_bytes = file_dir_bytes(path, NULL);
+    chapter->index_bytes = file_dir_bytes(path, NULL);
     store_fs_join_path(path, chapter->dir, CHAPTER_SCRATCH);
-    index_bytes += file_dir_bytes(path, NULL);
-    chapter->bytes =
-        chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) + index_bytes;
-    chapter->reserved_bytes =
-        !is_built && expected > index_bytes ? expected - index_bytes : 0;
+    chapter->index_bytes += file_dir_bytes(path, NULL);
+    chapter->bytes = chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) +
+                     chapter->index_bytes;
 }
 
 /* Measures the disk usage of each chapter, and deletes the retained segments
@@ -356,7 +361,7 @@ static void measure_disk_usage(struct retention *retention)
     if (atomic_load(&retention->store->additions) != retention->additions) {
         retention_refresh(retention, retention->now);
     }
-    retention->bytes = retention->reserved_bytes = 0;
+    retention->bytes = retention->index_bytes = retention->reserved_bytes = 0;
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         c->log_bytes = 0;
     }
@@ -378,7 +383,8 @@ static void measure_disk_usage(struct retention *retention)
     }
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         measure_chapter(c);
-        retention->reserved_bytes += c->reserved_bytes;
+        retention->reserved_bytes += summary_index_bytes(&c->reserved);
+        retention->index_bytes += c->index_bytes;
         retention->bytes += c->bytes;
     }
     retention->changed = false;
@@ -439,6 +445,13 @@ static const char *chapter_deletion_reason(const struct retention *retention,
     return NULL;
 }
 
+static bool index_is_idle(const struct retention *retention,
+                          const struct chapter *chapter)
+{
+    return chapter->loader == NULL &&
+           retention->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+}
+
 /* Returns true if the history is paused or the index is idle. Also returns true
  * as soon as a finished chapter is fully indexed, so that a query across all
  * chapters does not keep the write buffers of every index in memory. */
@@ -450,8 +463,7 @@ static bool should_close_index(const struct retention *retention,
          chapter_is_indexed(chapter, retention->now.zxid))) {
         return true;
     }
-    return chapter->loader == NULL &&
-           retention->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+    return index_is_idle(retention, chapter);
 }
 
 static void delete_outdated_chapters(struct retention *retention)
@@ -515,8 +527,10 @@ static uint64_t required_free_space(const struct retention *retention,
 }
 
 /* Returns the free space that the history could still use on the fuller of the
- * two disks. The result is negative if the history must shrink. */
-static int64_t disk_space_left_for_history(const struct retention *retention)
+ * two disks, if index_bytes were freed on the data disk. The result is negative
+ * if the history must shrink. */
+static int64_t disk_space_left_for_history(const struct retention *retention,
+                                           uint64_t index_bytes)
 {
     const struct chapters *store = retention->store;
     const uint64_t most = INT64_MAX / 2;
@@ -531,6 +545,7 @@ static int64_t disk_space_left_for_history(const struct retention *retention)
         int64_t spare = (int64_t)(free_bytes[i] < most ? free_bytes[i] : most) -
                         (int64_t)(wanted[i] < most ? wanted[i] : most);
 
+        spare += i == 0 && retention->has_log_disk ? 0 : (int64_t)index_bytes;
         least = spare < least ? spare : least;
     }
     return least;
@@ -551,8 +566,8 @@ static void log_pause_or_resume(struct retention *retention)
     }
 }
 
-/* Returns the space that must stay available for indexes that have not been
- * built. The current chapter is never deleted to obtain that space. */
+/* Returns the space that is reserved for indexes. The current chapter is never
+ * deleted to obtain that space. */
 static uint64_t space_for_indexes(const struct retention *retention)
 {
     return retention->oldest != retention->newest ? retention->reserved_bytes
@@ -563,10 +578,69 @@ static uint64_t space_for_indexes(const struct retention *retention)
  * The live chapter is normally kept until a new chapter replaces it. */
 static bool exceeds_size_limit(const struct retention *retention)
 {
-    return retention->bytes + space_for_indexes(retention) >
+    return retention->bytes - retention->index_bytes +
+                   space_for_indexes(retention) >
                retention->bytes_max &&
            (retention->oldest != retention_current_chapter(retention) ||
             atomic_load(&retention->store->failure) != NULL);
+}
+
+static bool serves_feed(const struct retention *retention,
+                        const struct chapter *chapter)
+{
+    return chapter->newer == NULL && chapter->feed_ms != 0 &&
+           retention->now.monotonic_ms - chapter->feed_ms <= INDEX_IDLE_MS;
+}
+
+/* Returns the chapter with the least recently used index, or NULL. Ignores the
+ * index that the change feed is using. */
+static struct chapter *find_index_to_evict(const struct retention *retention)
+{
+    struct chapter *found = NULL;
+
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        if (c->index_bytes > 0 && !serves_feed(retention, c) &&
+            (found == NULL || c->used_ms < found->used_ms)) {
+            found = c;
+        }
+    }
+    return found;
+}
+
+/* Deletes indexes until the actual size of the history meets the limits. */
+static void evict_indexes(struct retention *retention)
+{
+    struct chapter *c;
+
+    while ((c = find_index_to_evict(retention)) != NULL) {
+        uint64_t excess = retention->bytes > retention->bytes_max
+                              ? retention->bytes - retention->bytes_max
+                              : 0;
+        bool is_idle = index_is_idle(retention, c);
+        const char *failure = NULL;
+
+        if (disk_space_left_for_history(retention, 0) < 0) {
+            failure = "not enough free disk space for the index";
+        } else if (excess > retention->bytes_max &&
+                   excess > INDEX_EXCESS_BYTES) {
+            failure = "the indexes are too large; increase historyBytes";
+        } else if (!is_idle || excess == 0) {
+            return;
+        }
+        chapter_evict_index(c, is_idle ? NULL : failure,
+                            retention->now.monotonic_ms);
+        retention->bytes -= c->index_bytes;
+        c->bytes -= c->index_bytes;
+        c->index_bytes = 0;
+        retention->changed = true;
+    }
+    /* Keep the change feed working, whose index grows with the writes. */
+    if (retention->newest != NULL &&
+        serves_feed(retention, retention->newest) &&
+        disk_space_left_for_history(retention, 0) < 0) {
+        delete_chapter(retention, retention->oldest, LOG_WARN,
+                       CHAPTERS_NO_SPACE);
+    }
 }
 
 /* Deletes the oldest chapters until the size and free space limits are met, and
@@ -578,7 +652,7 @@ static void enforce_size_limits(struct retention *retention)
 
     if (retention->keeps_unused_segments &&
         (retention->bytes > retention->bytes_max ||
-         disk_space_left_for_history(retention) < 0 ||
+         disk_space_left_for_history(retention, 0) < 0 ||
          retention->base_min != 0 ||
          (retention->oldest != NULL &&
           began_too_long_ago(retention, retention->oldest)))) {
@@ -589,7 +663,8 @@ static void enforce_size_limits(struct retention *retention)
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
                            "the history exceeds historyBytes");
-        } else if (disk_space_left_for_history(retention) <
+        } else if (disk_space_left_for_history(retention,
+                                               retention->index_bytes) <
                    (int64_t)space_for_indexes(retention)) {
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
@@ -598,18 +673,21 @@ static void enforce_size_limits(struct retention *retention)
         }
         measure_disk_usage(retention);
     }
+    evict_indexes(retention);
     live = retention_current_chapter(retention);
-    if (live != NULL && live->bytes > retention->bytes_max &&
-        live->log_bytes == 0 && live->indexed <= live->head.base) {
-        /* The base checkpoint and its index alone exceed the limit, so pause
+    if (live != NULL &&
+        live->bytes - live->index_bytes > retention->bytes_max &&
+        live->log_bytes == 0) {
+        /* The base checkpoint alone exceeds the limit, so pause
          * until the tree has shrunk. */
         retention->tree_bytes_max = tree_bytes / 4 * 3;
     }
-    retention->pause_reason = tree_bytes > retention->tree_bytes_max ? TOO_LARGE
-                              : retention->oldest == NULL &&
-                                      disk_space_left_for_history(retention) < 0
-                                  ? CHAPTERS_NO_SPACE
-                                  : NULL;
+    retention->pause_reason =
+        tree_bytes > retention->tree_bytes_max ? TOO_LARGE
+        : retention->oldest == NULL &&
+                disk_space_left_for_history(retention, 0) < 0
+            ? CHAPTERS_NO_SPACE
+            : NULL;
     atomic_store(&retention->store->on, retention->pause_reason == NULL);
 }
 
@@ -617,7 +695,7 @@ static void enforce_size_limits(struct retention *retention)
  * so each chapter must be a small fraction of the available space. */
 static uint64_t target_chapter_size(const struct retention *retention)
 {
-    int64_t spare = disk_space_left_for_history(retention);
+    int64_t spare = disk_space_left_for_history(retention, 0);
     uint64_t capacity = retention->bytes + (spare > 0 ? (uint64_t)spare : 0);
     uint64_t share =
         (capacity < retention->bytes_max ? capacity : retention->bytes_max) /
@@ -634,7 +712,9 @@ static uint64_t target_chapter_size(const struct retention *retention)
 static bool chapter_is_full(const struct retention *retention,
                             const struct chapter *live)
 {
-    return live->bytes > retention->bytes_max ||
+    uint64_t ignored = serves_feed(retention, live) ? 0 : live->index_bytes;
+
+    return live->bytes - ignored > retention->bytes_max ||
            live->log_bytes >= atomic_load(&retention->store->chapter_bytes) ||
            (retention->age_ms_max > 0 &&
             retention->now.wall_ms - live->head.began_ms >
