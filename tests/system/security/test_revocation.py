@@ -170,6 +170,7 @@ def test_a_revoked_leader_is_cut_off_until_it_has_a_new_key() -> None:
         wait_for(lambda: 'members_absent\t2\n' in revoked.word('hlth'),
                  'all links to close')
         revoked.wait_log('rejected our certificate as revoked')
+        wait_for_status(e.hosts, "may deny this server's key")
         certificates().corral(others[0].hosts, 'admin', 'create', '/after')
         assert revoked.mode() not in ('leader', 'follower')
         scene.cert('server', name)
@@ -191,11 +192,13 @@ def test_a_shared_key_is_replaced_and_then_revoked() -> None:
                      'the list')
         wait_for_status(e.hosts, 'Healthy')
 
-        # A corrupt list does not restore the key's access.
+        # A corrupt or missing list does not restore the key's access.
         file = Path(scene.tls_dir(member), 'revoked.txt')
         file.write_text(keys['server1'][:40])
         wait_for_status(e.hosts, 'new TLS files were rejected')
         member.wait_log('revoked.txt: line 1')
+        file.unlink()
+        wait_for_status(e.hosts, 'list is missing or empty')
         assert b'revoked' in Cli(member.hosts).result(
             '--tls-dir', old, 'whoami')[2]
         # The status compares the keys, regardless of the file's format.
