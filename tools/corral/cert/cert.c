@@ -640,8 +640,7 @@ const struct cli_command cli_cert_commands[] = {
          "key's directory to DIR/revoked, so that you can issue the name "
          "again. Once the list is in a server's 'tlsDir', that server closes "
          "the key's connections and rejects every certificate for the key. If "
-         "servers share a key, install a new key on all of them before you "
-         "revoke the old key.\n"},
+         "servers share a key, first install a new key on all of them.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},
