@@ -21,4 +21,5 @@ EXTRA_DIST += \
 	tests/real/test_dockerfile.py \
 	tests/real/test_systemd_backup.py \
 	tests/real/test_release.py \
-	tests/real/test_systemd.py tests/real/test_systemd_join.py
+	tests/real/test_systemd.py tests/real/test_systemd_join.py \
+	tests/real/test_systemd_secure.py
