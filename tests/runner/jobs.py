@@ -50,7 +50,6 @@ NEED_LONG = {
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
     'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
     'server-history_faults', 'ensemble-restore_lock_wait',
-    'ensemble-memory_limit',
 }
 REAL_OPTIONS = {
     'real-kubernetes_faults': ' --sequences {3}',
