@@ -593,13 +593,16 @@ static bool serves_feed(const struct retention *retention,
 }
 
 /* Returns the chapter with the least recently used index, or NULL. Ignores the
- * index that the change feed is using. */
+ * index that the change feed is using, unless the alternative is to delete the
+ * only chapter. */
 static struct chapter *find_index_to_evict(const struct retention *retention)
 {
+    bool last_resort = retention->oldest == retention->newest &&
+                       disk_space_left_for_history(retention, 0) < 0;
     struct chapter *found = NULL;
 
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
-        if (c->index_bytes > 0 && !serves_feed(retention, c) &&
+        if (c->index_bytes > 0 && (last_resort || !serves_feed(retention, c)) &&
             (found == NULL || c->used_ms < found->used_ms)) {
             found = c;
         }
@@ -635,7 +638,7 @@ static void evict_indexes(struct retention *retention)
         retention->changed = true;
     }
     /* Keep the change feed working, whose index grows with the writes. */
-    if (retention->newest != NULL &&
+    if (retention->newest != retention->oldest &&
         serves_feed(retention, retention->newest) &&
         disk_space_left_for_history(retention, 0) < 0) {
         delete_chapter(retention, retention->oldest, LOG_WARN,
@@ -777,8 +780,12 @@ void retention_enforce(struct retention *retention)
     }
     prune_deleted_chapters(retention);
     end_replaced_chapters(retention, retention->generation);
-    /* LevelDB compacts open indexes in the background. */
-    if (retention->changed || atomic_load(&retention->store->files_open) ||
+    /* LevelDB compacts open indexes in the background, so confirm that a limit
+     * is still exceeded. */
+    if (retention->changed ||
+        (atomic_load(&retention->store->files_open) &&
+         (retention->bytes > retention->bytes_max ||
+          disk_space_left_for_history(retention, 0) < 0)) ||
         now_ms - retention->measured_ms >= MEASURE_MS) {
         measure_disk_usage(retention);
     }
