@@ -622,7 +622,7 @@ static void draw_backup(struct request_gen *gen, struct client_request *request)
 static void draw_restore(struct request_gen *gen,
                          struct client_request *request)
 {
-    request->restore.step = below(gen, ZK_RESTORE_END + 2);
+    request->restore.step = below(gen, ZK_RESTORE_BEGIN_NO_WAIT + 2);
     request->restore.records = gen_data(gen);
 }
 

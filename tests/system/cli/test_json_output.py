@@ -122,7 +122,7 @@ ROWS = {
     'server add': Row('{third}'),
     'reconfig': Row('--add server.{third}'),
     'server remove': Row('3'),
-    'restore': Row('--yes {files}/backup'),
+    'restore': Row('--yes --no-lock-wait {files}/backup'),
 }
 
 
