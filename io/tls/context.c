@@ -338,6 +338,8 @@ static int create_context(const struct tls_settings *settings,
         [TLS_PEER_MAY] = SSL_VERIFY_PEER,
         [TLS_PEER_MUST] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT};
     struct tls_context made = {.server = settings->server,
+                               .servers_only =
+                                   settings->server && settings->peer_is_server,
                                .hosted = settings->hosted,
                                .crl_expiry_s = INT64_MAX};
     SSL_CTX *ssl;
@@ -372,8 +374,7 @@ static int create_context(const struct tls_settings *settings,
         SSL_CTX_free(ssl);
         return err;
     }
-    verify_install_callbacks(ssl, modes[settings->peer],
-                             settings->server && settings->peer_is_server,
+    verify_install_callbacks(ssl, modes[settings->peer], made.servers_only,
                              made.revoked);
     *context = MEM_NEW(struct tls_context);
     **context = made;

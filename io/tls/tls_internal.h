@@ -13,6 +13,7 @@ struct tls_context {
     /* the earliest expiry of a CA's newest CRL in Unix time, or INT64_MAX */
     int64_t crl_expiry_s;
     bool server;
+    bool servers_only; /* the connecting end must have a server certificate */
     bool hosted;
 };
 

@@ -80,6 +80,10 @@ const char *tls_context_verify(const struct tls_context *context,
     }
     if (X509_verify_cert(store) != 1) {
         cause = X509_verify_cert_error_string(X509_STORE_CTX_get_error(store));
+    } else if (verifier->servers_only &&
+               !verify_is_server_certificate(
+                   SSL_CTX_get0_certificate(context->ssl))) {
+        cause = "the extended key usage serverAuth is missing";
     }
     X509_STORE_CTX_free(store);
     ERR_clear_error();

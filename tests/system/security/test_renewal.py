@@ -98,6 +98,17 @@ def test_a_bad_renewal_leaves_the_old_certificate_on_all_ports() -> None:
             wait_for(lambda: serves(port, chained), 'the complete chain')
 
 
+def test_a_separate_store_for_connecting_needs_a_server_certificate() -> None:
+    key = Path('tls.key').read_text()
+    replace('store', key + sign())
+    store = 'ssl.quorum.client.keyStore.location=' + os.path.abspath('store')
+    with tls_ensemble(config=tls_dir() + store) as e:
+        e.start().wait_serving()
+        replace('store', key + sign('clientAuth'))
+        wait_for_status(e.hosts, 'new TLS files were rejected', 3)
+        fail_over(e)
+
+
 def test_the_clients_can_have_another_ca_than_the_server() -> None:
     Authority(os.getcwd(), 'public')
     replace('tls.crt', sign(issuer='public'))
