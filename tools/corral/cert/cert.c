@@ -172,7 +172,7 @@ static int issue(struct cert_directory *directory, enum cert_kind kind,
             directory->cli, CLI_FAILED,
             "cannot create %.512s: it already exists (use 'corral "
             "cert renew' to extend the certificate or 'corral cert revoke' to "
-            "withdraw its key, or remove the directory to replace its names; "
+            "withdraw its key, or rename the directory to replace its names; "
             "an unrevoked certificate stays valid until it expires)",
             entry->path);
     }
