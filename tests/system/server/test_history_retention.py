@@ -210,9 +210,11 @@ def test_segments_are_freed_gradually_unless_they_are_being_read() -> None:
                                        data=bytes(MB // 4)) and
                      {2 * MB, 4 * MB, 6 * MB} &
                      set(deleted_segment_sizes(server)), 'a truncation', 60)
-            wait_for(lambda: not deleted_segment_sizes(server),
-                     'the deleted files to be closed', 60)
+            wait_for(lambda: len(deleted_segment_sizes(server)) <= 1,
+                     'the files without a reader to be closed', 60)
             assert os.pread(backup.fileno(), 7 * MB, 0) == contents
+        wait_for(lambda: not deleted_segment_sizes(server),
+                 'the last deleted file to be closed', 60)
         equal(server.stop(), 0)
 
 
