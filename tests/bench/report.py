@@ -10,7 +10,7 @@ it was built. corrald, corral and corral-bench come from the tarball. Only the
 programs that link libcorral are built from this source tree. The sustained
 sections also measure CORRALD, the server of an earlier release.
 
-The run takes about 50 minutes, and needs an idle machine with Java, Maven, Go
+The run takes about 55 minutes, and needs an idle machine with Java, Maven, Go
 and kazoo. The first run also downloads ZooKeeper and compiles etcd, into
 build-tests/bench. The pages and results.json change only after all sections
 have succeeded. If a section fails, add --resume to measure only the missing
@@ -126,7 +126,7 @@ def render(root: Path, results: Results) -> Dict[Path, str]:
     charts: sections.Charts = {}
     blocks = {name: section.render(results[name], charts)
               for name, section in SECTIONS.items() if name in results}
-    if sections.is_complete(results):
+    if len(blocks) == len(SECTIONS):
         blocks['headline'] = sections.headline(results, run['versions'])
     blocks['environment'] = page.table([
         ('Item', 'Description'), ('Date', run['date']),

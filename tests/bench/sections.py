@@ -178,13 +178,6 @@ SECTIONS: Dict[str, Section] = {
 }
 
 
-def is_complete(results: Dict[str, Any]) -> bool:
-    """Returns true if a run has every section that existed at the time. Runs
-    without the field "against" predate the sustained sections."""
-    later = () if 'against' in results['run'] else ('sustained', 'watchers')
-    return {*results, *later} == {'run', *SECTIONS}
-
-
 def headline(results: Dict[str, Samples], versions: Dict[str, str]) -> str:
     """Returns the table of the README, and any note about its figures."""
     def by_client(label: str, samples: Dict[str, Runs],

@@ -28,8 +28,8 @@ def runs(name: str, *values: float) -> List[Dict[str, float]]:
 class Page(unittest.TestCase):
     def test_the_pages_match_one_complete_run(self) -> None:
         results = report.load(ROOT / report.RESULTS)
-        self.assertTrue(sections.is_complete(results),
-                        'run tests/bench/report.py')
+        self.assertCountEqual(results, ['run', *sections.SECTIONS],
+                              'run tests/bench/report.py')
         self.assertFalse(results['run']['is_trial'])
         for path, text in report.render(ROOT, results).items():
             self.assertEqual(path.read_text('utf-8'), text,
@@ -59,13 +59,6 @@ class Page(unittest.TestCase):
         for wanted in ('| Idle | Corral | 1,230 |', '| CPU | A |',
                        '| Corral | 1, commit abc |', '| Date | 2030-01-02 |'):
             self.assertIn(wanted, text[ROOT / report.PAGE])
-
-    def test_a_new_run_needs_every_section(self) -> None:
-        results = dict.fromkeys(['run', *sections.SECTIONS], {'against': None})
-        self.assertTrue(sections.is_complete(results))
-        for missing in sections.SECTIONS:
-            self.assertFalse(sections.is_complete(
-                {name: results[name] for name in results if name != missing}))
 
     def test_a_sustained_section_has_a_column_for_each_product(self) -> None:
         text = report.render(ROOT, {
