@@ -26,6 +26,7 @@ server_history_libhistory_a_SOURCES = \
 	server/history/summary.c server/history/summary.h \
 	server/history/segments.c server/history/segments.h \
 	server/history/retention.c server/history/retention.h \
+	server/history/retention_measure.c \
 	server/history/status.h
 EXTRA_DIST += server/history/README
 history_libs = server/history/libhistory.a znode/libznode.a $(store_libs) \

@@ -56,6 +56,9 @@ void retention_deinit(struct retention *retention);
 /* Updates the current zxid and time, and adds any chapters that the store has
  * created. */
 void retention_refresh(struct retention *retention, struct history_now now);
+/* Measures each chapter, and deletes the listed segments that no chapter needs.
+ * The list of chapters must be at least as recent as the list of segments. */
+void retention_measure(struct retention *retention);
 /* Enforces the limits, which may delete any chapter, and requests a new chapter
  * if one is due. Returns quickly if there is nothing to do. */
 void retention_enforce(struct retention *retention);
