@@ -7,6 +7,7 @@
 #include "proto/find.h"
 #include "proto/history.h"
 #include "proto/path.h"
+#include "proto/restore_wait.h"
 #include "proto/txn.h"
 #include "replica/replica.h"
 #include "tests/sim/request_fields.h"
