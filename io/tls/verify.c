@@ -83,7 +83,8 @@ const char *tls_context_verify(const struct tls_context *context,
     } else if (verifier->servers_only &&
                !verify_is_server_certificate(
                    SSL_CTX_get0_certificate(context->ssl))) {
-        cause = "the extended key usage serverAuth is missing";
+        cause = "it must be reissued with the extended key usages serverAuth "
+                "and clientAuth";
     }
     X509_STORE_CTX_free(store);
     ERR_clear_error();

@@ -172,8 +172,9 @@ static int issue(struct cert_directory *directory, enum cert_kind kind,
             directory->cli, CLI_FAILED,
             "cannot create %.512s: it already exists (use 'corral "
             "cert renew' to extend the certificate or 'corral cert revoke' to "
-            "withdraw its key, or rename the directory to replace its names; "
-            "an unrevoked certificate stays valid until it expires)",
+            "withdraw its key; to change its names, rename the directory, and "
+            "revoke the renamed certificate after you have installed the new "
+            "certificate)",
             entry->path);
     }
     return sign_entry(directory, entry, names, count, validity_ms);
