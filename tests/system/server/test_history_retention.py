@@ -157,12 +157,17 @@ def test_indexes_that_exceed_the_size_limit_delete_no_history() -> None:
         expect_first_value(server, wire, zxid)
 
 
-def test_indexes_are_deleted_first_if_disk_space_is_low() -> None:
+def check_indexes_are_deleted_first(subscribed: bool) -> None:
     config = 'historyBytes=1G\ndiskReserve=8M\npreAllocSize=1024\n'
     with SmallDiskServer(160, config) as server, \
             h.Wire(server.address) as wire:
         zxid = write_history_with_large_index(wire)
         equal(search_all_chapters(wire), h.ANSWERED)
+        if subscribed:
+            equal(len(chapters(wire)), 1)
+            page = wire.query(h.CHANGES, '/a', options=h.WATCH)
+            assert page['notes'] & h.WATCHING, page
+            wire.must('create', path='/unwatched')
 
         def fill_until_eviction() -> bool:
             """The history leaves 39 MB free. Fills the disk in small steps,
@@ -180,6 +185,14 @@ def test_indexes_are_deleted_first_if_disk_space_is_low() -> None:
         os.remove(server.disk() + '/other')
         wait_for(lambda: search_all_chapters(wire) == h.ANSWERED, 'a reply')
         expect_first_value(server, wire, zxid)
+
+
+def test_indexes_are_deleted_first_if_disk_space_is_low() -> None:
+    check_indexes_are_deleted_first(subscribed=False)
+
+
+def test_the_index_of_the_feed_does_not_cost_the_only_chapter() -> None:
+    check_indexes_are_deleted_first(subscribed=True)
 
 
 def deleted_segment_sizes(server: CorralServer) -> List[int]:
