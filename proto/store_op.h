@@ -8,7 +8,8 @@
  * all other operations, and each of them has its own result. Checkpoint
  * operations run concurrently with the log. The other background operations run
  * when no log operation is waiting, and at most 50 ms after they were
- * requested.
+ * requested. An urgent READ_LOG overtakes the other background operations,
+ * except for barriers, and alternates with the batches of the log queue.
  *
  * TRUNCATE, SNAP_BEGIN and SNAP_END are barriers: they wait until both queues
  * are empty, and block both queues while they run.
@@ -110,6 +111,8 @@ struct store_op {
     /* READ_SNAP: the reader supports ACL records. Otherwise, each znode record
      * contains its whole ACL. Only the first operation of a read decides. */
     bool acl_records;
+    /* READ_LOG: the reader must catch up with the appends. */
+    bool urgent;
     /* The snapshot replaces committed transactions that the ensemble has lost.
      * SNAP_BEGIN then quarantines a copy of the current data, and SNAP_END
      * deletes the history, which contains those transactions. */

@@ -5,7 +5,8 @@
  * second thread, the checkpointer, runs the checkpoint operations of the
  * background queue one at a time and in order, so that they never delay a sync
  * of the log. A fence operation runs after everything submitted before it and
- * before everything submitted after it. */
+ * before everything submitted after it. Urgent reads of the log have a third
+ * queue, so that a lagging server catches up even under continuous writes. */
 #include "server/disk_internal.h"
 
 #include <errno.h>
@@ -240,7 +241,8 @@ static void finish_checkpoint_op(struct disk *disk)
 
 void disk_run_batch(struct disk *disk, struct ring *queue, size_t count)
 {
-    bool is_log = queue != &disk->own.background_queue;
+    bool is_log = queue != &disk->own.background_queue &&
+                  queue != &disk->own.urgent_reads;
     int64_t began_us = clock_monotonic_us();
 
     disk->own.ops = mem_grow(disk->own.ops, &disk->own.ops_capacity, count,
@@ -329,7 +331,40 @@ static bool run_background_op(struct disk *disk, bool log_ran)
     return true;
 }
 
-/* Runs all ready log operations as one batch, and then at most one background
+/* Runs the next log operations as one batch, which contains at least one. */
+static void run_log_batch(struct disk *disk, size_t ready)
+{
+    size_t count = disk->own.batch_max == 0 ? ready : 0, bytes = 0;
+
+    for (; count < ready; count++) {
+        const struct queued_op *next = ring_at(&disk->own.log_queue, count);
+
+        if (next->op.payload != NULL) {
+            bytes += blob_bytes(next->op.payload).len;
+        }
+        if (count > 0 && bytes > disk->own.batch_max) {
+            break;
+        }
+    }
+    disk->own.batch_max = 0;
+    disk_run_batch(disk, &disk->own.log_queue, count);
+}
+
+/* Runs urgent reads, and limits the next log batch to half the size of a read.
+ * A reader gets at most one read per batch, so larger batches would leave the
+ * reader further and further behind. */
+static void run_urgent_reads(struct disk *disk, size_t ready)
+{
+    for (; ready > 0; ready--) {
+        const struct queued_op *next = ring_at(&disk->own.urgent_reads, 0);
+
+        disk->own.batch_max =
+            max_size(disk->own.batch_max, next->op.size_max / 2);
+        disk_run_batch(disk, &disk->own.urgent_reads, 1);
+    }
+}
+
+/* Runs the urgent reads, a batch of log operations, and at most one background
  * operation. Returns false if there is nothing to do, or if the remaining
  * operations must wait for the checkpointer thread. */
 static bool run_ready_ops(struct disk *disk)
@@ -339,8 +374,9 @@ static bool run_ready_ops(struct disk *disk)
     size_t slow_ready = count_ready_ops(&disk->own.background_queue, fence);
     const struct queued_op *first;
 
+    run_urgent_reads(disk, count_ready_ops(&disk->own.urgent_reads, fence));
     if (log_ready > 0) {
-        disk_run_batch(disk, &disk->own.log_queue, log_ready);
+        run_log_batch(disk, log_ready);
     }
     if (slow_ready > 0) {
         return run_background_op(disk, log_ready > 0) || log_ready > 0;
@@ -361,15 +397,21 @@ static bool run_ready_ops(struct disk *disk)
     return true;
 }
 
-/* Moves newly submitted operations into the log and background queues. */
+static struct ring *queue_of(struct disk *disk, const struct store_op *op)
+{
+    if (store_op_is_log(op->type)) {
+        return &disk->own.log_queue;
+    }
+    return op->urgent ? &disk->own.urgent_reads : &disk->own.background_queue;
+}
+
+/* Moves newly submitted operations into their queues. */
 static void sort_into_queues(struct disk *disk)
 {
     const struct queued_op *taken;
 
     while ((taken = ring_first(&disk->own.incoming)) != NULL) {
-        bool is_log = store_op_is_log(taken->op.type);
-        struct queued_op *item = ring_push(
-            is_log ? &disk->own.log_queue : &disk->own.background_queue);
+        struct queued_op *item = ring_push(queue_of(disk, &taken->op));
 
         *item = *taken;
         item->order = disk->own.next_order++;
@@ -508,6 +550,7 @@ struct disk *disk_start(struct event_base *base, struct store *store,
     ring_init(&disk->own.incoming, sizeof(struct queued_op));
     ring_init(&disk->own.log_queue, sizeof(struct queued_op));
     ring_init(&disk->own.background_queue, sizeof(struct queued_op));
+    ring_init(&disk->own.urgent_reads, sizeof(struct queued_op));
     disk->store = store;
     disk->done = done;
     disk->arg = arg;
@@ -553,10 +596,12 @@ struct store *disk_stop_keep_store(struct disk *disk)
     }
     CHECK(disk->shared.submitted.count + disk->own.incoming.count == 0);
     CHECK(disk->own.log_queue.count + disk->own.background_queue.count == 0);
+    CHECK(disk->own.urgent_reads.count == 0);
     ring_deinit(&disk->shared.submitted);
     ring_deinit(&disk->own.incoming);
     ring_deinit(&disk->own.log_queue);
     ring_deinit(&disk->own.background_queue);
+    ring_deinit(&disk->own.urgent_reads);
     free_completed_ops(&disk->shared.completed);
     free_completed_ops(&disk->loop.collected);
     mem_free(disk->loop.passed);

@@ -94,8 +94,10 @@ struct shared_part {
  * thread during an inline sync. */
 struct disk_thread_part {
     bool checkpointer_busy; /* the result of checkpointer_op is still pending */
-    struct ring log_queue, background_queue,
-        incoming; /* elements are struct queued_op */
+    /* The elements of these queues are struct queued_op. */
+    struct ring log_queue, background_queue, urgent_reads, incoming;
+    /* the size limit of the next log batch in bytes, or 0 for no limit */
+    size_t batch_max;
     struct store_op *ops;
     struct store_result *results;
     size_t ops_capacity, results_capacity;

@@ -126,11 +126,15 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
 void boot_read_log(struct zab *zab, zxid_t after, struct zab_effects *effects)
 {
     struct store_op *op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
+    uint64_t appended = zab->proposal_cache.bytes - zab->disk.bytes_at_read;
 
     CHECK(zab->disk.read_seq == 0);
     op->reader_id = zab->config.self_id;
-    op->size_max = CHUNK_SIZE_MAX;
+    /* Read faster than the log grows, in order to reach the cache again. */
+    op->size_max =
+        CHUNK_SIZE_MAX + 2 * (uint32_t)min_size(appended, WINDOW_BYTES / 4);
     op->zxid = after;
+    zab->disk.bytes_at_read = zab->proposal_cache.bytes;
     zab->disk.read_seq = op->seq;
     zab->disk.read_until = zab_deliverable_zxid(zab);
 }

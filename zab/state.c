@@ -71,6 +71,23 @@ uint64_t zab_undelivered_bytes(const struct zab *zab)
            proposal_cache_at(cache, cache->count - count)->bytes_before;
 }
 
+bool zab_yields_to_lagging_voter(const struct zab *zab)
+{
+    if (zab_undelivered_bytes(zab) < CATCH_UP_INFLIGHT_BYTES) {
+        return false;
+    }
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct learner_sync *sync = &zab->peers[i].sync;
+
+        if (zab->peers[i].voter && sync->stage >= LEARNER_SNAP &&
+            (sync->stage < LEARNER_NEW_LEADER || sync->sent < zab->delivered) &&
+            zab->ticks - sync->progressed <= CATCH_UP_PROGRESS_TICKS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool zab_can_propose(const struct zab *zab)
 {
     /* Requests must be validated against a tree that includes all transactions

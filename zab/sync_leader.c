@@ -9,8 +9,7 @@
 #include "proto/record.h"
 #include "zab/zab_internal.h"
 
-/* Maximum size of one message and of one log read. The send window holds two
- * such batches. */
+/* Maximum size of one message. The smallest send window holds two. */
 #define BATCH_BYTES (SYNC_WINDOW_BYTES / 2)
 #define BATCH_RECORDS 1024U
 
@@ -95,12 +94,29 @@ static zxid_t last_sendable_zxid(const struct zab *zab,
     return zab->leader.announced;
 }
 
+/* Returns the send window of a learner that is catching up. The window starts
+ * small, to suit slow links, and grows with the new proposals, which the
+ * learner must outrun. It stays small while the learner installs a snapshot,
+ * because the learner keeps proposals in memory during that time. */
+static size_t catch_up_window(const struct zab *zab,
+                              const struct zab_peer *learner)
+{
+    uint64_t proposed =
+        zab->proposal_cache.bytes - learner->sync.bytes_at_start;
+
+    if (learner->snap.needed && learner->sync.acked <= learner->snap.zxid) {
+        return SYNC_WINDOW_BYTES;
+    }
+    return min_size(SYNC_WINDOW_BYTES + proposed, WINDOW_BYTES);
+}
+
 bool sync_send_window_has_space(const struct zab *zab, size_t peer,
                                 size_t bytes)
 {
     const struct zab_peer *learner = &zab->peers[peer];
-    size_t limit = learner->sync.stage == LEARNER_SYNCED ? WINDOW_BYTES
-                                                         : SYNC_WINDOW_BYTES;
+    size_t limit = learner->sync.stage == LEARNER_SYNCED
+                       ? WINDOW_BYTES
+                       : catch_up_window(zab, learner);
     size_t in_flight;
 
     if (learner->sync.acked >= learner->sync.sent) {
@@ -170,7 +186,7 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
     }
     op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
     op->reader_id = learner->id;
-    op->size_max = BATCH_BYTES;
+    op->size_max = (uint32_t)catch_up_window(zab, learner) / 2;
     op->zxid = learner->sync.sent;
     learner->sync.read_seq = op->seq;
 }
@@ -400,6 +416,7 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
     struct zab_peer *learner = &zab->peers[peer];
 
     learner->sync.progressed = zab->ticks;
+    learner->sync.bytes_at_start = zab->proposal_cache.bytes;
     if (learner->sync.in_place) {
         learner->sync.stage = LEARNER_STREAM;
     } else if (learner->snap.needed) {

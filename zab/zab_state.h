@@ -11,12 +11,16 @@
 #include "zab/zab.h"
 
 /* Limits on the unacknowledged bytes sent to a learner. */
-#define SYNC_WINDOW_BYTES ((size_t)256 * 1024) /* during synchronization */
-#define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* after synchronization */
+#define SYNC_WINDOW_BYTES ((size_t)256 * 1024) /* at first */
+#define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* at most */
+/* The limit on undelivered proposals while a voter catches up, and the time
+ * without progress after which that voter no longer counts. */
+#define CATCH_UP_INFLIGHT_BYTES (WINDOW_BYTES / 8)
+#define CATCH_UP_PROGRESS_TICKS 50U
 #define SNAP_CHUNKS_AHEAD 4U
 /* Target size of a snapshot chunk. One record of any size may exceed it. */
 #define SNAP_CHUNK_SIZE (512U * 1024)
-/* Maximum size of a local disk read, which is processed in a single step. */
+/* Normal size of a local disk read, which is processed in a single step. */
 #define CHUNK_SIZE_MAX (256U * 1024)
 /* Time to wait for a better vote after a quorum has agreed. */
 #define ELECTION_WAIT_TICKS 5U
@@ -147,6 +151,8 @@ struct learner_sync {
     /* The value of `sent` before the last batch was read from the log. The next
      * read waits until the learner has acknowledged this zxid. */
     zxid_t batch_start;
+    /* The value of proposal_cache.bytes when the synchronization started. */
+    uint64_t bytes_at_start;
     /* Sequence number of the pending log or snapshot read for this learner, or
      * 0. */
     uint64_t read_seq;
@@ -294,6 +300,8 @@ struct zab_disk {
     /* The highest deliverable zxid at the time the pending log read was
      * submitted. */
     zxid_t read_until;
+    /* The value of proposal_cache.bytes at that time. */
+    uint64_t bytes_at_read;
     /* Sequence number of the read that prefetches the next checkpoint chunk. */
     uint64_t read_ahead_seq;
 };

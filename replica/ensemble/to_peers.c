@@ -28,6 +28,11 @@ void submit_zab_store_op(struct replica *r, struct store_op *op)
     op->acl_records =
         op->type == STORE_READ_SNAP &&
         !peer_version_is_older(r, op->reader_id, PEER_VERSION_ACL_RECORDS);
+    /* A replay that outruns the checkpoints must wait for them, because the
+     * transactions would otherwise accumulate in memory. */
+    op->urgent = op->type == STORE_READ_LOG &&
+                 (op->reader_id != r->self_id ||
+                  r->route.queued_bytes <= r->config.backlog_max / 2);
     effect_push(r, REPLICA_STORE)->store = *op;
 }
 

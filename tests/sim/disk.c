@@ -259,6 +259,9 @@ void disk_submit(struct sim *sim, struct server *server,
 
     for (size_t i = 0; i < count; i++) {
         lanes_push(&disk->lanes, &ops[i], sim->now_us);
+        if (ops[i].urgent) {
+            lanes_advance_urgent_read(&disk->lanes);
+        }
     }
     if (count > 0 && disk->running == 0) {
         start_next(sim, server);

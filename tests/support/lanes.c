@@ -43,6 +43,26 @@ void lanes_push(struct lanes *lanes, const struct store_op *op,
     *waiting = (struct waiting){*op, lanes->next_order++, asked_us};
 }
 
+void lanes_advance_urgent_read(struct lanes *lanes)
+{
+    struct ring *slow = &lanes->lane[LANE_SLOW];
+
+    if (lanes_ready(lanes, LANE_SLOW) < slow->count) {
+        return;
+    }
+    for (size_t n = slow->count - 1; n > 0; n--) {
+        struct waiting *later = ring_at(slow, n),
+                       *earlier = ring_at(slow, n - 1);
+        struct store_op op = earlier->op;
+
+        if (op.urgent) {
+            return;
+        }
+        earlier->op = later->op;
+        later->op = op;
+    }
+}
+
 size_t lanes_count(const struct lanes *lanes)
 {
     return lanes->lane[LANE_LOG].count + lanes->lane[LANE_SLOW].count;

@@ -26,6 +26,9 @@ void lanes_finish(struct lanes *lanes);
 /* Queues an operation, and takes ownership of its payload reference. */
 void lanes_push(struct lanes *lanes, const struct store_op *op,
                 uint64_t asked_us);
+/* Lets the urgent read that was just queued overtake the other background
+ * operations, unless a barrier is pending. */
+void lanes_advance_urgent_read(struct lanes *lanes);
 size_t lanes_count(const struct lanes *lanes);
 /* Returns the number of operations in this queue that precede the first
  * barrier, which is an operation that waits for both queues. */

@@ -178,6 +178,14 @@ static void hold(struct store *store)
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);
 }
 
+static void hold_checkpoints(struct store *store, bool held)
+{
+    CHECK(pthread_mutex_lock(&store->mutex) == 0);
+    store->beside_held = held;
+    CHECK(pthread_cond_broadcast(&store->go) == 0);
+    CHECK(pthread_mutex_unlock(&store->mutex) == 0);
+}
+
 static void wait_inside(struct store *store)
 {
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
@@ -209,14 +217,18 @@ static void wait_for_calls(struct store *store, size_t count)
 
 /* ---- the loop ---- */
 
+/* This owner identifies the results of urgent reads. */
+#define URGENT_OWNER STORE_FOR_OBSERVER_MASTER
+
 struct rig {
     struct event_base *base;
     struct store *store;
     struct disk *disk;
     size_t answers;
     unsigned stand_in_runs, adoptions;
-    bool stand_in_stops;        /* The loop stops while the stand-in runs it. */
-    uint64_t log_seq, slow_seq; /* of the last result from each queue */
+    bool stand_in_stops; /* The loop stops while the stand-in runs it. */
+    /* the sequence number of the last result from each queue */
+    uint64_t log_seq, slow_seq, urgent_seq;
 };
 
 static bool is_log(enum store_op_type type)
@@ -233,6 +245,9 @@ static void on_done(void *arg, struct store_result *results, size_t count)
         uint64_t *last =
             is_log(results[i].type) ? &rig->log_seq : &rig->slow_seq;
 
+        if (results[i].owner == URGENT_OWNER) {
+            last = &rig->urgent_seq;
+        }
         /* The result of an append also covers the earlier appends. */
         CHECK(results[i].seq == *last + 1 ||
               (results[i].type == STORE_APPEND && results[i].seq > *last));
@@ -366,9 +381,7 @@ static void log_writes_do_not_wait_for_a_checkpoint(void)
     struct rig rig;
 
     rig_init(&rig);
-    CHECK(pthread_mutex_lock(&rig.store->mutex) == 0);
-    rig.store->beside_held = true;
-    CHECK(pthread_mutex_unlock(&rig.store->mutex) == 0);
+    hold_checkpoints(rig.store, true);
     submit(&rig, STORE_CHECKPOINT, 1);
     submit(&rig, STORE_READ_SNAP, 2);
     submit(&rig, STORE_PURGE, 3);
@@ -389,6 +402,51 @@ static void log_writes_do_not_wait_for_a_checkpoint(void)
     CHECK(rig.store->calls[102].type == STORE_PURGE);
     CHECK(rig.store->calls[103].type == STORE_TRUNCATE);
     CHECK(rig.store->calls[104].type == STORE_APPEND);
+    rig_finish(&rig);
+}
+
+/* Submits a read that is as large as four appends. */
+static void submit_urgent_read(struct rig *rig, uint64_t seq)
+{
+    struct store_op op = {.type = STORE_READ_LOG,
+                          .owner = URGENT_OWNER,
+                          .seq = seq,
+                          .size_max = 12,
+                          .urgent = true};
+
+    disk_submit(rig->disk, &op, 1);
+}
+
+static void urgent_reads_overtake_everything_except_barriers(void)
+{
+    static const struct call expected[] = {
+        {STORE_APPEND, 1, 1},  {STORE_READ_LOG, 1, 1},   {STORE_APPEND, 2, 2},
+        {STORE_APPEND, 3, 2},  {STORE_APPEND, 4, 3},     {STORE_APPEND, 5, 3},
+        {STORE_APPEND, 6, 3},  {STORE_CHECKPOINT, 1, 1}, {STORE_TRUNCATE, 7, 1},
+        {STORE_READ_LOG, 2, 1}};
+    struct rig rig;
+
+    rig_init(&rig);
+    hold_checkpoints(rig.store, true);
+    hold(rig.store);
+    submit(&rig, STORE_APPEND, 1);
+    wait_inside(rig.store);
+    submit(&rig, STORE_CHECKPOINT, 1);
+    for (uint64_t seq = 2; seq <= 6; seq++) {
+        submit(&rig, STORE_APPEND, seq);
+    }
+    submit_urgent_read(&rig, 1);
+    submit(&rig, STORE_TRUNCATE, 7);
+    submit_urgent_read(&rig, 2);
+    let_go(rig.store);
+    run_some(&rig, 7);
+    hold_checkpoints(rig.store, false);
+    run_until(&rig, 10);
+    for (size_t i = 0; i < 10; i++) {
+        CHECK(rig.store->calls[i].type == expected[i].type);
+        CHECK(rig.store->calls[i].seq == expected[i].seq);
+        CHECK(rig.store->calls[i].batch == expected[i].batch);
+    }
     rig_finish(&rig);
 }
 
@@ -623,6 +681,7 @@ int main(void)
     queued_operations_run_as_one_batch();
     log_writes_overtake_slow_operations();
     log_writes_do_not_wait_for_a_checkpoint();
+    urgent_reads_overtake_everything_except_barriers();
     a_slow_op_is_not_starved();
     a_barrier_orders_the_operations_of_both_queues();
     the_store_is_notified_when_the_disk_thread_is_idle();

@@ -153,7 +153,7 @@ Test(zab_members, voter_that_is_demoted_during_a_log_read_stays_connected)
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
     /* The first proposal fills the send window of server 4. */
     for (uint32_t i = 1; i <= 4; i++) {
-        fixture_propose(&f, i == 1 ? SYNC_WINDOW_BYTES : 10);
+        fixture_propose(&f, i == 1 ? WINDOW_BYTES : 10);
         fixture_write_all(&f);
         peer_ack(&f, 2, Z(4, i));
         peer_ack(&f, 3, Z(4, i));

@@ -620,6 +620,32 @@ Test(zab_sync_leader, slow_learner_does_not_block_commits_and_catches_up)
     fixture_finish(&f);
 }
 
+Test(zab_sync_leader, leader_yields_only_to_a_voter_that_is_catching_up)
+{
+    struct fixture f;
+
+    init(&f, 3, 0);
+    f.config.history_bytes_max = 16 * 1024 * 1024;
+    fixture_lead(&f, BIT(2) | BIT(3));
+    for (unsigned i = 0; i < 7; i++) {
+        zxid_t zxid = fixture_propose(&f, 1000000);
+
+        /* The fifth proposal is committed without being sent to server 3. */
+        cr_assert_eq(zab_yields_to_lagging_voter(f.zab), i >= 5);
+        fixture_write_all(&f);
+        peer_ack(&f, 2, zxid);
+        cr_assert_not(zab_yields_to_lagging_voter(f.zab));
+    }
+    fixture_heartbeats(&f, CATCH_UP_PROGRESS_TICKS + 1, BIT(2) | BIT(3));
+    fixture_propose(&f, 1000000);
+    cr_assert_not(zab_yields_to_lagging_voter(f.zab));
+    peer_ack(&f, 3, Z(4, 1));
+    cr_assert(zab_yields_to_lagging_voter(f.zab));
+    peer_ack(&f, 3, Z(4, 5));
+    cr_assert_not(zab_yields_to_lagging_voter(f.zab));
+    fixture_finish(&f);
+}
+
 /* The learner responds, but its disk hangs. The log must not grow forever. */
 Test(zab_sync_leader, stuck_learner_delays_purging_only_temporarily)
 {
