@@ -350,16 +350,16 @@ static void run_log_batch(struct disk *disk, size_t ready)
     disk_run_batch(disk, &disk->own.log_queue, count);
 }
 
-/* Runs urgent reads, and limits the next log batch to half the size of a read.
+/* Runs urgent reads, and limits the next log batch to half their size.
  * A reader gets at most one read per batch, so larger batches would leave the
  * reader further and further behind. */
 static void run_urgent_reads(struct disk *disk, size_t ready)
 {
-    for (; ready > 0; ready--) {
+    for (size_t bytes = 0; ready > 0; ready--) {
         const struct queued_op *next = ring_at(&disk->own.urgent_reads, 0);
 
-        disk->own.batch_max =
-            max_size(disk->own.batch_max, next->op.size_max / 2);
+        bytes += next->op.size_max;
+        disk->own.batch_max = bytes / 2;
         disk_run_batch(disk, &disk->own.urgent_reads, 1);
     }
 }

@@ -370,6 +370,25 @@ static const char *validate_ack(const struct zab_peer *learner,
     return NULL;
 }
 
+/* Slows down two new proposals for each proposal that a lagging voter has
+ * acknowledged. A voter that is far too slow to catch up therefore has little
+ * effect on the writers. */
+static void credit_lagging_voter(const struct zab *zab,
+                                 struct zab_peer *learner, zxid_t acked)
+{
+    struct learner_sync *sync = &learner->sync;
+
+    if (!learner->voter ||
+        (sync->stage > LEARNER_STREAM && sync->sent >= zab->delivered)) {
+        sync->yield_until = 0;
+        return;
+    }
+    if (sync->yield_until < zab->logged) {
+        sync->yield_until = zab->logged;
+    }
+    sync->yield_until += 2 * zab_count_txns_between(sync->acked, acked);
+}
+
 void leader_on_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
                    struct zab_effects *effects)
 {
@@ -381,6 +400,7 @@ void leader_on_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
         return;
     }
     if (learner->sync.acked < msg->zxid) {
+        credit_lagging_voter(zab, learner, msg->zxid);
         learner->sync.acked = msg->zxid;
         learner->sync.progressed = zab->ticks;
         if (zab->role != ZAB_LEADING) {

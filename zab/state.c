@@ -77,11 +77,7 @@ bool zab_yields_to_lagging_voter(const struct zab *zab)
         return false;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        const struct learner_sync *sync = &zab->peers[i].sync;
-
-        if (zab->peers[i].voter && sync->stage >= LEARNER_SNAP &&
-            (sync->stage < LEARNER_NEW_LEADER || sync->sent < zab->delivered) &&
-            zab->ticks - sync->progressed <= CATCH_UP_PROGRESS_TICKS) {
+        if (zab->logged < zab->peers[i].sync.yield_until) {
             return true;
         }
     }

@@ -175,6 +175,21 @@ static void batch_send(struct zab *zab, uint64_t peers,
     *batch = (struct proposal_batch){0};
 }
 
+/* Returns the size of a log read, of which the window holds two. The lagging
+ * observers share a single window, because each read needs separate memory. */
+static size_t log_read_size(const struct zab *zab,
+                            const struct zab_peer *learner)
+{
+    size_t readers = 0;
+
+    for (size_t i = 0; i < zab->peers_count && !learner->voter; i++) {
+        readers += zab->peers[i].sync.stage >= LEARNER_STREAM &&
+                   zab->peers[i].sync.sent < zab->proposal_cache.before;
+    }
+    return max_size(BATCH_BYTES,
+                    catch_up_window(zab, learner) / 2 / max_size(readers, 1));
+}
+
 static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
@@ -186,7 +201,7 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
     }
     op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
     op->reader_id = learner->id;
-    op->size_max = (uint32_t)catch_up_window(zab, learner) / 2;
+    op->size_max = (uint32_t)log_read_size(zab, learner);
     op->zxid = learner->sync.sent;
     learner->sync.read_seq = op->seq;
 }

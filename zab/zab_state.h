@@ -13,10 +13,8 @@
 /* Limits on the unacknowledged bytes sent to a learner. */
 #define SYNC_WINDOW_BYTES ((size_t)256 * 1024) /* at first */
 #define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* at most */
-/* The limit on undelivered proposals while a voter catches up, and the time
- * without progress after which that voter no longer counts. */
+/* The limit on undelivered proposals while a voter catches up. */
 #define CATCH_UP_INFLIGHT_BYTES (WINDOW_BYTES / 8)
-#define CATCH_UP_PROGRESS_TICKS 50U
 #define SNAP_CHUNKS_AHEAD 4U
 /* Target size of a snapshot chunk. One record of any size may exceed it. */
 #define SNAP_CHUNK_SIZE (512U * 1024)
@@ -153,6 +151,8 @@ struct learner_sync {
     zxid_t batch_start;
     /* The value of proposal_cache.bytes when the synchronization started. */
     uint64_t bytes_at_start;
+    /* CATCH_UP_INFLIGHT_BYTES applies to the proposals up to this zxid. */
+    zxid_t yield_until;
     /* Sequence number of the pending log or snapshot read for this learner, or
      * 0. */
     uint64_t read_seq;

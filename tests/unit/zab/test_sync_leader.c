@@ -620,29 +620,36 @@ Test(zab_sync_leader, slow_learner_does_not_block_commits_and_catches_up)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, leader_yields_only_to_a_voter_that_is_catching_up)
+/* Commits a large proposal with server 2. Returns true if the leader yielded
+ * while the proposal was in flight. */
+static bool yields_after_proposal(struct fixture *f)
+{
+    zxid_t zxid = fixture_propose(f, 1000000);
+    bool yields = zab_yields_to_lagging_voter(f->zab);
+
+    fixture_write_all(f);
+    peer_ack(f, 2, zxid);
+    cr_assert_not(zab_yields_to_lagging_voter(f->zab));
+    return yields;
+}
+
+Test(zab_sync_leader, leader_yields_in_proportion_to_a_voters_progress)
 {
     struct fixture f;
 
     init(&f, 3, 0);
     f.config.history_bytes_max = 16 * 1024 * 1024;
     fixture_lead(&f, BIT(2) | BIT(3));
-    for (unsigned i = 0; i < 7; i++) {
-        zxid_t zxid = fixture_propose(&f, 1000000);
-
-        /* The fifth proposal is committed without being sent to server 3. */
-        cr_assert_eq(zab_yields_to_lagging_voter(f.zab), i >= 5);
-        fixture_write_all(&f);
-        peer_ack(&f, 2, zxid);
-        cr_assert_not(zab_yields_to_lagging_voter(f.zab));
+    for (unsigned i = 0; i < 6; i++) {
+        cr_assert_not(yields_after_proposal(&f));
     }
-    fixture_heartbeats(&f, CATCH_UP_PROGRESS_TICKS + 1, BIT(2) | BIT(3));
-    fixture_propose(&f, 1000000);
-    cr_assert_not(zab_yields_to_lagging_voter(f.zab));
-    peer_ack(&f, 3, Z(4, 1));
-    cr_assert(zab_yields_to_lagging_voter(f.zab));
-    peer_ack(&f, 3, Z(4, 5));
-    cr_assert_not(zab_yields_to_lagging_voter(f.zab));
+    peer_ack(&f, 3, Z(4, 2));
+    for (unsigned i = 0; i < 4; i++) {
+        cr_assert_eq(yields_after_proposal(&f), i < 3);
+    }
+    peer_ack(&f, 3, Z(4, 6));
+    peer_ack(&f, 3, Z(4, 10));
+    cr_assert_not(yields_after_proposal(&f));
     fixture_finish(&f);
 }
 
