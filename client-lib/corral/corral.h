@@ -575,8 +575,8 @@ enum corral_op_type {
     /* Like CHECK, but also fails if the znode was deleted and re-created. data
      * points to a struct corral_stat, and len is the size of that struct. Fails
      * with BAD_VERSION unless the znode's czxid, version and aversion all match
-     * (-1 matches any version). Requires Corral 0.3.0 or later; on other
-     * servers, the entire multi fails. */
+     * (-1 matches any version). Requires a Corral server; on other servers, the
+     * entire multi fails. */
     CORRAL_OP_CHECK_STAT
 };
 
@@ -591,7 +591,7 @@ struct corral_op {
 
 /* Executes several operations in one request. Writes are applied atomically,
  * whereas reads succeed or fail individually. A Corral server accepts at most
- * 262,144 writes or 65,536 reads. In 0.3.0 and older, both limits are 10,000.
+ * 262,144 writes or 65,536 reads.
  *
  * `parts` has one entry per operation, each with a `code`. An entry also has
  * `path` and stat for CREATE, `stat` for SET, `data` and stat for GET, and

@@ -6,8 +6,8 @@
  * sees every change that the client's earlier requests saw. Unlike other
  * requests, however, a query may complete after requests that were made later.
  *
- * On servers that have no history (Apache ZooKeeper and older Corral releases),
- * a query fails with CORRAL_UNIMPLEMENTED. */
+ * On servers that have no history, such as Apache ZooKeeper, a query fails with
+ * CORRAL_UNIMPLEMENTED. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
 

@@ -224,11 +224,11 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * client may not read the parent or one of the children.
  *
  * A Corral server reads all children at the same point in time, and the
- * result's `number` is then 1. That is not possible on Apache ZooKeeper, on
- * Corral 0.3.0 or older, or if the reply would exceed the server's
- * `replySizeMax`. In these cases, the library reads the children individually,
- * omits deleted children, and sets `number` to 0. As with any request, a reply
- * that exceeds the client's reply_size_max causes CONNECTION_LOSS.
+ * result's `number` is then 1. That is not possible on Apache ZooKeeper, or if
+ * the reply would exceed the server's `replySizeMax`. In these cases, the
+ * library reads the children individually, omits deleted children, and sets
+ * `number` to 0. As with any request, a reply that exceeds the client's
+ * reply_size_max causes CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
  * see their changes. It is not retried after a connection loss. */
@@ -247,14 +247,12 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * The deletion is atomic if the subtree has at most 10,000 znodes and their
  * paths fit in one transaction. Otherwise, the znodes are deleted individually,
  * so part of the subtree may remain after an error. Znodes are always deleted
- * individually below /zookeeper, on Apache ZooKeeper, and on Corral 0.3.0 or
- * older.
+ * individually below /zookeeper and on Apache ZooKeeper.
  *
  * If the call finds that the znode has been deleted and created again, the call
- * succeeds and leaves the new subtree in place. Apache ZooKeeper and Corral
- * 0.2.0 or older cannot make a delete conditional on the identity of a znode.
- * On these servers, the call can delete a znode that was re-created after the
- * call listed it.
+ * succeeds and leaves the new subtree in place. Apache ZooKeeper cannot make a
+ * delete conditional on the identity of a znode. On ZooKeeper, the call can
+ * therefore delete a znode that was re-created after the call listed it.
  *
  * The result's `number` is the count of deleted znodes. For an atomic deletion,
  * the library counts the znodes before it deletes them. For individual deletes,

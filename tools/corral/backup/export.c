@@ -504,15 +504,15 @@ const struct cli_command cli_copy_commands[] = {
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
      .example = "import --to /copy app.jsonl",
      .notes =
-         "The import restores the data, ACL, type, TTL and sequence counter of "
-         "each znode, and skips ephemeral znodes. A znode that already exists "
-         "is an error unless you specify --skip-existing or --overwrite. Only "
-         "the superuser can import subtree ACLs.\n"
+         "The import restores each znode's data, ACL, type, TTL and sequence "
+         "counter, and skips ephemeral znodes. An existing znode is an error "
+         "unless you specify --skip-existing or --overwrite. Raising an "
+         "existing znode's counter above 2,147,483,647 requires the ADMIN "
+         "permission. Only the superuser can import subtree ACLs.\n"
          "\n"
          "If an import with --overwrite is interrupted, repeat the same "
          "command. Repeat any other interrupted import with --skip-existing. "
-         "With ZooKeeper or Corral 0.4.0 and older, the second run can "
-         "fail.\n"},
+         "With ZooKeeper, the second run can fail.\n"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},

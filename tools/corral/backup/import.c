@@ -32,8 +32,8 @@ const struct cli_option cli_import_options[] = {
     CLI_ROW(OPTION_NO_FENCES, "no-subtree-acls",
             .help = "ignore exported subtree ACLs, but keep the znodes' ACLs"),
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
-     .help = "preserve large sequence counters even on ZooKeeper or\n"
-             "Corral 0.4.0 and older, where this can be slow"},
+     .help = "preserve large sequence counters even on ZooKeeper,\n"
+             "where this can be slow"},
     {CLI_OPTION_RENUMBER, "renumber",
      .help = "renumber sequential znodes from 0 if their parent's\n"
              "counter is large"},
