@@ -85,7 +85,7 @@ def main() -> int:
         then, now = declared(path), visible(header)
         with open(path) as f:
             exported = len(re.findall(r'^CORRAL_API ', f.read(), re.M))
-        assert len(then) >= exported > 0, 'not read: %s' % path
+        assert then and len(then) >= exported, 'not read: %s' % path
         complaints += ['%s: %s is not what it was in %s' % (header, name, path)
                        for name in then
                        if not still_has(name, then[name], now.get(name, ''))]

@@ -24,7 +24,7 @@ EXAMPLES = os.path.join(BUILD, 'examples')
 RELEASED = built_test('released')
 # Each release, and the scenarios whose programs it did not have yet.
 RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
-            '0.3.0': set(), '0.4.0': set()}
+            '0.3.0': set(), '0.4.0': set(), '0.5.0': set()}
 # The released examples word some lines differently. These substitutions
 # convert their output to the current wording, which the scenarios expect.
 RELEASED_WORDING = {
@@ -412,7 +412,7 @@ def run_programs_that_need_corral(release: str) -> None:
 
 def test_released_programs_that_need_corral() -> None:
     """Release 0.3.0 added these, and Apache's server has no history."""
-    for release in '0.3.0', '0.4.0':
+    for release in '0.3.0', '0.4.0', '0.5.0':
         run_programs_that_need_corral(release)
 
 

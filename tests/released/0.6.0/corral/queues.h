@@ -1,0 +1,161 @@
+/* Declares work queues. Include recipes.h, whose rules apply to these recipes.
+ */
+#ifndef CORRAL_QUEUES_H
+#define CORRAL_QUEUES_H
+
+#include <corral/corral.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* ---- queues -------------------------------------------------------------- */
+
+struct corral_queue; /* an opaque queue handle */
+
+/* Creates a queue handle without sending any request. The queue uses the layout
+ * of kazoo's LockingQueue, with items under `path/entries` and the locks of
+ * taken items under `path/taken`. Items with smaller priority numbers are
+ * delivered first. Items with equal priority are delivered in FIFO order.
+ * Concurrent takes can deviate slightly from both rules. */
+CORRAL_API int corral_queue_create(struct corral *client, const char *path,
+                                   struct corral_queue **queue);
+
+/* Reports that the named item has used all of its attempts. If code is OK, the
+ * item has moved to the queue of failed items, where it has a new name.
+ * Otherwise, code explains why the move failed, for example because of a full
+ * disk. The queue handle then keeps the item locked, so that consumers skip the
+ * item, and retries the move unless the item is too large. */
+typedef void corral_item_failed_fn(void *arg, int code, const char *name);
+
+struct corral_queue_options {
+    /* If positive, an item that has been delivered this many times without
+     * being finished moves atomically to the ordinary queue `path/failed`, with
+     * the same data, priority and ACL. Use the same limit for all consumers,
+     * because consumers without a limit do not count attempts.
+     *
+     * Each take counts an attempt by rewriting the item's znode, so the count
+     * includes consumers that crashed. If a full disk or an ACL prevents that
+     * write, only this handle counts the attempt. Moving an item that has a
+     * digest ACL requires the ADMIN permission on the item. */
+    int max_attempts;
+    /* If not 0, corral_item_finish() also succeeds for a lost item, provided
+     * that the session is the same, the item's znode has not been replaced, and
+     * no other client holds the item. A session that survives the LOST state
+     * keeps the item locked until you finish or return the item.
+     * corral_item_held() still returns false, and guarded multis still fail. */
+    int finish_after_lost;
+    corral_item_failed_fn *failed; /* may be NULL */
+    void *failed_arg;
+};
+
+/* Like corral_queue_create(), but with options, which are copied. */
+CORRAL_SIZED int corral_queue_open(struct corral *client, const char *path,
+                                   const struct corral_queue_options *options,
+                                   struct corral_queue **queue);
+
+/* Frees a queue handle, and fails its pending calls with CLOSING. The items
+ * remain on the servers, and a pending put may still be applied. Accepts NULL.
+ */
+CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
+
+/* Adds an item to the queue exactly once, even if the connection is lost.
+ * priority ranges from 0 to 999, and is usually 100. If the client's state
+ * becomes LOST, the call fails with either CONNECTION_LOSS (the item may have
+ * been added) or CORRAL_LOST (the item was definitely not added). */
+CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
+                                size_t len, int priority, corral_code_fn *done,
+                                void *arg);
+CORRAL_API int corral_queue_put_wait(struct corral_queue *queue,
+                                     const void *data, size_t len,
+                                     int priority);
+
+struct corral_item; /* an opaque handle for an item taken from a queue */
+
+/* Receives the result of corral_queue_take(). If code is OK, the caller owns
+ * item and must pass it to corral_item_finish() or corral_item_return().
+ * Otherwise, item is NULL. */
+typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
+
+/* Takes the next available item, waiting up to wait_ms for one. No other client
+ * can take the item while the caller holds it. The item goes back to its
+ * position in the queue if the session ends or corral_item_return() is called.
+ *
+ * After wait_ms has elapsed, the call checks the queue once more, and fails
+ * with OPERATION_TIMEOUT only if no item is available. If wait_ms is positive,
+ * this check fails with CONNECTION_LOSS when the client is disconnected or a
+ * reply takes more than 2 seconds. If the client's state is or becomes LOST,
+ * the call fails with CORRAL_LOST, unless the client has renew_session and
+ * wait_ms is not 0. After corral_interrupt(), the blocking form fails with
+ * INTERRUPTED. */
+CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
+                                 corral_item_fn *done, void *arg);
+CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
+                                      struct corral_item **item);
+
+/* Counts the items in the queue, including taken items. The result contains the
+ * count in number. The blocking form returns the count, or a negative error
+ * code. */
+CORRAL_API int corral_queue_count(struct corral_queue *queue,
+                                  corral_done_fn *done, void *arg);
+CORRAL_API int corral_queue_count_wait(struct corral_queue *queue);
+
+/* Returns an item's data, and stores its length in *len unless len is NULL. The
+ * data is valid until you call corral_item_finish() or corral_item_return(). */
+CORRAL_API const void *corral_item_data(const struct corral_item *item,
+                                        size_t *len);
+
+/* Returns the name of an item's znode. The string is valid until you call
+ * corral_item_finish() or corral_item_return(). */
+CORRAL_API const char *corral_item_name(const struct corral_item *item);
+
+/* Returns the number of this delivery of the item, starting at 1. Returns 0 if
+ * the queue handle has no max_attempts, or an error code for an invalid item.
+ */
+CORRAL_API int corral_item_attempt(const struct corral_item *item);
+
+/* Deletes a processed item from the queue, and frees the handle regardless of
+ * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
+ * which case another client may process it or may already have done so. If the
+ * client's state becomes LOST during the call, the result is CONNECTION_LOSS,
+ * and the item may or may not have been deleted. With finish_after_lost, a call
+ * in the LOST state has that result too, and in both cases the library finishes
+ * the item in the background if the session survives. */
+CORRAL_API int corral_item_finish(struct corral_item *item,
+                                  corral_code_fn *done, void *arg);
+CORRAL_API int corral_item_finish_wait(struct corral_item *item);
+
+/* Puts an item back at its position in the queue, and frees the handle. If the
+ * client's state is or becomes LOST, the call fails with CORRAL_LOST, and the
+ * library returns the item to the queue in the background. After the last of
+ * max_attempts, the item moves to the queue of failed items instead. */
+CORRAL_API int corral_item_return(struct corral_item *item,
+                                  corral_code_fn *done, void *arg);
+CORRAL_API int corral_item_return_wait(struct corral_item *item);
+
+/* Returns true if the caller still holds the item (see "Loss of ownership"
+ * in recipes.h). Thread-safe. */
+CORRAL_API bool corral_item_held(const struct corral_item *item);
+
+/* ---- functions that take the size of their options (see corral.h) -------- */
+
+CORRAL_API int
+corral_queue_open_sized(struct corral *client, const char *path,
+                        const struct corral_queue_options *options,
+                        struct corral_queue **queue, size_t size);
+
+#ifndef CORRAL_NO_INLINE
+CORRAL_SIZED int corral_queue_open(struct corral *client, const char *path,
+                                   const struct corral_queue_options *options,
+                                   struct corral_queue **queue)
+{
+    return corral_queue_open_sized(client, path, options, queue,
+                                   sizeof(*options));
+}
+#endif
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
