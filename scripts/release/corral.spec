@@ -58,10 +58,15 @@ This package contains the server and its systemd service.
 # The tarball is laid out for /usr/local.
 %install
 sed -i s,/usr/local/,/usr/,g lib/systemd/system/corral.service etc/corral/zoo.cfg
-mkdir -p %{buildroot}/usr/share/licenses/corral
+mkdir -p %{buildroot}/usr
 cp -R --parents bin lib/systemd lib/sysusers.d libexec share %{buildroot}/usr
 cp -R etc %{buildroot}
-cp -R LICENSE licenses/* %{buildroot}/usr/share/licenses/corral
+# The LGPL requires a notice with each copy of the programs.
+sed -n '/^LICENSES$/,$p' README >NOTICE
+for package in corral corral-server; do
+    mkdir -p %{buildroot}/usr/share/licenses/$package
+    cp -R LICENSE NOTICE licenses %{buildroot}/usr/share/licenses/$package
+done
 
 # The argument of a scriptlet is the number of versions that remain installed
 # after the transaction.
@@ -101,5 +106,6 @@ fi
 /usr/lib/systemd/system/corral.service
 /usr/lib/sysusers.d/corral.conf
 /usr/libexec/corral
+%license /usr/share/licenses/corral-server
 %doc /usr/share/man/man1/corral-dump.1
 %doc /usr/share/man/man8/corrald.8

@@ -154,6 +154,28 @@ def check_rpm_contents(machine: Machine, release: Release,
             raise Failure('the RPMs lack the %s of %s' % (name, tarball.name))
 
 
+def check_rpm_notices(machine: Machine, release: Release) -> None:
+    """Checks that both installed packages name the LGPL libraries and their
+    sources, and include the texts of the licenses."""
+    libraries = [row[0] for row in release.libraries('x86_64')
+                 if 'LGPL' in row[2]]
+    for package in 'corral', 'corral-server':
+        directory = '/usr/share/licenses/%s/' % package
+        files = machine.run('rpm -q --licensefiles $0', package).split()
+        for name in ('NOTICE', *('licenses/' + name for name in libraries),
+                     *('licenses/common-licenses/' + name
+                       for name in ('LGPL-2.1', 'LGPL-3', 'GPL-3'))):
+            if directory + name not in files:
+                raise Failure('the RPM %s lacks the license file %s' %
+                              (package, name))
+        notice = machine.run('cat $0', directory + 'NOTICE')
+        for text in ('LGPL', release.lgpl_sources.name, release.source.name,
+                     *libraries):
+            if text not in notice:
+                raise Failure('the notice in the RPM %s does not mention %s' %
+                              (package, text))
+
+
 def check_rpm(release: Release, key: Optional[Path]) -> None:
     files = '/srv/*.x86_64.rpm'
     with booted() as machine:
@@ -168,6 +190,7 @@ def check_rpm(release: Release, key: Optional[Path]) -> None:
             'rpm -qp --qf "$0" %s | grep -vE "^(rpmlib|config)[(]"' % files,
             '[%{REQUIRENAME}\n]').split()), RPM_DEPENDENCIES)
         machine.run(RPM + '--install ' + files)
+        check_rpm_notices(machine, release)
         expect('the packager and the commit', machine.run(
             'rpm -q --qf "%{PACKAGER} %{VCS}" corral-server'),
             '%s git:%s' % (release.maintainer, release.commit))
