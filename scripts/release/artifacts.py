@@ -2,7 +2,9 @@
 which records the version, the commit and the publisher's settings."""
 
 import dataclasses
+import email
 import hashlib
+import io
 import json
 import os
 import re
@@ -10,14 +12,17 @@ import subprocess
 import sys
 import tarfile
 from pathlib import Path
-from typing import Any, Callable, List, Union
+from typing import Any, Callable, List, NamedTuple, Union
 
 ROOT = Path(__file__).resolve().parents[2]
+CACHE = ROOT / 'build-tests'
 ARCHITECTURES = 'x86_64', 'aarch64'
 HEADER = 'client-lib/corral/corral.h'
 INFO = 'RELEASE'
 CHECKSUMS = 'SHA256SUMS'
 SIGNATURE = 'SHA256SUMS.asc'
+# In an archive of sources, this file lists the files that the mirror lacked.
+MISSING = 'MISSING'
 
 Word = Union[str, Path]
 
@@ -60,6 +65,44 @@ def member(archive: Path, name: str) -> bytes:
         file = tar.extractfile(name)
         assert file is not None, name
         return file.read()
+
+
+class Package(NamedTuple):
+    """A Debian package, and the source package from which it was built."""
+    name: str
+    version: str
+    architecture: str
+    source: str
+    source_version: str
+
+
+def image_layer(archive: Path) -> tarfile.TarFile:
+    return tarfile.open(fileobj=io.BytesIO(member(archive, 'layer.tar')))
+
+
+def image_file(archive: Path, path: str) -> str:
+    with image_layer(archive) as tar:
+        file = path in tar.getnames() and tar.extractfile(path)
+        if not file:
+            raise Failure('%s lacks /%s' % (archive.name, path))
+        return file.read().decode()
+
+
+def image_packages(archive: Path) -> List[Package]:
+    """Returns the Debian packages from which the image has files."""
+    packages = []
+    with image_layer(archive) as tar:
+        for entry in tar:
+            file = entry.name.startswith('var/lib/dpkg/status.d/') and \
+                tar.extractfile(entry)
+            if file:
+                status = email.message_from_bytes(file.read())
+                name, version = status['Package'], status['Version']
+                # "Source: NAME (VERSION)" omits what the two packages share.
+                source, _, rest = status.get('Source', name).partition(' ')
+                packages.append(Package(name, version, status['Architecture'],
+                                        source, rest.strip('()') or version))
+    return packages
 
 
 def source_version(tree: Path) -> str:
@@ -140,6 +183,15 @@ class Release:
         return self.directory / (self.name + '-image.tar')
 
     @property
+    def image_sources(self) -> Path:
+        """The sources that must accompany the image."""
+        return self.directory / (self.name + '-image-sources.tar')
+
+    @property
+    def image_sbom(self) -> Path:
+        return self.directory / (self.name + '-image.cdx.json')
+
+    @property
     def chart(self) -> Path:
         return self.directory / (self.name + '-chart.tgz')
 
@@ -157,7 +209,7 @@ class Release:
         """Returns the existing files that SHA256SUMS must list."""
         return sorted(path for path in (
             *self.artifacts(), self.lgpl_sources, self.sbom,
-            self.directory / INFO,
+            self.image_sources, self.image_sbom, self.directory / INFO,
             *(self.static(name, '.components') for name in ARCHITECTURES))
             if path.exists())
 

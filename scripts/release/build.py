@@ -6,7 +6,7 @@
 
 Without ARTIFACT, the script builds everything. Otherwise, it rebuilds the
 named artifacts, and builds their inputs only if those are missing. Every run
-then rewrites the SBOM, the checksums and the signatures. Run the script as
+then rewrites the SBOMs, the checksums and the signatures. Run the script as
 root on Debian 12. It installs the packages that it needs."""
 
 import argparse
@@ -93,11 +93,13 @@ class Builder:
         return directory
 
     def pack(self, directory: Path, name: str) -> None:
-        """Publishes a directory as a reproducible compressed archive."""
+        """Publishes a directory as a reproducible archive."""
         archive = directory.with_name(name)
+        compression = [] if archive.suffix == '.tar' else [
+            '--use-compress-program=gzip -9n']
         run('tar', '--sort=name', '--format=gnu', '--owner=0', '--group=0',
             '--numeric-owner', '--mode=u+w,go=rX',
-            '--mtime=@%d' % self.timestamp, '--use-compress-program=gzip -9n',
+            '--mtime=@%d' % self.timestamp, *compression,
             '-cf', archive, '-C', directory.parent, directory.name)
         self.publish(archive)
 
@@ -158,15 +160,16 @@ class Builder:
 
     def image(self) -> None:
         """Uses the programs that were compiled for the Debian packages."""
-        need('container')
-        directory = self.work / 'debian'
-        if not (directory / self.release.commit).exists():
+        need('debootstrap')
+        release, directory = self.release, self.work / 'debian'
+        if not (directory / release.commit).exists():
             self.build('debian')
-        archive = directory / self.release.image_archive.name
-        run(directory / 'corral/tools/container/image.py', '--out', archive,
-            '--build', directory / 'corral/build/debian',
-            '--commit', self.release.commit)
-        self.publish(archive)
+        results = emptied(self.work / 'image' / 'results')
+        print(run(ROOT / 'scripts/release/image_system.py', release.directory,
+                  directory / 'corral', results.parent), end='', flush=True)
+        self.pack(results / release.image_sources.stem,
+                  release.image_sources.name)
+        self.publish(results / release.image_archive.name)
 
     def chart(self) -> None:
         path = 'contrib/kubernetes/chart'

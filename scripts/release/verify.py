@@ -12,27 +12,20 @@ only in private namespaces, and cache their downloads in build-tests."""
 
 import argparse
 import functools
-import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 from typing import Callable, Dict, Optional
 
-from artifacts import (ARCHITECTURES, CHECKSUMS, ROOT, SIGNATURE, Failure,
-                       Release, Word, expect, need, run, run_main, sha256)
+from artifacts import (ARCHITECTURES, CACHE, CHECKSUMS, ROOT, SIGNATURE,
+                       Failure, Release, Word, expect, need, run, run_main,
+                       sha256)
+from verify_metadata import (check_image_sources, check_lgpl_sources,
+                             check_sboms)
 
 HERE = Path(__file__).resolve().parent
-CACHE = ROOT / 'build-tests'
-VALIDATOR = 'cyclonedx-python-lib[json-validation]==11.12.0'
-VALIDATE = '''import sys
-from cyclonedx.schema import SchemaVersion
-from cyclonedx.validation.json import JsonStrictValidator
-error = JsonStrictValidator(SchemaVersion.V1_6).validate_str(
-    open(sys.argv[1]).read())
-sys.exit(error and str(error))'''
 
 
 def check_signature(directory: Path, key: Path) -> None:
@@ -75,21 +68,6 @@ def check_checksums(directory: Path) -> None:
                           name)
 
 
-def check_sbom(release: Release) -> None:
-    validator = CACHE / 'cyclonedx'
-    if not (validator / VALIDATOR).exists():
-        run(sys.executable, '-m', 'pip', 'install', '--quiet', '--upgrade',
-            '--target', validator, VALIDATOR)
-        (validator / VALIDATOR).touch()
-    run(sys.executable, '-c', VALIDATE, release.sbom,
-        env=dict(os.environ, PYTHONPATH=str(validator)))
-    components = json.loads(release.sbom.read_text())['components']
-    expect('the files in the SBOM',
-           {component['name']: component['hashes'][0]['content']
-            for component in components if component['type'] == 'file'},
-           {path.name: sha256(path) for path in release.artifacts()})
-
-
 def check_source(release: Release) -> None:
     """Builds without optimization, which would only take longer."""
     with tempfile.TemporaryDirectory(prefix='corral-source-') as directory:
@@ -125,9 +103,6 @@ def script(name: str, *arguments: Word) -> None:
 
 
 def check_static(release: Release, architecture: str) -> None:
-    if not release.lgpl_sources.exists():
-        raise Failure('%s is missing (rebuild the static tarballs)' %
-                      release.lgpl_sources.name)
     script('verify_static.py', release.static(architecture))
 
 
@@ -138,7 +113,9 @@ def checks(release: Release,
                                  *words)
 
     return {
-        'sbom': functools.partial(check_sbom, release),
+        'sbom': functools.partial(check_sboms, release),
+        'lgpl-sources': functools.partial(check_lgpl_sources, release),
+        'image-sources': functools.partial(check_image_sources, release),
         'source': functools.partial(check_source, release),
         **{'static-' + name: functools.partial(check_static, release, name)
            for name in ARCHITECTURES},

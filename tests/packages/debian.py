@@ -120,6 +120,18 @@ class Debian:
         self.run('DEBIAN_FRONTEND=noninteractive', 'apt-get', '-y',
                  '--no-install-recommends', *command)
 
+    def upgrade(self) -> None:
+        """Installs the security updates, and enables `apt-get source`."""
+        with open(self.root + '/etc/apt/sources.list') as file:
+            _, mirror, suite, *_ = file.readline().split()
+        with open(self.root + '/etc/apt/sources.list', 'w') as file:
+            for suffix in '', '-security':
+                for kind in 'deb', 'deb-src':
+                    file.write('%s %s %s main\n' % (
+                        kind, mirror.rstrip('/') + suffix, suite + suffix))
+        self.apt('update', '--error-on=any')
+        self.apt('dist-upgrade')
+
     def need(self, *purposes: str) -> None:
         self.apt('install', *packages(*purposes))
 

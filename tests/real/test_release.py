@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Builds all artifacts of the current commit with a throwaway key, verifies
-them, and upgrades to them from the Debian packages of 0.4.0.
+them, and upgrades to them from the Debian packages of 0.4.0 and 0.5.0.
 
 Run as root: tests/real/test_release.py [TEST...]
 
@@ -18,18 +18,20 @@ import real_system  # This import makes the modules below available.
 import debian
 import release_keys
 import test_packages
-from harness import named_tests
+from harness import named_tests, releases
 from harness.notify_socket import Manager
 from real_system import SOURCE, attempt, run
 
 sys.path.append(SOURCE + '/scripts/release')
+import verify  # noqa: E402
 import verify_packages  # noqa: E402
 from artifacts import ARCHITECTURES, Release  # noqa: E402
 
 PLACE = Path(SOURCE, 'build-tests', 'release-test')
 VERIFY = SOURCE + '/scripts/release/verify.py'
 PUBLISHER = 'Publisher <publisher@corral.example>'
-PREVIOUS_VERSION, PREVIOUS_COMMIT = '0.4.0', 'd9761a1f'
+# Release 0.4.0 is the last in which zoo.cfg is a conffile.
+PREVIOUS_VERSIONS = '0.4.0', '0.5.0'
 KEY: str = named_tests.UNSET
 RELEASE: Release = named_tests.UNSET
 
@@ -47,8 +49,20 @@ def build(name: str, source: str, *artifacts: str) -> Release:
 
 
 def test_every_artifact_installs_and_works() -> None:
-    subprocess.run([VERIFY, '--key', KEY, str(RELEASE.directory)],
+    checks = set(verify.checks(RELEASE, None)) - {'image-sources'}
+    subprocess.run([VERIFY, '--key', KEY, str(RELEASE.directory), *checks],
                    check=True)
+
+
+def test_the_sources_of_the_image_are_complete() -> None:
+    """Some package caches serve only a part of Debian's sources. verify.py
+    reports that cause only after it has checked all other files."""
+    result = attempt(VERIFY, '--key', KEY, str(RELEASE.directory),
+                     'image-sources')
+    cause = re.search(r'the Debian mirror lacked .*', result.stdout)
+    assert result.returncode == (1 if cause else 0), result
+    if cause:
+        raise named_tests.Skip(cause[0])
 
 
 def test_a_modified_artifact_or_a_wrong_key_stops_the_verification() -> None:
@@ -75,22 +89,28 @@ def test_static_builds_in_different_directories_are_identical() -> None:
             (RELEASE.directory / path.name).read_bytes(), path.name
 
 
-def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
-    previous = test_packages.built(test_packages.new_builder('12'),
-                                   PREVIOUS_COMMIT)
+def check_unattended_upgrade(version: str, previous: str) -> None:
+    """The directory `previous` contains the packages of that version."""
     for edit in True, False:
         with verify_packages.booted() as machine:
             machine.copy(list(Path(previous).glob('corral*.deb')), '/srv/old')
             machine.copy(RELEASE.debs(), '/srv/new')
             install = verify_packages.APT + 'install /srv/%s/corral*.deb'
             machine.run(install % 'old')
-            machine.check_service(PREVIOUS_VERSION)
+            machine.check_service(version)
             machine.upgrade(install % 'new', RELEASE.version, edit)
             if edit:  # A rollback must not prompt either.
                 machine.run('corral delete /kept')
                 machine.upgrade(install % 'old' + ' --allow-downgrades',
-                                PREVIOUS_VERSION, edit=True)
+                                version, edit=True)
             machine.purge()
+
+
+def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
+    builder = test_packages.new_builder('12')
+    for version in PREVIOUS_VERSIONS:
+        check_unattended_upgrade(version, test_packages.built(
+            builder, releases.COMMITS[version]))
 
 
 def test_the_static_tarball_becomes_a_service_as_documented() -> None:
@@ -123,9 +143,10 @@ def script_fixture() -> Iterator[None]:
     real_system.require('apt-get', 'debootstrap', 'micromamba')
     if not Path('/etc/debian_version').read_text().startswith('12.'):
         real_system.skip('releases are built on Debian 12')
-    if attempt('git', '-C', SOURCE, 'cat-file', '-e',
-               PREVIOUS_COMMIT).returncode != 0:
-        real_system.skip('the Git history lacks release ' + PREVIOUS_VERSION)
+    for version in PREVIOUS_VERSIONS:
+        if attempt('git', '-C', SOURCE, 'cat-file', '-e',
+                   releases.COMMITS[version]).returncode != 0:
+            real_system.skip('the Git history lacks release ' + version)
     debian.own_mounts()
     with release_keys.private_keyring():
         KEY = release_keys.new_key(PUBLISHER, 'rsa3072')

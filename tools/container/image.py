@@ -77,6 +77,17 @@ FILES = {
     # Without this file, the names in /etc/hosts are not resolved.
     'etc/nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
 }
+NOTICE = '''\
+Besides Corral, this image contains programs and libraries from Debian. Some of
+them, including bash, busybox and the C library, are distributed under the GNU
+GPL or LGPL. /var/lib/dpkg/status.d lists the packages and their versions, and
+/usr/share/doc/PACKAGE/copyright states the license of each package.
+
+In a release of Corral, the source code of all these packages is published
+alongside the image as corral-%s-image-sources.tar. Debian also keeps the
+source code of every package version at https://snapshot.debian.org/.
+If you redistribute the image, you must also make that source code available.
+'''
 
 
 def output(*command: str) -> str:
@@ -178,6 +189,13 @@ class Tree:
                 elif read(path).startswith(b'TZif'):
                     self.file(path[1:], read(path))
 
+    def distribution(self) -> None:
+        """Identifies the Debian release. Without these files, image scanners
+        report no vulnerabilities."""
+        for path in '/etc/debian_version', '/etc/os-release':
+            self.file(path[1:], read(path))
+        self.debians.add('/etc/debian_version')
+
     def licences(self) -> None:
         """Adds the licence files, and a package list for image scanners."""
         common = set()
@@ -242,7 +260,7 @@ def write_overlay(build: str, made: int, directory: str) -> None:
                    check=True)
 
 
-def tree_of(build: str, made: int) -> Tree:
+def tree_of(build: str, made: int, version: str) -> Tree:
     tree = own_files(build, made)
     for path, target in SYSTEM_LINKS.items():
         tree.link(path, target)
@@ -267,7 +285,9 @@ def tree_of(build: str, made: int) -> Tree:
             tree.link('usr/bin/' + applet, 'busybox')
     tree.terminals()
     tree.time_zones()
+    tree.distribution()
     tree.licences()
+    tree.file('usr/share/doc/corral/NOTICE', (NOTICE % version).encode())
     return tree
 
 
@@ -340,7 +360,8 @@ def main(arguments: Optional[List[str]] = None) -> None:
     if options.overlay:
         write_overlay(build, made, options.overlay)
         return
-    archive = archive_of(tree_of(build, made), version, options.commit)
+    archive = archive_of(tree_of(build, made, version), version,
+                         options.commit)
     path = options.out or 'corral-%s.tar' % version
     with open(path, 'wb') as out:
         out.write(archive)

@@ -21,16 +21,8 @@ ARCHITECTURES = {'x86_64': 'amd64', 'aarch64': 'arm64'}
 
 def install_packages(system: debian.Debian, arch: str) -> None:
     """Installs the tools and libraries, with their security updates."""
-    with open(system.root + '/etc/apt/sources.list') as file:
-        _, mirror, suite, *_ = file.readline().split()
-    with open(system.root + '/etc/apt/sources.list', 'w') as file:
-        for suffix in '', '-security':
-            for kind in 'deb', 'deb-src':
-                file.write('%s %s %s main\n' % (
-                    kind, mirror.rstrip('/') + suffix, suite + suffix))
     system.run('dpkg', '--add-architecture', ARCHITECTURES[arch])
-    system.apt('update', '--error-on=any')
-    system.apt('dist-upgrade')
+    system.upgrade()
     system.apt('install', *debian.packages('static', 'static-' + arch),
                *('%s:%s' % (name, ARCHITECTURES[arch])
                  for name in debian.packages('static-libraries')))
