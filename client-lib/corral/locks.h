@@ -54,6 +54,12 @@ struct corral_claim_options {
      *   is still held, and should be released when convenient. */
     corral_code_fn *changed;
     void *changed_arg;
+    /* If not 0, a contended lock passes to the next contender in one round trip
+     * instead of two, provided that both contenders set this option. The holder
+     * writes its znode as it deletes the znode, so another program's one-shot
+     * data watch reports a change instead of the deletion. A wait queue of 32
+     * or more contenders works this way even without the option. */
+    int64_t fast_handover;
 };
 
 struct corral_claim; /* an opaque lock handle */

@@ -7,7 +7,8 @@ use the same driver and the same three servers.
 
 Build both libraries with the same compiler flags. Each ratio is the median of
 the rounds. The second table shows the duration of a handover among ten
-contenders, measured in round trips of a slow network.
+contenders, measured in round trips of a slow network. For that table, this
+build uses the fast_handover option.
 
 With --bars, the exit status is 1 if a workload is more than 5% slower, or if a
 handover on Corral takes more than 1.2 round trips."""
@@ -122,6 +123,7 @@ def main() -> int:
                                'This build', 'Ratio', 'Range')
         worst = min(bench.compare(table, recipe, size)
                     for recipe in args.only for size in SIZES[recipe])
+        bench.commands[NEW].insert(1, 'FAST_HANDOVER=1')
         old, new = map(bench.handover_round_trips, BUILDS)
     print()
     benchlib.Table('Figure', 'Baseline', 'This build').row(

@@ -62,7 +62,8 @@ class ClaimOptions(ctypes.Structure):
     _fields_ = [('kind', ctypes.c_int), ('layout', ctypes.c_int),
                 ('leases', ctypes.c_int), ('data', ctypes.c_char_p),
                 ('data_len', ctypes.c_size_t), ('acl', Handle),
-                ('changed', Handle), ('changed_arg', Handle)]
+                ('changed', Handle), ('changed_arg', Handle),
+                ('fast_handover', ctypes.c_int64)]
 
 
 class PartitionOptions(ctypes.Structure):
@@ -171,9 +172,13 @@ class Client:
         return handle
 
     def claim(self, path: str, kind: int = 0, leases: int = 0,
-              layout: int = 0) -> Handle:
-        return self.recipe('claim_create', 'claim_destroy', path,
-                           ctypes.byref(ClaimOptions(kind, layout, leases)))
+              layout: int = 0, fast_handover: bool = False) -> Handle:
+        given = ClaimOptions(kind, layout, leases, fast_handover=fast_handover)
+        handle = Handle()
+        check('claim_create_sized', self.handle, path, ctypes.byref(given),
+              ctypes.byref(handle), ctypes.sizeof(given))
+        self.recipes.append(('claim_destroy', handle, ()))
+        return handle
 
     def queue(self, path: str) -> Handle:
         return self.recipe('queue_create', 'queue_destroy', path)

@@ -27,7 +27,7 @@ static void set_znode_paths(struct corral_claim *claim, const char *path)
     }
 }
 
-SIZED_ASSERT_NO_PADDING(struct corral_claim_options, changed_arg);
+SIZED_ASSERT_NO_PADDING(struct corral_claim_options, fast_handover);
 
 static int check_options(const struct corral_claim_options *options)
 {
@@ -93,6 +93,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->kind = options.kind;
     c->layout = options.layout;
     c->leases = options.leases;
+    c->fast_handover = options.fast_handover != 0;
     set_znode_paths(c, path);
     /* Block cancellation, because building the default data reads a file. */
     thread_cancel_disable();

@@ -3,10 +3,11 @@
  *
  * In the standard recipe, a contender lists the queue twice: to find its
  * predecessor, and to verify that it is first after the predecessor has left.
- * Shared names replace the first listing in a long queue, and a handover
- * replaces the second listing in any contended queue. A contender lists the
- * queue whenever its predecessor does not follow these conventions, so kazoo,
- * Curator and older releases of libcorral can use the same path.
+ * In a long queue, shared names replace the first listing, and a handover
+ * replaces the second listing. A short queue uses handovers only with the
+ * fast_handover option, because other programs can notice them. A contender
+ * lists the queue whenever its predecessor does not follow these conventions,
+ * so kazoo, Curator and older releases of libcorral can use the same path.
  *
  * Shared names. Exclusive contenders all use the same ID in their names, so a
  * contender can derive the name of its predecessor from its sequence number.

@@ -87,9 +87,9 @@ def test_a_release_wakes_only_the_next(s):
         for name in names[1:]:
             a.acquire(name)
         s.wait_children(path, count)
-        # Each contender watches its znodes, of which the reader has only one.
-        # Each waiter adds a child watch to recognize a handover.
-        wait_for(lambda: figure('watch_count') == 2 * count - 1 + count - 1,
+        # All have looked whom to wait for; each watches its own znodes, of
+        # which the reader has one.
+        wait_for(lambda: figure('watch_count') == 2 * count - 1,
                  'all to watch')
         before = packets()
         for number in range(10):

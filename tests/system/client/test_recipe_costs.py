@@ -12,6 +12,7 @@ from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Set
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Server, servers
+from harness.kazoo_client import Kazoo
 from harness.libcorral import Client, CodeFn, check
 from harness.proxy import Proxy
 
@@ -171,10 +172,29 @@ def test_a_handover_among_ten_contenders_needs_one_round_trip() -> None:
         with new_run() as run:
             for number in range(FEW):
                 run.start('claim_acquire', run.client(number).claim(
-                    run.path, kind, layout=layout))
+                    run.path, kind, layout=layout, fast_handover=True))
                 run.settle()
             cost = run.measure(FEW - 1, drain)
         assert 1 + cost.listings <= 1.2, (kind, layout, cost)
+
+
+def test_by_default_a_watcher_sees_a_release_as_a_deletion() -> None:
+    """A program that waits only for the deletion would hang if the write of a
+    handover consumed its one-shot watch."""
+    events: 'queue.SimpleQueue[Any]' = queue.SimpleQueue()
+    for kind, layout in (LOCK, 0), (LOCK, 1), (LEADER, 0), (WRITE_LOCK, 0):
+        with new_run() as run, Kazoo(run.server.hosts) as watcher:
+            for number in range(3):
+                run.start('claim_acquire', run.client(number).claim(
+                    run.path, kind, layout=layout))
+                run.settle()
+            names = watcher.get_children(run.path)
+            assert len(names) >= 3, names
+            for name in names:
+                assert watcher.exists(run.path + '/' + name, events.put)
+            for _ in range(3):
+                check('claim_release_wait', run.completed())
+            equal({events.get(timeout=60).type for _ in names}, {'DELETED'})
 
 
 def test_handoff_cost_is_constant_with_mixed_layouts() -> None:
