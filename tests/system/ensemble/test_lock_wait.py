@@ -242,6 +242,8 @@ def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
         with waiting('lock', '/lock', '--', 'true') as lock:
             lock.send_signal(signal.SIGTERM)
             equal(lock.wait(30), 128 + signal.SIGTERM)
+        with waiting('create', '-e', '/ephemeral') as create:
+            assert create.poll() is None
         with waiting('restore', '--yes', backup) as restore:
             equal(restore.wait(60), 0)
         assert lock_wait(server)

@@ -8,7 +8,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
+#include "client-lib/lock_wait.h"
 #include "client-lib/recipes/lock/claim_queue.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"
 #include "tools/corral/pipeline.h"
@@ -145,6 +147,9 @@ static int create_node(struct cli *cli, const struct cli_args *args,
     }
     if (status != CLI_OK) {
         return status;
+    }
+    if (cli_has_opt(args, 'e') && lock_wait_is_active(client)) {
+        (void)cli_report_lock_wait(cli);
     }
     code = corral_create_wait(client, path, data->data, data->len, options,
                               cli_reset_result_slot(cli));
