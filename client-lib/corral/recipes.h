@@ -14,8 +14,7 @@
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
  * close its client. Destroying a recipe releases any lock or other resource
  * that the recipe holds, without waiting for the servers. The recipe's pending
- * calls fail with CORRAL_CLOSING. No callbacks run afterward, except for the
- * callback of a pending guarded multi.
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward.
  *
  * Connection loss. A recipe retries each request until a server replies or the
  * call fails as described under "Outages" below. A retry never leaves a
@@ -105,8 +104,8 @@ extern "C" {
  * result is OK.
  *
  * The multi is never sent in a later session than the session that held the
- * lock or the item. It is a request of the client, so done receives the result
- * even if you destroy the lock's handle first.
+ * lock or the item. If you destroy the lock's handle while the call is pending,
+ * done receives CORRAL_CLOSING, and the multi may still be applied.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was

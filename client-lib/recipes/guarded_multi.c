@@ -18,16 +18,21 @@ enum { OPS_MAX = 1 << 20 };
 struct guarded_multi {
     struct corral_item *item; /* the item to free after a success, or NULL */
     size_t guards;            /* the number of operations before the caller's */
-    corral_done_fn *done;
-    void *arg;
+    struct claim_write write;
 };
 
 static void on_reply(void *arg, const struct corral_result *reply)
 {
-    struct guarded_multi call = *(struct guarded_multi *)arg;
+    struct guarded_multi *pending = arg;
+    struct guarded_multi call;
     struct corral_result result = *reply;
 
-    mem_free(arg);
+    claim_remove_write(&pending->write);
+    call = *pending;
+    mem_free(pending);
+    if (call.write.canceled) {
+        return;
+    }
     if (result.parts_count >= call.guards) {
         for (size_t i = 0; i < call.guards; i++) {
             if (reply->parts[i].code == CORRAL_NO_NODE ||
@@ -41,8 +46,8 @@ static void on_reply(void *arg, const struct corral_result *reply)
     if (result.code == CORRAL_OK) {
         recipe_destroy(call.item);
     }
-    if (call.done != NULL) {
-        call.done(call.arg, &result);
+    if (call.write.done != NULL) {
+        call.write.done(call.write.arg, &result);
     }
 }
 
@@ -132,8 +137,10 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
     *call =
         (struct guarded_multi){.item = item,
                                .guards = make_guards(lock, item, all, paths),
-                               .done = done,
-                               .arg = arg};
+                               .write = {.done = done, .arg = arg}};
+    if (lock != NULL && done != NULL) {
+        claim_add_write(lock, &call->write);
+    }
     code = call->guards == 0 ? CORRAL_LOST : CORRAL_OK;
     for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
         code = sized_copy(&all[call->guards + i], sizeof(*all),
@@ -148,6 +155,7 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
                                  call);
     }
     if (code != CORRAL_OK) {
+        claim_remove_write(&call->write);
         mem_free(call);
     }
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {

@@ -22,6 +22,7 @@ recipes_sources = \
 	client-lib/recipes/lock/claim_queue.c \
 	client-lib/recipes/lock/claim_queue.h \
 	client-lib/recipes/lock/claim_remove.c \
+	client-lib/recipes/lock/claim_writes.c \
 	client-lib/recipes/lock/claim_contenders.c \
 	client-lib/recipes/common/common.c \
 	client-lib/recipes/common/common.h \

@@ -764,6 +764,7 @@ static void stop_lock_handle(void *recipe)
     abandon_lock(claim, CORRAL_CLOSING);
     claim_remove_lost_node(claim);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
+    claim_cancel_writes(claim);
 }
 
 static void claim_free(void *recipe)

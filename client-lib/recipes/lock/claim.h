@@ -56,6 +56,16 @@ struct claim_shared {
      * machine has yet to report. */
     bool loss_unreported;
     char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
+    struct list writes; /* the pending guarded multis (struct claim_write) */
+};
+
+/* The callback of a guarded multi, which must not outlive the lock handle. */
+struct claim_write {
+    struct list link;
+    struct corral_claim *claim; /* NULL unless the write is in the list */
+    bool canceled;              /* done has received CORRAL_CLOSING */
+    corral_done_fn *done;
+    void *arg;
 };
 
 /* Tracks one of the znodes that represent a contender. */
@@ -166,6 +176,16 @@ bool claim_publish_released(struct corral_claim *claim, int loss);
 /* Marks the lock as held in the state that other threads see. Returns false if
  * the application has already called release, and that call is still queued. */
 bool claim_publish_held(struct corral_claim *claim);
+
+/* ---- claim_writes.c ------------------------------------------------------ */
+
+/* Add and remove a pending write, which the caller owns. Removing a write that
+ * is not in the list has no effect. */
+void claim_add_write(struct corral_claim *claim, struct claim_write *write);
+void claim_remove_write(struct claim_write *write);
+
+/* Removes the pending writes, and reports CORRAL_CLOSING to their callbacks. */
+void claim_cancel_writes(struct corral_claim *claim);
 
 /* ---- claim_remove.c ------------------------------------------------------ */
 

@@ -104,6 +104,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->changed_arg = options.changed_arg;
     c->size_writer =
         (struct retry_writer){.client = client, .recipe = &c->recipe};
+    list_init(&c->shared.writes);
     settled_init(&c->removed, &c->recipe);
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);

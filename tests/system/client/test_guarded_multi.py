@@ -17,7 +17,7 @@ from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, LOST, NO_NODE,
 from harness.proxy import Proxy
 
 CREATE, SET, LEADER, BAD_VERSION = 0, 2, 4, -103
-CONNECTING = 0
+CONNECTING, CLOSING = 0, -116
 DEADLINE_S = 60
 
 
@@ -75,6 +75,36 @@ def test_the_server_rejects_a_write_by_a_stale_holder(s: Server) -> None:
         call('post', client.handle, 0, post, None)
         equal([codes.get(timeout=DEADLINE_S) for _ in range(2)], [OK, LOST])
         assert not exists(operator, data)
+
+
+@each_server_if_long
+def test_no_callback_runs_after_the_lock_is_destroyed(s: Server) -> None:
+    data = s.path()
+    events: 'queue.Queue[Any]' = queue.Queue()
+    done = ResultFn(lambda _, result: events.put(result[0].code))
+    with Client(s.hosts) as client:
+        lock = create('lock', client.handle, s.path())
+        jobs = client.queue(s.path())
+        check('queue_put_wait', jobs, 'job', 3, 100)
+        item = create('queue_take_wait', jobs, 0)
+
+        def on_client_thread(_: Any) -> None:
+            """Destroys the handle before a reply can arrive."""
+            for path, job in (data, None), (data + '/result', item):
+                events.put(call('guarded_multi', lock, job,
+                                ctypes.byref(make(path)), 1, done, None))
+            call('claim_destroy', lock)
+            events.put('destroyed')
+
+        post = ctypes.CFUNCTYPE(None, Handle)(on_client_thread)
+        call('post', client.handle, 0, post, None)
+        equal([events.get(timeout=DEADLINE_S) for _ in range(5)],
+              [OK, OK, CLOSING, CLOSING, 'destroyed'])
+        assert exists(client, data + '/result')
+        # The caller still owns the item, because the result was not OK.
+        call('item_return_wait', item)
+        equal(call('queue_count_wait', jobs), 0)
+    assert events.empty()
 
 
 @each_server_if_long
