@@ -77,7 +77,10 @@ bool zab_yields_to_lagging_voter(const struct zab *zab)
         return false;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->logged < zab->peers[i].sync.yield_until) {
+        const struct learner_sync *sync = &zab->peers[i].sync;
+
+        if (zab->logged < sync->yield_until &&
+            zab->ticks - sync->progressed <= CATCH_UP_PROGRESS_TICKS) {
             return true;
         }
     }

@@ -15,6 +15,8 @@
 #define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* at most */
 /* The limit on undelivered proposals while a voter catches up. */
 #define CATCH_UP_INFLIGHT_BYTES (WINDOW_BYTES / 8)
+/* The time without progress after which a voter is no longer catching up. */
+#define CATCH_UP_PROGRESS_TICKS 50U
 #define SNAP_CHUNKS_AHEAD 4U
 /* Target size of a snapshot chunk. One record of any size may exceed it. */
 #define SNAP_CHUNK_SIZE (512U * 1024)
@@ -622,7 +624,7 @@ static inline bool zab_leader_lacks_txns(const struct zab *zab)
 }
 
 /* Returns the number of transactions in the range (from, to], counting only
- * those in the epoch of `to`. Used for metrics. */
+ * those in the epoch of `to`. */
 static inline uint64_t zab_count_txns_between(zxid_t from, zxid_t to)
 {
     return zxid_epoch(from) == zxid_epoch(to) ? to - from : zxid_counter(to);

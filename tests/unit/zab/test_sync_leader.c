@@ -648,7 +648,12 @@ Test(zab_sync_leader, leader_yields_in_proportion_to_a_voters_progress)
         cr_assert_eq(yields_after_proposal(&f), i < 3);
     }
     peer_ack(&f, 3, Z(4, 6));
+    cr_assert(yields_after_proposal(&f));
+    /* The voter stalls, and then catches up completely. */
+    fixture_heartbeats(&f, CATCH_UP_PROGRESS_TICKS + 1, BIT(2) | BIT(3));
+    cr_assert_not(yields_after_proposal(&f));
     peer_ack(&f, 3, Z(4, 10));
+    peer_ack(&f, 3, Z(4, 12));
     cr_assert_not(yields_after_proposal(&f));
     fixture_finish(&f);
 }
