@@ -27,7 +27,7 @@ static void set_znode_paths(struct corral_claim *claim, const char *path)
     }
 }
 
-SIZED_ASSERT_NO_PADDING(struct corral_claim_options, changed_arg);
+SIZED_ASSERT_NO_PADDING(struct corral_claim_options, fast_handover);
 
 static int check_options(const struct corral_claim_options *options)
 {
@@ -93,6 +93,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->kind = options.kind;
     c->layout = options.layout;
     c->leases = options.leases;
+    c->fast_handover = options.fast_handover != 0;
     set_znode_paths(c, path);
     /* Block cancellation, because building the default data reads a file. */
     thread_cancel_disable();
@@ -103,6 +104,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->changed_arg = options.changed_arg;
     c->size_writer =
         (struct retry_writer){.client = client, .recipe = &c->recipe};
+    list_init(&c->shared.writes);
     settled_init(&c->removed, &c->recipe);
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);
