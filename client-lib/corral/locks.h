@@ -55,10 +55,13 @@ struct corral_claim_options {
     corral_code_fn *changed;
     void *changed_arg;
     /* If not 0, a contended lock passes to the next contender in one round trip
-     * instead of two, provided that both contenders set this option. The holder
-     * writes its znode as it deletes the znode, so another program's one-shot
-     * data watch reports a change instead of the deletion. A wait queue of 32
-     * or more contenders works this way even without the option. */
+     * instead of two. Both the holder and that contender must set this option.
+     * A wait queue of 32 or more contenders uses fast handovers even without
+     * the option.
+     *
+     * In a fast handover, the holder writes and deletes its znode in one
+     * transaction. Another program's one-shot data watch on that znode
+     * therefore reports a data change instead of the deletion. */
     int64_t fast_handover;
 };
 

@@ -32,12 +32,15 @@
  * again. The recipe deletes any leftover znodes in the background.
  *
  * The session may still be alive when the state becomes LOST. To give the
- * holder time to stop, the recipe then keeps the znode of a lock, partition or
- * queue item for a third of the session timeout. To release a lock sooner,
- * destroy its handle. To release an item sooner, finish or return the item. A
- * partition is kept for the whole period unless you close the client. With
- * finish_after_lost, an item is kept until you finish or return it. An admitted
- * member of a double barrier still counts in the LOST state.
+ * holder time to stop, the recipe then keeps the holder's znode, which blocks
+ * other clients:
+ *
+ * - A lock is kept for a third of the session timeout, or until you destroy its
+ *   handle.
+ * - A partition is kept for the same time, or until you close the client.
+ * - A queue item is kept for the same time, or until you finish or return it.
+ *   With finish_after_lost, there is no time limit.
+ * - A member that has entered a double barrier remains in the barrier.
  *
  * Outages. If the client's state becomes LOST, a blocking function stops
  * waiting, and any cleanup continues in the background. An interrupted write
@@ -48,17 +51,21 @@
  * within a second. The exception is corral_children_data_wait(), which waits up
  * to the session timeout for a connection, like the requests in corral.h.
  *
- * A call that fails because the state is already LOST pauses for 100 ms or
- * more, even if wait_ms is shorter. You can therefore retry immediately, from a
- * loop or a callback. There is no pause when you release a lock, finish or
- * return an item, or when an asynchronous function returns an error.
+ * You can retry a failed call immediately, from a loop or a callback. To
+ * prevent a busy loop, a call in the LOST state pauses for at least 100 ms
+ * before it fails, even if wait_ms is shorter. Calls that release a lock, or
+ * finish or return an item, do not pause. Neither does an asynchronous function
+ * that returns an error directly instead of calling its callback.
  *
  * Session renewal. With renew_session (see corral.h), every handle survives an
- * expired session, but held locks and items remain lost. As an exception to
- * "Outages", a call that waits for a lock, item, barrier, membership or cache
- * keeps waiting in the LOST state, unless wait_ms is 0. A former holder's plain
- * writes succeed in the new session, so use corral_guarded_multi(). To stop a
- * blocking wait, with or without renewal, call corral_interrupt().
+ * expired session, but held locks and items remain lost. The servers accept a
+ * former holder's ordinary writes in the new session, so use
+ * corral_guarded_multi() for writes that depend on a lock or an item.
+ *
+ * With renew_session, a call that waits for a lock, item, barrier, membership
+ * or cache keeps waiting in the LOST state instead of failing. A single attempt
+ * (wait_ms 0) can still fail. To stop a blocking wait, with or without renewal,
+ * call corral_interrupt().
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -103,9 +110,11 @@ extern "C" {
  * item's handle while the call is pending. The handle is freed only if the
  * result is OK.
  *
- * The multi is never sent in a later session than the session that held the
- * lock or the item. If you destroy the lock's handle while the call is pending,
- * done receives CORRAL_CLOSING, and the multi may still be applied.
+ * If the session that held the lock or the item expires, the multi is never
+ * sent in a renewed session.
+ *
+ * Wait for the result before you destroy the lock's handle. Otherwise, done
+ * receives CORRAL_CLOSING, although the multi may still be applied.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was
@@ -253,11 +262,13 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * delete conditional on the identity of a znode. On ZooKeeper, the call can
  * therefore delete a znode that was re-created after the call listed it.
  *
- * The result's `number` is the count of deleted znodes. For an atomic deletion,
- * the library counts the znodes before it deletes them. For individual deletes,
- * the count omits any delete whose reply was lost. After an error, the result's
- * `path` is the znode at which the first error occurred, or the root of the
- * subtree if an atomic deletion failed. Errors include:
+ * The result's `number` is the count of deleted znodes. The count can be
+ * inexact, because an atomic deletion counts the znodes beforehand, and an
+ * individual delete is not counted if its reply is lost.
+ *
+ * After an error, the result's `path` is the znode at which the first error
+ * occurred, or the root of the subtree if an atomic deletion failed. Errors
+ * include:
  *
  * - NO_NODE: the subtree did not exist.
  * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted

@@ -109,10 +109,12 @@ struct corral_plan_options {
     enum corral_moment moment;
     int64_t at;
     /* The zxid of the state to which the plan applies, or 0 for the current
-     * state. To rebuild an earlier plan, set this field to the old plan's base,
-     * and specify the same point in time. For REVERT and UNDELETE, that point
-     * is the old plan's zxid. The new plan has the same steps, but is rejected
-     * if the affected znodes have changed since `base`. */
+     * state.
+     *
+     * Use this field to rebuild a plan with the same steps, for example after a
+     * user has reviewed them. Set it to the old plan's `base`, and select the
+     * same point in time (for REVERT and UNDELETE, the old plan's `zxid`). The
+     * new plan is rejected if the affected znodes have changed since `base`. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;
