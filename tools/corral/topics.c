@@ -67,11 +67,13 @@ static const char operator_text[] =
     "\n"
     "All other commands are subject to ACLs, even if root runs them. To run "
     "such a command or the whole shell as the operator, add --operator or "
-    "--socket PATH. If CORRAL_SERVERS or the configuration file specifies "
-    "servers, --operator looks only for the socket of one of those servers, "
-    "unless --socket or CORRAL_SOCKET names a socket. You cannot combine "
-    "either option with --servers, a chroot, 'guard', 'proxy', 'web' or "
-    "'migrate'. To wait until the socket exists, add --timeout or --wait.\n";
+    "--socket PATH. You cannot combine either option with --servers, a chroot, "
+    "'guard', 'proxy', 'web' or 'migrate'.\n"
+    "\n"
+    "If CORRAL_SERVERS or the configuration file specifies servers, --operator "
+    "looks only for the socket of one of those servers. To use another socket, "
+    "name it with --socket or CORRAL_SOCKET. To wait until the socket exists, "
+    "add --timeout or --wait.\n";
 
 static const char operator_details[] =
     "To run an administrative command on another machine, authenticate as a "

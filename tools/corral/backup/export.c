@@ -534,9 +534,10 @@ const struct cli_command cli_copy_commands[] = {
      .notes = "A restore closes all sessions and does not restore ephemeral "
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
-              "If the restore deletes an ephemeral znode, the servers hold "
-              "back new locks and other ephemeral znodes for "
-              "maxSessionTimeout, until former lock holders have timed out. "
-              "The command exits without waiting for that period. A wait that "
-              "is already in progress always begins anew.\n"},
+              "\n"
+              "If the restore deletes an ephemeral znode, the servers delay "
+              "new locks and other ephemeral znodes for maxSessionTimeout, so "
+              "that former lock holders time out first. The command exits "
+              "without waiting. If such a delay is still running from an "
+              "earlier recovery, any restore restarts it.\n"},
     {0}};

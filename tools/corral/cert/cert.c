@@ -624,13 +624,17 @@ const struct cli_command cli_cert_commands[] = {
      "Extend the validity of certificates.", renew_options, 0, -1, run_renew,
      CLI_LOCAL, .example = "cert renew alpha.example admin",
      .notes =
-         "Without NAME, the command renews all server and client certificates, "
-         "except client certificates that are expired or short-lived (issued "
-         "for less than 730 days). A certificate with the CA's expiry date is "
-         "never skipped. To include unexpired short-lived certificates, "
-         "specify --valid-for without --ca. With NAME, only the named "
-         "certificates are renewed. Keys and names stay the same, so old and "
-         "renewed certificates work together, even after --ca.\n"},
+         "Renews the named certificates, or by default all server and client "
+         "certificates. Keys and names stay the same, so old and renewed "
+         "certificates work together, even after --ca.\n"
+         "\n"
+         "To avoid extending temporary access, the default skips client "
+         "certificates that have expired or were issued for less than 730 "
+         "days. Certificates that expire together with the CA are never "
+         "skipped.\n"
+         "\n"
+         "To renew a skipped certificate, name it. To include all unexpired "
+         "certificates, specify --valid-for without --ca.\n"},
     {"cert revoke", "[--dir DIR] NAME...",
      "Revoke the key of a client or a server.", revoke_options, 1, -1,
      run_revoke, CLI_LOCAL, .example = "cert revoke billing",
@@ -639,8 +643,10 @@ const struct cli_command cli_cert_commands[] = {
          "--fingerprints'. The command adds the key to DIR/ca/revoked.txt, "
          "copies that list to each directory in DIR/servers, and moves the "
          "key's directory to DIR/revoked, so that you can issue the name "
-         "again. Once the list is in a server's 'tlsDir', that server closes "
-         "the key's connections and rejects every certificate for the key. If "
+         "again.\n"
+         "\n"
+         "Once the list is in a server's 'tlsDir', that server closes the "
+         "key's connections and rejects every certificate for the key. If "
          "servers share a key, first install a new key on all of them.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,

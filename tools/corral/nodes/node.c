@@ -555,9 +555,9 @@ const struct cli_command cli_node_commands[] = {
               "--servers.\n"},
     {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
      version_options, 1, 1, run_delete, CLI_CLIENT,
-     .notes = "If PATH is one of the two znodes of a contender for a default "
-              "lock, the other znode is also deleted, so that the next "
-              "contender can acquire the lock.\n",
+     .notes = "By default, each client that holds or waits for an exclusive "
+              "lock has two znodes. If PATH is one of them, the command "
+              "deletes both, so that the next client can acquire the lock.\n",
      .example = "delete /app/color"},
     {"exists", "[-w] PATH",
      "Print yes if a znode exists, or no (exit status 3).", watch_options, 1, 1,

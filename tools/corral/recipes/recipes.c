@@ -77,11 +77,15 @@ const struct cli_command cli_recipe_commands[] = {
      .notes = "COMMAND receives the item on standard input, and the name of "
               "the item in CORRAL_ITEM. The item is removed if COMMAND "
               "succeeds. If COMMAND fails or a signal terminates it, the item "
-              "returns to its position in the queue. If you omit COMMAND, "
-              "corral removes the first item and prints it. If --wait expires "
-              "while no server is reachable, the exit status is 7. "
-              "With --attempts, CORRAL_ATTEMPT contains the number of the "
-              "delivery, starting at 1.\n"},
+              "returns to its position in the queue. With --attempts, "
+              "CORRAL_ATTEMPT contains the number of the delivery, starting at "
+              "1.\n"
+              "\n"
+              "Without COMMAND, corral removes the first item and prints "
+              "it.\n"
+              "\n"
+              "If --wait expires while no server is reachable, the exit status "
+              "is 7.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
@@ -133,7 +137,8 @@ const struct cli_command cli_recipe_commands[] = {
      1, 1, cli_group_watch, CLI_CLIENT, .example = "member watch /workers",
      .notes =
          "If the session expires, corral exits with status 7. With "
-         "--renew-session, corral continues and prints the differences.\n"},
+         "--renew-session, corral continues in a new session, and prints how "
+         "the membership has changed in the meantime.\n"},
     {"partition",
      "[--data DATA] [--release-delay DURATION] PATH COUNT\n"
      "       [-- COMMAND...]",
