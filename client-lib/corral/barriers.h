@@ -72,8 +72,8 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  *
  * With renew_session, the call keeps waiting during an outage. It fails with
  * LOST only if wait_ms elapses and no server is available to confirm that the
- * member has withdrawn. A member whose session expired cannot join a running
- * round, even with the _at_least form, and waits for the next round. */
+ * member has withdrawn. A member that lost its znode when its session expired
+ * waits until the running round is over, even with the _at_least form. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
