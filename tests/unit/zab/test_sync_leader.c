@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
+#include "zab/zab_state.h"
 
 static void init(struct fixture *f, unsigned voters, unsigned observers)
 {
