@@ -43,9 +43,12 @@ CORRAL_API int corral_barrier_wait(struct corral *client, const char *path,
 struct corral_double_barrier; /* an opaque handle for one member */
 
 /* Creates a handle for a barrier of `count` members, without sending any
- * request. Returns BAD_ARGUMENTS unless `count` is between 1 and 5000. An extra
- * member waits until all members of the running round have left or expired.
- * With the _at_least form, an extra member joins the running round instead. */
+ * request. Returns BAD_ARGUMENTS unless `count` is between 1 and 5000.
+ *
+ * Each use of the barrier, from entering to leaving, is called a round. A
+ * member that arrives during a round waits until all members of that round have
+ * left or expired. With the _at_least form, it joins the running round
+ * instead. */
 CORRAL_API int
 corral_double_barrier_create(struct corral *client, const char *path, int count,
                              struct corral_double_barrier **barrier);
@@ -62,13 +65,15 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * call then succeeds for all of them. After OPERATION_TIMEOUT, this member has
  * not entered. Fails with INVALID_STATE if this member has already entered.
  *
- * After LOST or INTERRUPTED, the member withdraws in the background unless a
- * round has admitted it, so repeat the call or destroy the handle. An admitted
- * member counts until it leaves, is destroyed or its session expires.
+ * If the call fails with LOST or INTERRUPTED, repeat it or destroy the handle.
+ * The library tries to withdraw the member in the background, but the member
+ * may already have entered. The other members then wait for it until it leaves,
+ * its handle is destroyed or its session expires.
  *
- * With renew_session, the call fails with LOST only if no server is available
- * to confirm a timeout. A member that lost its znode with the session waits
- * until the running round is over, even with the _at_least form. */
+ * With renew_session, the call keeps waiting during an outage. It fails with
+ * LOST only if wait_ms elapses and no server is available to confirm that the
+ * member has withdrawn. A member that lost its znode when its session expired
+ * waits until the running round is over, even with the _at_least form. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

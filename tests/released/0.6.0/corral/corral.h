@@ -202,9 +202,9 @@ enum corral_event_type {
     CORRAL_EVENT_DATA_WATCH_REMOVED = 5,
     CORRAL_EVENT_CHILD_WATCH_REMOVED = 6,
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7,
-    /* The watch on path may have missed events. Only watches that ask for this
-     * event (see enum corral_watch_mode) receive it, except that every watch
-     * receives it after a session renewal. The watch remains set. */
+    /* The watch on path may have missed events, but remains set. Every watch
+     * receives this event after a session renewal. After an ordinary reconnect,
+     * only watches in a REPORT_GAPS mode can receive it. */
     CORRAL_EVENT_GAP = 100
 };
 
@@ -320,20 +320,21 @@ struct corral_options {
     const char *state_file;
     /* The path of the `corral` program, which is started as a helper that
      * closes the session as soon as this process and its children have exited.
-     * With state_file, NULL means that `corral` is looked up in PATH. Without
-     * state_file, NULL disables the helper. "" always disables it. */
+     * "" disables the helper. If NULL, the helper is started only when
+     * state_file is set, and `corral` is looked up in PATH. */
     const char *helper;
     /* The ACL of every znode that the client creates without an explicit ACL,
      * including the znodes of recipes. NULL selects corral_acl_open. */
     const struct corral_acl_list *default_acl;
     int64_t no_replay; /* if not 0, a disconnection fails pending requests */
-    int64_t no_early_moves; /* if not 0, leave no failing server early */
+    /* If not 0, wait for the usual timeout before leaving a failing server. */
+    int64_t no_early_moves;
     /* If not 0, the client replaces an expired session, and reports LOST and
      * then CONNECTED instead of EXPIRED. corral_session() returns a new ID, and
      * earlier requests fail with CONNECTION_LOSS. Credentials, watches and
      * recipe handles stay valid, but ephemeral znodes and held locks are gone.
-     * no_watch_reset still drops the watches, and an expired or invalid
-     * `resume` session is replaced too.
+     * With no_watch_reset, the watches are dropped too. The client also opens a
+     * new session if the session in `resume` is expired or invalid.
      *
      * Renewal removes a protection: the next plain write of a former lock
      * holder succeeds. Write with corral_guarded_multi() instead. */
@@ -547,10 +548,12 @@ enum corral_members_action {
 };
 
 /* Like corral_reconfig(), but needs a Corral server. The client must be an
- * administrator or, without skipACL, have write access to /zookeeper/config.
- * `servers` is a comma-separated list of zoo.cfg server lines for ADD (which
- * can also update a server) and REPLACE, and of server IDs otherwise. Retry any
- * action after CORRAL_RECONFIG_IN_PROGRESS. */
+ * administrator or have write access to /zookeeper/config. If the servers set
+ * skipACL, only administrators are accepted.
+ *
+ * `servers` is a comma-separated list. For ADD (which can also update a server)
+ * and REPLACE, it contains zoo.cfg server lines. For other actions, it contains
+ * server IDs. If the call fails with CORRAL_RECONFIG_IN_PROGRESS, retry it. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
@@ -575,8 +578,8 @@ enum corral_op_type {
     /* Like CHECK, but also fails if the znode was deleted and re-created. data
      * points to a struct corral_stat, and len is the size of that struct. Fails
      * with BAD_VERSION unless the znode's czxid, version and aversion all match
-     * (-1 matches any version). Requires Corral 0.3.0 or later; on other
-     * servers, the entire multi fails. */
+     * (-1 matches any version). Requires a Corral server; on other servers, the
+     * entire multi fails. */
     CORRAL_OP_CHECK_STAT
 };
 
@@ -591,7 +594,7 @@ struct corral_op {
 
 /* Executes several operations in one request. Writes are applied atomically,
  * whereas reads succeed or fail individually. A Corral server accepts at most
- * 262,144 writes or 65,536 reads. In 0.3.0 and older, both limits are 10,000.
+ * 262,144 writes or 65,536 reads.
  *
  * `parts` has one entry per operation, each with a `code`. An entry also has
  * `path` and stat for CREATE, `stat` for SET, `data` and stat for GET, and
@@ -606,12 +609,16 @@ CORRAL_SIZED int corral_multi(struct corral *client,
  * servers or no_replay, this happens at every reconnect. The event follows the
  * session event, and contains the watched path.
  *
- * After a gap, read the watched znodes again, and retry any read that fails
- * with CONNECTION_LOSS. The watch remains set, and reports every change that
- * those reads do not include. With no_watch_reset, a reconnect releases the
- * watch instead. Merged watches report gaps if any of them asked for it. If the
- * new server refuses to restore the watch, the watch reports a gap and stays
- * inactive until the next reconnect. */
+ * After CORRAL_EVENT_GAP, read the watched znodes again, and retry any read
+ * that fails with CONNECTION_LOSS. You do not need to set the watch again, and
+ * it reports every later change. There are two exceptions:
+ *
+ * - With the no_watch_reset option, a reconnect removes the watch.
+ * - If the new server refuses to restore the watch, the watch reports a gap and
+ *   then no changes until the next reconnect.
+ *
+ * If you add the same watch both with and without REPORT_GAPS, the two are
+ * merged into one watch that reports gaps. */
 enum corral_watch_mode {
     CORRAL_WATCH_PERSISTENT = 0,
     CORRAL_WATCH_RECURSIVE = 1, /* also watch descendants; no CHILDREN events */

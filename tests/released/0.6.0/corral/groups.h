@@ -100,9 +100,10 @@ CORRAL_API int corral_group_watch(struct corral *client, const char *path,
  * server. The result contains the sorted names in `names`, and each member's
  * `data` in parts. The caller must free *result with corral_result_free().
  *
- * *stale is true before CORRAL_MEMBERS_KNOWN, and from a disconnection or an
- * error until the group has caught up. No event reports a change of this flag.
- * result and stale may be NULL.
+ * *stale is set to true if the list may be out of date. This is the case until
+ * the initial members have been loaded (CORRAL_MEMBERS_KNOWN), and after a
+ * disconnection or an error until the group has caught up. No event reports a
+ * change of this flag. result and stale may be NULL.
  *
  * This function is thread-safe. In the group's callback, the result already
  * includes the change that is being reported. */

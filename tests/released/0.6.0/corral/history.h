@@ -6,8 +6,8 @@
  * sees every change that the client's earlier requests saw. Unlike other
  * requests, however, a query may complete after requests that were made later.
  *
- * On servers that have no history (Apache ZooKeeper and older Corral releases),
- * a query fails with CORRAL_UNIMPLEMENTED. */
+ * On servers that have no history, such as Apache ZooKeeper, a query fails with
+ * CORRAL_UNIMPLEMENTED. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
 
@@ -180,9 +180,10 @@ struct corral_chapter {
 
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
-    /* The leader's clock passed the requested time and was then set back. The
-     * result refers to the first occurrence of the requested time, not counting
-     * a forward jump of the clock that the setback corrected. */
+    /* The requested time is ambiguous, because the leader's clock passed that
+     * time and was then set back. The result refers to the first occurrence of
+     * the time. If the clock had only jumped ahead and was then corrected, the
+     * jump does not count as an occurrence. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */

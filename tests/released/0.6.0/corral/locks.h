@@ -54,6 +54,15 @@ struct corral_claim_options {
      *   is still held, and should be released when convenient. */
     corral_code_fn *changed;
     void *changed_arg;
+    /* If not 0, a contended lock passes to the next contender in one round trip
+     * instead of two. Both the holder and that contender must set this option.
+     * A wait queue of 32 or more contenders uses fast handovers even without
+     * the option.
+     *
+     * In a fast handover, the holder writes and deletes its znode in one
+     * transaction. Another program's one-shot data watch on that znode
+     * therefore reports a data change instead of the deletion. */
+    int64_t fast_handover;
 };
 
 struct corral_claim; /* an opaque lock handle */

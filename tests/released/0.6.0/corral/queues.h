@@ -39,11 +39,13 @@ struct corral_queue_options {
      * write, only this handle counts the attempt. Moving an item that has a
      * digest ACL requires the ADMIN permission on the item. */
     int max_attempts;
-    /* If not 0, corral_item_finish() also succeeds for a lost item, provided
-     * that the session is the same, the item's znode has not been replaced, and
-     * no other client holds the item. A session that survives the LOST state
-     * keeps the item locked until you finish or return the item.
-     * corral_item_held() still returns false, and guarded multis still fail. */
+    /* If not 0, you can finish an item that was lost during an outage, so that
+     * the job is not repeated. If the session survives the LOST state, the item
+     * stays locked until you finish or return it.
+     *
+     * corral_item_finish() still fails if the session has expired, the item's
+     * znode has been replaced, or another client holds the item. For any lost
+     * item, corral_item_held() returns false and guarded multis fail. */
     int finish_after_lost;
     corral_item_failed_fn *failed; /* may be NULL */
     void *failed_arg;
@@ -81,13 +83,15 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * can take the item while the caller holds it. The item goes back to its
  * position in the queue if the session ends or corral_item_return() is called.
  *
- * After wait_ms has elapsed, the call checks the queue once more, and fails
- * with OPERATION_TIMEOUT only if no item is available. If wait_ms is positive,
- * this check fails with CONNECTION_LOSS when the client is disconnected or a
- * reply takes more than 2 seconds. If the client's state is or becomes LOST,
- * the call fails with CORRAL_LOST, unless the client has renew_session and
- * wait_ms is not 0. After corral_interrupt(), the blocking form fails with
- * INTERRUPTED. */
+ * After wait_ms has elapsed, the call checks the queue one last time. Errors
+ * include:
+ *
+ * - OPERATION_TIMEOUT: the last check found no available item.
+ * - CONNECTION_LOSS: a positive wait_ms has elapsed, and the last check failed
+ *   because the client was disconnected or a reply took more than 2 seconds.
+ * - LOST: the client's state is or became LOST. With renew_session and a
+ *   nonzero wait_ms, the call keeps waiting instead.
+ * - INTERRUPTED: corral_interrupt() stopped the blocking form. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -116,11 +120,14 @@ CORRAL_API int corral_item_attempt(const struct corral_item *item);
 
 /* Deletes a processed item from the queue, and frees the handle regardless of
  * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
- * which case another client may process it or may already have done so. If the
- * client's state becomes LOST during the call, the result is CONNECTION_LOSS,
- * and the item may or may not have been deleted. With finish_after_lost, a call
- * in the LOST state has that result too, and in both cases the library finishes
- * the item in the background if the session survives. */
+ * which case another client may process it or may already have done so.
+ *
+ * If the client's state becomes LOST during the call, the result is
+ * CONNECTION_LOSS, and the item may or may not have been deleted.
+ *
+ * With finish_after_lost, the result is CONNECTION_LOSS whether the LOST state
+ * began before or during the call. The library then finishes the item in the
+ * background if the session survives. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);

@@ -14,8 +14,7 @@
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
  * close its client. Destroying a recipe releases any lock or other resource
  * that the recipe holds, without waiting for the servers. The recipe's pending
- * calls fail with CORRAL_CLOSING. No callbacks run afterward, except for the
- * callback of a pending guarded multi.
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward.
  *
  * Connection loss. A recipe retries each request until a server replies or the
  * call fails as described under "Outages" below. A retry never leaves a
@@ -33,12 +32,15 @@
  * again. The recipe deletes any leftover znodes in the background.
  *
  * The session may still be alive when the state becomes LOST. To give the
- * holder time to stop, the recipe then keeps the znode of a lock, partition or
- * queue item for a third of the session timeout. To release a lock sooner,
- * destroy its handle. To release an item sooner, finish or return the item. A
- * partition is kept for the whole period unless you close the client. With
- * finish_after_lost, an item is kept until you finish or return it. An admitted
- * member of a double barrier still counts in the LOST state.
+ * holder time to stop, the recipe then keeps the holder's znode, which blocks
+ * other clients:
+ *
+ * - A lock is kept for a third of the session timeout, or until you destroy its
+ *   handle.
+ * - A partition is kept for the same time, or until you close the client.
+ * - A queue item is kept for the same time, or until you finish or return it.
+ *   With finish_after_lost, there is no time limit.
+ * - A member that has entered a double barrier remains in the barrier.
  *
  * Outages. If the client's state becomes LOST, a blocking function stops
  * waiting, and any cleanup continues in the background. An interrupted write
@@ -49,17 +51,21 @@
  * within a second. The exception is corral_children_data_wait(), which waits up
  * to the session timeout for a connection, like the requests in corral.h.
  *
- * A call that fails because the state is already LOST pauses for 100 ms or
- * more, even if wait_ms is shorter. You can therefore retry immediately, from a
- * loop or a callback. There is no pause when you release a lock, finish or
- * return an item, or when an asynchronous function returns an error.
+ * You can retry a failed call immediately, from a loop or a callback. To
+ * prevent a busy loop, a call in the LOST state pauses for at least 100 ms
+ * before it fails, even if wait_ms is shorter. Calls that release a lock, or
+ * finish or return an item, do not pause. Neither does an asynchronous function
+ * that returns an error directly instead of calling its callback.
  *
  * Session renewal. With renew_session (see corral.h), every handle survives an
- * expired session, but held locks and items remain lost. As an exception to
- * "Outages", a call that waits for a lock, item, barrier, membership or cache
- * keeps waiting in the LOST state, unless wait_ms is 0. A former holder's plain
- * writes succeed in the new session, so use corral_guarded_multi(). To stop a
- * blocking wait, with or without renewal, call corral_interrupt().
+ * expired session, but held locks and items remain lost. The servers accept a
+ * former holder's ordinary writes in the new session, so use
+ * corral_guarded_multi() for writes that depend on a lock or an item.
+ *
+ * With renew_session, a call that waits for a lock, item, barrier, membership
+ * or cache keeps waiting in the LOST state instead of failing. A single attempt
+ * (wait_ms 0) can still fail. To stop a blocking wait, with or without renewal,
+ * call corral_interrupt().
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -104,9 +110,11 @@ extern "C" {
  * item's handle while the call is pending. The handle is freed only if the
  * result is OK.
  *
- * The multi is never sent in a later session than the session that held the
- * lock or the item. It is a request of the client, so done receives the result
- * even if you destroy the lock's handle first.
+ * If the session that held the lock or the item expires, the multi is never
+ * sent in a renewed session.
+ *
+ * Wait for the result before you destroy the lock's handle. Otherwise, done
+ * receives CORRAL_CLOSING, although the multi may still be applied.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was
@@ -224,11 +232,11 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * client may not read the parent or one of the children.
  *
  * A Corral server reads all children at the same point in time, and the
- * result's `number` is then 1. That is not possible on Apache ZooKeeper, on
- * Corral 0.3.0 or older, or if the reply would exceed the server's
- * `replySizeMax`. In these cases, the library reads the children individually,
- * omits deleted children, and sets `number` to 0. As with any request, a reply
- * that exceeds the client's reply_size_max causes CONNECTION_LOSS.
+ * result's `number` is then 1. That is not possible on Apache ZooKeeper, or if
+ * the reply would exceed the server's `replySizeMax`. In these cases, the
+ * library reads the children individually, omits deleted children, and sets
+ * `number` to 0. As with any request, a reply that exceeds the client's
+ * reply_size_max causes CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
  * see their changes. It is not retried after a connection loss. */
@@ -247,20 +255,20 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * The deletion is atomic if the subtree has at most 10,000 znodes and their
  * paths fit in one transaction. Otherwise, the znodes are deleted individually,
  * so part of the subtree may remain after an error. Znodes are always deleted
- * individually below /zookeeper, on Apache ZooKeeper, and on Corral 0.3.0 or
- * older.
+ * individually below /zookeeper and on Apache ZooKeeper.
  *
  * If the call finds that the znode has been deleted and created again, the call
- * succeeds and leaves the new subtree in place. Apache ZooKeeper and Corral
- * 0.2.0 or older cannot make a delete conditional on the identity of a znode.
- * On these servers, the call can delete a znode that was re-created after the
- * call listed it.
+ * succeeds and leaves the new subtree in place. Apache ZooKeeper cannot make a
+ * delete conditional on the identity of a znode. On ZooKeeper, the call can
+ * therefore delete a znode that was re-created after the call listed it.
  *
- * The result's `number` is the count of deleted znodes. For an atomic deletion,
- * the library counts the znodes before it deletes them. For individual deletes,
- * the count omits any delete whose reply was lost. After an error, the result's
- * `path` is the znode at which the first error occurred, or the root of the
- * subtree if an atomic deletion failed. Errors include:
+ * The result's `number` is the count of deleted znodes. The count can be
+ * inexact, because an atomic deletion counts the znodes beforehand, and an
+ * individual delete is not counted if its reply is lost.
+ *
+ * After an error, the result's `path` is the znode at which the first error
+ * occurred, or the root of the subtree if an atomic deletion failed. Errors
+ * include:
  *
  * - NO_NODE: the subtree did not exist.
  * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted

@@ -109,10 +109,12 @@ struct corral_plan_options {
     enum corral_moment moment;
     int64_t at;
     /* The zxid of the state to which the plan applies, or 0 for the current
-     * state. To rebuild an earlier plan, set this field to the old plan's base,
-     * and specify the same point in time. For REVERT and UNDELETE, that point
-     * is the old plan's zxid. The new plan has the same steps, but is rejected
-     * if the affected znodes have changed since `base`. */
+     * state.
+     *
+     * Use this field to rebuild a plan with the same steps, for example after a
+     * user has reviewed them. Set it to the old plan's `base`, and select the
+     * same point in time (for REVERT and UNDELETE, the old plan's `zxid`). The
+     * new plan is rejected if the affected znodes have changed since `base`. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;
@@ -137,8 +139,8 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 /* Lists the explanations for a step as X(name, keyword, description).
  * CORRAL_WHY_PARENT and CORRAL_WHY_COUNTER describe a CREATE step, and
  * CORRAL_WHY_UNFINISHED describes a SET_ACL step. Most other values explain why
- * a znode is left unchanged. CORRAL_WHY_COUNTER occurs only with servers of
- * release 0.4.0 or older. */
+ * a znode is left unchanged. CORRAL_WHY_COUNTER occurs only if the servers
+ * cannot restore sequence counters. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
@@ -198,9 +200,8 @@ struct corral_step {
  *
  * If a plan has steps but its code is not OK, the plan was rejected, and reason
  * explains why. MARSHALLING_ERROR means that a znode does not fit in one multi
- * request. With servers of release 0.4.0 or older, this code can also mean that
- * the plan is too large for one multi. Any other code is the error that the
- * leader returned when the library tested the first multi in a dry run. */
+ * request. Any other code is the error that the leader returned when the
+ * library tested the first multi in a dry run. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -244,10 +245,6 @@ CORRAL_API size_t corral_plan_transactions(const struct corral_plan *plan);
  * affected znode has been changed or re-created since the zxid plan->base. If a
  * multi other than the first fails, the plan is only partly applied. To finish,
  * make and apply a new plan for the same point in time.
- *
- * While any server runs release 0.4.0 or older, the library does not restore
- * sequence counters, and all steps except SET_ACL must fit in one multi. The
- * SET_ACL steps are sent one at a time after that multi.
  *
  * The plan must remain valid until done is called, at which point its `code`,
  * `reason`, `applied` and `steps` fields describe the outcome. Returns
