@@ -535,9 +535,10 @@ const struct cli_command cli_copy_commands[] = {
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
               "\n"
-              "If the restore deletes an ephemeral znode, the servers delay "
-              "new locks and other ephemeral znodes for maxSessionTimeout, so "
-              "that former lock holders time out first. The command exits "
-              "without waiting. If such a delay is still running from an "
-              "earlier recovery, any restore restarts it.\n"},
+              "After a restore, the servers delay new locks and ephemeral "
+              "znodes for maxSessionTimeout, so that former lock holders time "
+              "out. The command itself does not wait. By default, the delay "
+              "applies only if the replaced tree contained ephemeral znodes. "
+              "An unfinished delay from an earlier recovery always "
+              "restarts.\n"},
     {0}};

@@ -628,10 +628,10 @@ const struct cli_command cli_cert_commands[] = {
          "certificates. Keys and names stay the same, so old and renewed "
          "certificates work together, even after --ca.\n"
          "\n"
-         "To avoid extending temporary access, the default skips client "
-         "certificates that have expired or were issued for less than 730 "
-         "days. Certificates that expire together with the CA are never "
-         "skipped.\n"
+         "Without NAME, the command skips client certificates that have "
+         "expired or were issued for less than 730 days, to avoid extending "
+         "temporary access. Certificates cut short by the CA's expiry are "
+         "still renewed.\n"
          "\n"
          "To renew a skipped certificate, name it. To include all unexpired "
          "certificates, specify --valid-for without --ca.\n"},
@@ -646,8 +646,8 @@ const struct cli_command cli_cert_commands[] = {
          "again.\n"
          "\n"
          "Once the list is in a server's 'tlsDir', that server closes the "
-         "key's connections and rejects every certificate for the key. If "
-         "servers share a key, first install a new key on all of them.\n"},
+         "key's connections and rejects every certificate for the key. Before "
+         "revoking a key that servers share, replace it on all of them.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},
