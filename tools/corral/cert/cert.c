@@ -646,8 +646,9 @@ const struct cli_command cli_cert_commands[] = {
          "again.\n"
          "\n"
          "Once the list is in a server's 'tlsDir', that server closes the "
-         "key's connections and rejects every certificate for the key. Before "
-         "revoking a key that servers share, replace it on all of them.\n"},
+         "key's connections and rejects every certificate for the key. If "
+         "servers share the key, replace it everywhere before installing the "
+         "list.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},
