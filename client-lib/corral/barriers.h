@@ -76,8 +76,9 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * outlasts wait_ms, no server can confirm that the member has withdrawn, so the
  * call can fail with LOST instead of OPERATION_TIMEOUT.
  *
- * After its session has expired, a member cannot join a running round, even
- * with the _at_least form. It waits for the next round. */
+ * If a member loses its znode because its session expires, the member cannot
+ * join a running round, even with the _at_least form. It waits for the next
+ * round. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

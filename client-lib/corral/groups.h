@@ -82,7 +82,7 @@ struct corral_group; /* an opaque handle for a watched group */
  * - With the callback, watching stops permanently, and `failed` is called once
  *   with the error. The caller must still destroy the group.
  * - Without the callback, the error is logged, and watching resumes if the
- *   group becomes readable again. */
+ *   group becomes readable again. After SESSION_EXPIRED, it does not resume. */
 CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_member_fn *fn,
                                       corral_code_fn *failed, void *arg,

@@ -181,8 +181,8 @@ struct corral_chapter {
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
     /* The requested time occurred twice, because the leader's clock was set
-     * back. The result refers to the first occurrence. Timestamps from a
-     * temporary forward jump of the clock are ignored. */
+     * back. The result refers to the first occurrence. A forward jump past that
+     * time does not count as an occurrence if it was later corrected. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */
