@@ -30,8 +30,10 @@ CORRAL_API int corral_barrier_lift_wait(struct corral *client,
 
 /* Waits up to wait_ms until the barrier is lifted. The call succeeds even if
  * the barrier has been raised again by the time the client notices the lift.
- * The blocking form fails with CONNECTION_LOSS if the client's state is or
- * becomes LOST, unless the client renews its session and wait_ms is not 0. */
+ *
+ * In the LOST state, the blocking form fails with CONNECTION_LOSS. To keep
+ * waiting instead, set the client's renew_session option and a nonzero
+ * wait_ms. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
@@ -65,15 +67,18 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * call then succeeds for all of them. After OPERATION_TIMEOUT, this member has
  * not entered. Fails with INVALID_STATE if this member has already entered.
  *
- * If the call fails with LOST or INTERRUPTED, repeat it or destroy the handle.
- * The library tries to withdraw the member in the background, but the member
- * may already have entered. The other members then wait for it until it leaves,
- * its handle is destroyed or its session expires.
+ * If the call fails with LOST or INTERRUPTED, the library tries to withdraw the
+ * member in the background, but the member may already have entered. Repeat the
+ * call or destroy the handle. Otherwise, the other members may wait for this
+ * member until its session expires.
  *
- * With renew_session, the call keeps waiting during an outage. It fails with
- * LOST only if wait_ms elapses and no server is available to confirm that the
- * member has withdrawn. A member that lost its znode when its session expired
- * waits until the running round is over, even with the _at_least form. */
+ * With renew_session, the call keeps waiting during an outage. If the outage
+ * outlasts wait_ms, no server can confirm that the member has withdrawn, so the
+ * call can fail with LOST instead of OPERATION_TIMEOUT.
+ *
+ * If a member loses its znode because its session expires, the member cannot
+ * join a running round, even with the _at_least form. It waits for the next
+ * round. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
@@ -86,9 +91,11 @@ corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
  * the member keeps leaving in the background. You can then repeat the call to
  * wait for the other members, or enter the next round.
  *
- * With renew_session, the call waits through outages unless wait_ms is 0. If
- * the session expired before the member began to leave, the call fails with
- * LOST, and the member is no longer in the barrier. */
+ * With renew_session and a nonzero wait_ms, the call keeps waiting for the
+ * other members during an outage.
+ *
+ * A member whose session expired during its work has already been removed from
+ * the barrier. With renew_session, its call to leave fails with LOST. */
 CORRAL_API int
 corral_double_barrier_leave(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

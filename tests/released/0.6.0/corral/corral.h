@@ -30,8 +30,8 @@
  * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
- * By default (see fail_fast), requests wait for a connection, and fail when the
- * session timeout elapses or the state is LOST.
+ * Requests wait for a connection, but fail if the session timeout elapses or
+ * the state is LOST. To make them fail sooner, set fail_fast.
  *
  * Reconnects. If a connection breaks, pending requests are normally applied
  * exactly once. However, they can fail with CONNECTION_LOSS if the state
@@ -180,11 +180,11 @@ enum corral_state {
      * not keep the session alive, so after two thirds of the session timeout
      * the client reports LOST, followed by READ_ONLY again. */
     CORRAL_STATE_READ_ONLY,
-    /* The session has not been confirmed for two thirds of the timeout. If the
-     * session may own ephemeral znodes, only the leader can confirm it. The
-     * session may expire at any time, so the application must treat all locks
-     * and ephemeral znodes as lost. The client keeps trying to connect, and
-     * reports CONNECTED if the session has survived. */
+    /* No server has confirmed the session for two thirds of the timeout, so it
+     * may expire at any time. Treat all locks and ephemeral znodes as lost. The
+     * client keeps trying to connect, and reports CONNECTED if the session has
+     * survived. For a session that may own ephemeral znodes, confirmations must
+     * come from the leader, so even a connected client can become LOST. */
     CORRAL_STATE_LOST,
     /* The remaining states are terminal: the client can only be closed. */
     CORRAL_STATE_EXPIRED,
@@ -336,8 +336,8 @@ struct corral_options {
      * With no_watch_reset, the watches are dropped too. The client also opens a
      * new session if the session in `resume` is expired or invalid.
      *
-     * Renewal removes a protection: the next plain write of a former lock
-     * holder succeeds. Write with corral_guarded_multi() instead. */
+     * After a renewal, a client that has lost its lock can still write. Use
+     * corral_guarded_multi() for writes that depend on a lock. */
     int64_t renew_session;
 };
 
@@ -433,8 +433,8 @@ CORRAL_API void corral_unlisten(struct corral *client,
 
 /* Schedules fn to run on the client's thread after after_ms milliseconds.
  * Functions with the same delay run in the order in which they were posted. If
- * the client is closed first, fn runs early, during the close. fn is discarded
- * only if after_ms is positive and the state is already CLOSED. */
+ * the client is closed first, fn runs early, during the close. Once the state
+ * is CLOSED, a new call with a positive after_ms is ignored. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
 

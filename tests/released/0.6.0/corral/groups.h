@@ -76,12 +76,13 @@ typedef void corral_member_fn(void *arg, enum corral_member_change change,
                               const char *name, const void *data, size_t len);
 struct corral_group; /* an opaque handle for a watched group */
 
-/* Starts watching a group. If the group can no longer be watched, the failed
- * callback is called once with an error such as NO_AUTH or SESSION_EXPIRED. No
- * further changes are reported, but the caller must still destroy the group.
+/* Starts watching a group. What happens after an error, such as NO_AUTH or
+ * SESSION_EXPIRED, depends on the optional `failed` callback:
  *
- * If the `failed` callback is NULL, errors are logged instead, and watching
- * resumes when the group becomes readable again. */
+ * - With the callback, watching stops permanently, and `failed` is called once
+ *   with the error. The caller must still destroy the group.
+ * - Without the callback, the error is logged, and watching resumes if the
+ *   group becomes readable again. After SESSION_EXPIRED, it does not resume. */
 CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_member_fn *fn,
                                       corral_code_fn *failed, void *arg,

@@ -54,9 +54,9 @@ enum corral_moment {
 
 enum corral_history_flag {
     CORRAL_HISTORY_VALUES = 2, /* include each znode's data in the entries */
-    /* Include the password hashes in ACLs if corral_get_acl() would have
-     * revealed them to the client at the requested point in time, and would
-     * still reveal them now. The hashes are needed to re-create a znode. */
+    /* Include the password hashes in ACLs, which are needed to re-create a
+     * znode. The hashes stay hidden unless corral_get_acl() would reveal them
+     * to the client both now and at the requested point in time. */
     CORRAL_HISTORY_EXACT_ACLS = 4,
     /* Restrict a LOG query to the deletions of znodes that no longer exist. */
     CORRAL_HISTORY_ONLY_DELETED = 8
@@ -180,18 +180,17 @@ struct corral_chapter {
 
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
-    /* The requested time is ambiguous, because the leader's clock passed that
-     * time and was then set back. The result refers to the first occurrence of
-     * the time. If the clock had only jumped ahead and was then corrected, the
-     * jump does not count as an occurrence. */
+    /* The requested time occurred twice, because the leader's clock was set
+     * back. The result refers to the first occurrence. A forward jump past that
+     * time does not count as an occurrence if it was later corrected. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */
     CORRAL_PAGE_STILL_ON_DISK = 4,
     /* The server has an archiveDir, which a FORGET request does not modify. */
     CORRAL_PAGE_HAS_ARCHIVE = 8,
-    /* Neither the requested zxid nor that zxid plus 1 belongs to a transaction,
-     * so the zxid was probably mistyped. */
+    /* The requested zxid was probably mistyped: it is neither a transaction's
+     * zxid nor such a zxid minus 1 (see CORRAL_AT_ZXID). */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
      * join later. */

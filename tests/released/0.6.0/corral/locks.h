@@ -101,9 +101,9 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * the contender joins the end of the queue, as soon as quotas and the servers'
  * free space allow it.
  *
- * A lock that was lost while it was held stays lost until you acquire it again.
- * You can do so once corral_claim_held() is false, even if the `changed`
- * callback has yet to report that loss. */
+ * The library never reacquires a lost lock automatically. You can call this
+ * function again as soon as corral_claim_held() is false, without waiting for
+ * the `changed` callback to report the loss. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,

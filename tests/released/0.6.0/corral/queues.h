@@ -34,18 +34,22 @@ struct corral_queue_options {
      * the same data, priority and ACL. Use the same limit for all consumers,
      * because consumers without a limit do not count attempts.
      *
-     * Each take counts an attempt by rewriting the item's znode, so the count
-     * includes consumers that crashed. If a full disk or an ACL prevents that
-     * write, only this handle counts the attempt. Moving an item that has a
-     * digest ACL requires the ADMIN permission on the item. */
+     * An attempt is recorded in the item's znode when the item is taken, so it
+     * counts even if the consumer crashes. If a full disk or an ACL prevents
+     * that write, this handle counts the attempt in memory, and other consumers
+     * do not see it.
+     *
+     * Moving an item that has a digest ACL requires the ADMIN permission on the
+     * item. */
     int max_attempts;
     /* If not 0, you can finish an item that was lost during an outage, so that
      * the job is not repeated. If the session survives the LOST state, the item
      * stays locked until you finish or return it.
      *
      * corral_item_finish() still fails if the session has expired, the item's
-     * znode has been replaced, or another client holds the item. For any lost
-     * item, corral_item_held() returns false and guarded multis fail. */
+     * znode has been replaced, or another client holds the item. The option
+     * does not affect corral_item_held() or guarded multis, which still treat
+     * the item as lost. */
     int finish_after_lost;
     corral_item_failed_fn *failed; /* may be NULL */
     void *failed_arg;
@@ -125,9 +129,10 @@ CORRAL_API int corral_item_attempt(const struct corral_item *item);
  * If the client's state becomes LOST during the call, the result is
  * CONNECTION_LOSS, and the item may or may not have been deleted.
  *
- * With finish_after_lost, the result is CONNECTION_LOSS whether the LOST state
- * began before or during the call. The library then finishes the item in the
- * background if the session survives. */
+ * With finish_after_lost, you can also call this function while the state is
+ * LOST. The result is CONNECTION_LOSS, but the library finishes the item in the
+ * background if the session survives. The same applies if the state becomes
+ * LOST during the call. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);

@@ -24,8 +24,7 @@
  * its znode is deleted or becomes unreadable to the client, or when the
  * client's state becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state
  * becomes LOST when the leader has not confirmed the session for two thirds of
- * the timeout. The state therefore becomes LOST before the servers can
- * expire the session.
+ * the timeout, so the holder learns of the loss before the session can expire.
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
@@ -42,20 +41,20 @@
  *   With finish_after_lost, there is no time limit.
  * - A member that has entered a double barrier remains in the barrier.
  *
- * Outages. If the client's state becomes LOST, a blocking function stops
- * waiting, and any cleanup continues in the background. An interrupted write
- * may or may not have been applied. The _await functions keep waiting, because
- * they do not block a thread.
+ * Outages. By default, a blocking function fails when the client's state
+ * becomes LOST (but see "Session renewal" below), and any cleanup continues in
+ * the background. An interrupted write may or may not have been applied. The
+ * _await functions keep waiting, because they do not block a thread.
  *
  * If you call a blocking function while the state is already LOST, it returns
  * within a second. The exception is corral_children_data_wait(), which waits up
  * to the session timeout for a connection, like the requests in corral.h.
  *
- * You can retry a failed call immediately, from a loop or a callback. To
- * prevent a busy loop, a call in the LOST state pauses for at least 100 ms
- * before it fails, even if wait_ms is shorter. Calls that release a lock, or
- * finish or return an item, do not pause. Neither does an asynchronous function
- * that returns an error directly instead of calling its callback.
+ * You can retry a failed call immediately, from a loop or a callback. In the
+ * LOST state, the library prevents a busy loop by delaying each failure for at
+ * least 100 ms, even if wait_ms is shorter. This delay does not apply to
+ * releasing a lock, to finishing or returning an item, or to the return value
+ * of an asynchronous function.
  *
  * Session renewal. With renew_session (see corral.h), every handle survives an
  * expired session, but held locks and items remain lost. The servers accept a
@@ -83,9 +82,10 @@
  * persistent parents. If the client's chroot does not exist but its parent
  * does, the recipe also creates the chroot, as a persistent znode.
  *
- * The path of a lock is also a container. Corral servers keep the path once
- * kazoo has used the lock, because kazoo does not re-create a deleted path.
- * Create the path yourself if it must always persist or if it stores data. */
+ * The path of a lock is also a container, so it is deleted when the lock is
+ * idle. To keep the path or store data in it, first create it as a persistent
+ * znode. Corral servers also keep a path that kazoo has used, because kazoo
+ * does not re-create a deleted path. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -212,9 +212,9 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
  * Errors include:
  *
  * - CONNECTION_LOSS: the addition may or may not have been applied. This
- *   happens if the client's state becomes LOST. After a lost reply, the recipe
- *   normally learns the outcome from a temporary child of the counter. If an
- *   ACL or a quota forbids that child, a lost reply can also cause this error.
+ *   happens if the client's state becomes LOST. It can also happen after any
+ *   lost reply if an ACL or a quota forbids children under the counter, because
+ *   the recipe records each addition in a temporary child.
  * - BAD_ARGUMENTS: the sum would overflow.
  * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,
@@ -231,12 +231,14 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * name, with the child's `data` and `stat`. The call fails with NO_AUTH if the
  * client may not read the parent or one of the children.
  *
- * A Corral server reads all children at the same point in time, and the
- * result's `number` is then 1. That is not possible on Apache ZooKeeper, or if
- * the reply would exceed the server's `replySizeMax`. In these cases, the
- * library reads the children individually, omits deleted children, and sets
- * `number` to 0. As with any request, a reply that exceeds the client's
- * reply_size_max causes CONNECTION_LOSS.
+ * The result's `number` is 1 if all children were read at the same point in
+ * time, as they normally are on Corral servers. It is 0 if the library had to
+ * read the children individually, omitting any that were deleted meanwhile.
+ * This happens on Apache ZooKeeper, or if a single reply would exceed the
+ * server's `replySizeMax`.
+ *
+ * As with any request, a reply that exceeds the client's reply_size_max causes
+ * CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
  * see their changes. It is not retried after a connection loss. */
@@ -257,10 +259,9 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
  * so part of the subtree may remain after an error. Znodes are always deleted
  * individually below /zookeeper and on Apache ZooKeeper.
  *
- * If the call finds that the znode has been deleted and created again, the call
- * succeeds and leaves the new subtree in place. Apache ZooKeeper cannot make a
- * delete conditional on the identity of a znode. On ZooKeeper, the call can
- * therefore delete a znode that was re-created after the call listed it.
+ * If another client deletes and re-creates the subtree during the call, the
+ * call succeeds and leaves the new subtree in place. On Apache ZooKeeper, the
+ * call cannot always detect this, and may delete the new znodes.
  *
  * The result's `number` is the count of deleted znodes. The count can be
  * inexact, because an atomic deletion counts the znodes beforehand, and an
@@ -285,10 +286,10 @@ CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
 /* ---- subtree cache ------------------------------------------------------- */
 
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent
- * recursive watch. Such a watch can miss events while the client is
- * disconnected. After a reconnect, the cache therefore queries the history (see
- * history.h) to find the znodes that changed, or reloads the whole subtree. The
- * same happens after a session renewal. Only the differences are reported. */
+ * recursive watch. After a reconnect or a session renewal, the cache catches up
+ * automatically, and its callback reports only the znodes that have changed.
+ * The cache finds these znodes in the server's history (see history.h) if it
+ * can, and otherwise reloads the whole subtree. */
 struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,

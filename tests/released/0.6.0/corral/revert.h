@@ -97,9 +97,9 @@ enum corral_plan_kind {
      * NO_NODE if the znode did not exist then. */
     CORRAL_PLAN_REVERT,
     /* Re-creates the missing znodes that existed at the given point in time,
-     * and changes no other znodes. CORRAL_AT_NOW selects the state before the
-     * most recent deletion of the path. If that deletion was part of a
-     * recursive delete, it selects the state before the recursive delete
+     * and changes no other znodes. To undo the most recent deletion of the
+     * path, use CORRAL_AT_NOW. If that deletion was part of a recursive delete,
+     * the znodes are restored as they were before the recursive delete
      * began. */
     CORRAL_PLAN_UNDELETE
 };
@@ -137,10 +137,10 @@ enum corral_action {
 CORRAL_API const char *corral_action_text(enum corral_action action);
 
 /* Lists the explanations for a step as X(name, keyword, description).
- * CORRAL_WHY_PARENT and CORRAL_WHY_COUNTER describe a CREATE step, and
- * CORRAL_WHY_UNFINISHED describes a SET_ACL step. Most other values explain why
- * a znode is left unchanged. CORRAL_WHY_COUNTER occurs only if the servers
- * cannot restore sequence counters. */
+ * Most values explain why a znode is left unchanged. However,
+ * CORRAL_WHY_UNFINISHED describes a SET_ACL step, and CORRAL_WHY_PARENT and
+ * CORRAL_WHY_COUNTER describe a CREATE step. CORRAL_WHY_COUNTER occurs only if
+ * the servers cannot restore sequence counters. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
