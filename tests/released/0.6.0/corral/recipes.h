@@ -41,10 +41,11 @@
  *   With finish_after_lost, there is no time limit.
  * - A member that has entered a double barrier remains in the barrier.
  *
- * Outages. By default, a blocking function fails when the client's state
- * becomes LOST (but see "Session renewal" below), and any cleanup continues in
- * the background. An interrupted write may or may not have been applied. The
- * _await functions keep waiting, because they do not block a thread.
+ * Outages. A blocking function fails when the client's state becomes LOST, and
+ * any cleanup continues in the background. An interrupted write may or may not
+ * have been applied. With the renew_session option, some blocking functions
+ * keep waiting instead (see "Session renewal" below). The _await functions keep
+ * waiting even without that option, because they do not block a thread.
  *
  * If you call a blocking function while the state is already LOST, it returns
  * within a second. The exception is corral_children_data_wait(), which waits up
