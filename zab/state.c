@@ -71,15 +71,21 @@ uint64_t zab_undelivered_bytes(const struct zab *zab)
            proposal_cache_at(cache, cache->count - count)->bytes_before;
 }
 
-bool zab_yields_to_lagging_voter(const struct zab *zab)
+bool zab_throttles_writes(const struct zab *zab)
 {
-    if (zab_undelivered_bytes(zab) < CATCH_UP_INFLIGHT_BYTES) {
+    uint64_t bytes = zab_undelivered_bytes(zab);
+
+    if (bytes < CATCH_UP_INFLIGHT_BYTES || zab->peers_count == 1) {
         return false;
+    }
+    if (bytes >= INFLIGHT_BYTES) {
+        return true;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct learner_sync *sync = &zab->peers[i].sync;
 
-        if (zab->logged < sync->yield_until &&
+        if ((zab->logged < sync->yield_until ||
+             (sync->stage == LEARNER_SNAP && zab->peers[i].voter)) &&
             zab->ticks - sync->progressed <= CATCH_UP_PROGRESS_TICKS) {
             return true;
         }

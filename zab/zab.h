@@ -321,9 +321,9 @@ bool zab_window_full(const struct zab *zab);
 /* Returns the total size of the undelivered proposals of the leader's epoch. */
 uint64_t zab_undelivered_bytes(const struct zab *zab);
 /* Returns true if client requests should wait for the undelivered proposals,
- * so that a lagging voter can catch up. The wait never depends on that voter,
+ * so that the voters can keep up. The wait never depends on a lagging voter,
  * because any quorum can commit those proposals. */
-bool zab_yields_to_lagging_voter(const struct zab *zab);
+bool zab_throttles_writes(const struct zab *zab);
 /* Returns the zxid that the next ZAB_IN_PROPOSE will be assigned. */
 zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);

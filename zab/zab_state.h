@@ -13,7 +13,10 @@
 /* Limits on the unacknowledged bytes sent to a learner. */
 #define SYNC_WINDOW_BYTES ((size_t)256 * 1024) /* at first */
 #define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* at most */
-/* The limit on undelivered proposals while a voter catches up. */
+/* The limit on undelivered proposals. More would not fit into the send window,
+ * and followers would have to read them back from their logs. */
+#define INFLIGHT_BYTES (WINDOW_BYTES / 4 * 3)
+/* The lower limit that applies while a voter catches up. */
 #define CATCH_UP_INFLIGHT_BYTES (WINDOW_BYTES / 8)
 /* The time without progress after which a voter is no longer catching up. */
 #define CATCH_UP_PROGRESS_TICKS 50U

@@ -33,7 +33,7 @@ bool propose_accepts_requests(const struct replica *r)
 {
     return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
-           proposals_fit_in_memory(r) && !zab_yields_to_lagging_voter(r->zab) &&
+           proposals_fit_in_memory(r) && !zab_throttles_writes(r->zab) &&
            r->role.root_acls_due == 0 && !r->members.record_due &&
            r->container_to_retain.len == 0 &&
            r->zxid_delivered >= r->role.quiet_zxid &&

@@ -626,11 +626,11 @@ Test(zab_sync_leader, slow_learner_does_not_block_commits_and_catches_up)
 static bool yields_after_proposal(struct fixture *f)
 {
     zxid_t zxid = fixture_propose(f, 1000000);
-    bool yields = zab_yields_to_lagging_voter(f->zab);
+    bool yields = zab_throttles_writes(f->zab);
 
     fixture_write_all(f);
     peer_ack(f, 2, zxid);
-    cr_assert_not(zab_yields_to_lagging_voter(f->zab));
+    cr_assert_not(zab_throttles_writes(f->zab));
     return yields;
 }
 
@@ -656,6 +656,9 @@ Test(zab_sync_leader, leader_yields_in_proportion_to_a_voters_progress)
     peer_ack(&f, 3, Z(4, 10));
     peer_ack(&f, 3, Z(4, 12));
     cr_assert_not(yields_after_proposal(&f));
+    /* The higher limit applies even if no voter lags. */
+    fixture_propose(&f, INFLIGHT_BYTES);
+    cr_assert(zab_throttles_writes(f.zab));
     fixture_finish(&f);
 }
 
