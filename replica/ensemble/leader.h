@@ -250,8 +250,8 @@ void members_record_encode(const struct replica *r, struct buf *list,
 bool can_propose_txn(const struct replica *r);
 /* Returns true if the leader can accept a client request. In addition to
  * can_propose_txn(), this requires prep_can_accept_request(), that no
- * membership change is waiting to complete, and that the backlog of unapplied
- * transactions is small. */
+ * membership change is waiting to complete, and that the backlogs of
+ * uncommitted and unapplied transactions are small. */
 bool propose_accepts_requests(const struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */
