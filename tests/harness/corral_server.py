@@ -67,6 +67,7 @@ class CorralServer(ServerProcess):
             raise ServerFailed("it runs already")
         self.stdout_lines = []
         with open(self.log_path, "ab") as log:
+            self.log_start = log.tell()
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE, stderr=log, env=self.env,

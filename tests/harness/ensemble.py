@@ -104,6 +104,7 @@ class Member(ServerProcess):
         # In a session of its own: when the parent of a group with a stopped
         # process ends, the whole group gets SIGHUP, the test too.
         with open(self.log_path, 'ab') as log:
+            self.log_start = log.tell()
             self.process = SPAWNER.submit(
                 subprocess.Popen, command, stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, cwd=self.directory,

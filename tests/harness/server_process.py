@@ -37,6 +37,8 @@ class ServerProcess:
     directory: str
     data_dir: str
     log_path: str
+    # The offset in the log at which the current process started to write.
+    log_start = 0
     process: Any = None
     paused = False
     word_deadline_s = 20.0
@@ -147,10 +149,12 @@ class ServerProcess:
         return self.info().get('Mode')
 
     def http_port(self) -> int:
-        """Waits until Corral has logged its HTTP port, and returns it."""
+        """Waits until the current process has logged its HTTP port, and
+        returns the port."""
         return int(wait_for(
             lambda: re.findall(r'event=http_open what=admin .*port=(\d+)',
-                               self.log_text()), 'the HTTP port')[-1])
+                               self.log_text(self.log_start)),
+            'the HTTP port')[-1])
 
     @property
     def operator_file(self) -> str:
@@ -167,9 +171,11 @@ class ServerProcess:
                                  timeout=120)
         return done.stdout + done.stderr
 
-    def log_text(self) -> str:
+    def log_text(self, offset: int = 0) -> str:
         try:
-            return Path(self.log_path).read_text(errors='replace')
+            with open(self.log_path, errors='replace') as log:
+                log.seek(offset)
+                return log.read()
         except FileNotFoundError:
             return ''
 
