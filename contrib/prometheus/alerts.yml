@@ -46,8 +46,11 @@ groups:
           summary: >-
             Ensemble {{ $labels.job }} has no leader and cannot accept writes
       - alert: CorralSeveralLeaders
-        # Advice: The leaders belong to different ensembles. Compare the output
-        # of `corral config` on each leader.
+        # Advice: Several servers of one Prometheus job are leaders, so they
+        # belong to different ensembles. Compare the members that `corral
+        # config` lists on each leader. If the ensembles are meant to be
+        # separate, give each its own job. Otherwise, keep clients on one
+        # ensemble, because the data will diverge.
         expr: count by (job) (corral_role{role="leader"}) > 1
         for: 1m
         labels: {severity: critical}

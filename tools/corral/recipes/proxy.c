@@ -160,20 +160,22 @@ static void serve_metrics(void *arg, struct http_request *request)
                "a session",
                counts.handshakes);
     add_metric(&out, "corral_proxy_moves_total", "counter",
-               "Number of disconnections that were hidden from a client",
-               counts.moves);
+               "Number of successful session moves", counts.moves);
     add_metric(&out, "corral_proxy_failed_moves_total", "counter",
                "Number of client connections that were closed because the "
                "session could not move",
                counts.failed_moves);
     add_metric(&out, "corral_proxy_unconfirmed_sessions_total", "counter",
                "Number of client connections that were closed because the "
-               "leader had not confirmed the session in time",
+               "session might soon expire. The proxy could not confirm within "
+               "the session timeout that the leader still considered the "
+               "session alive",
                counts.unconfirmed);
     add_metric(&out, "corral_proxy_overtaken_requests_total", "counter",
                "Number of requests that failed with a connection loss during a "
-               "move. The proxy could not resend these requests, because they "
-               "would have seen a write that the same client sent after them",
+               "move. A later write of the same client had already been "
+               "applied, so resending these requests would have broken their "
+               "order",
                counts.overtaken);
     http_answer(request, 200, "text/plain; version=0.0.4; charset=utf-8",
                 buf_bytes(&out));
