@@ -66,14 +66,16 @@ static const char operator_text[] =
     "    server  leader  reconfig  upgrade  backup  restore\n"
     "\n"
     "All other commands are subject to ACLs, even if root runs them. To run "
-    "such a command or the whole shell as the operator, add --operator or "
-    "--socket PATH. You cannot combine either option with --servers, a chroot, "
-    "'guard', 'proxy', 'web' or 'migrate'.\n"
+    "such a command or corral's interactive shell as the operator, add "
+    "--operator or --socket PATH. Neither option can be combined with "
+    "--servers or a chroot. The commands 'guard', 'proxy', 'web' and 'migrate' "
+    "cannot use the socket.\n"
     "\n"
-    "If CORRAL_SERVERS or the configuration file specifies servers, --operator "
-    "looks only for the socket of one of those servers. To use another socket, "
-    "name it with --socket or CORRAL_SOCKET. To wait until the socket exists, "
-    "add --timeout or --wait.\n";
+    "Unlike --servers, a server list in CORRAL_SERVERS or the configuration "
+    "file is allowed with --operator. corral then uses the socket of a local "
+    "server that listens on one of the listed addresses. To use another "
+    "socket, name it with --socket or CORRAL_SOCKET. To wait until the socket "
+    "exists, add --timeout, or --wait if the command has that option.\n";
 
 static const char operator_details[] =
     "To run an administrative command on another machine, authenticate as a "
@@ -130,9 +132,11 @@ static const char configuration_text[] =
     "password file. An empty CORRAL_AUTH also replaces 'auth-file'.\n"
     "\n"
     "The credentials and TLS settings in the file apply only to the servers "
-    "that the file names, or to " CLI_DEFAULT_HOSTS " if the file names no "
-    "servers. If --servers or CORRAL_SERVERS includes any other server, corral "
-    "ignores these settings. Host names and ports are compared as written, "
+    "that the file names, or to " CLI_DEFAULT_HOSTS
+    " if the file names no servers. If --servers or CORRAL_SERVERS includes "
+    "any other server, corral ignores these settings for all servers. It then "
+    "connects in plaintext, without a warning, unless an option or environment "
+    "variable enables TLS. Host names and ports are compared as written, "
     "without a DNS lookup.\n"
     "\n"
     "If XDG_CONFIG_HOME is set, corral reads $XDG_CONFIG_HOME/corral/config. "
@@ -190,9 +194,9 @@ static const char sasl_details[] =
     "instead of the corresponding options.\n";
 
 static const char acl_text[] =
-    "An access control list (ACL) is a comma-separated list of "
-    "SCHEME:ID:PERMS entries. PERMS consists of the letters 'c' (create), 'd' "
-    "(delete), 'r' (read), 'w' (write) and 'a' (admin):\n"
+    "An access control list (ACL) is a comma-separated list of SCHEME:ID:PERMS "
+    "entries. PERMS consists of the letters 'c' (create), 'd' (delete), 'r' "
+    "(read), 'w' (write) and 'a' (admin):\n"
     "\n"
     "    corral setacl /app digest:bob:secret:cdrwa,world:anyone:r\n"
     "\n"
@@ -208,8 +212,9 @@ static const char acl_text[] =
     "In digest:USER:PASSWORD:PERMS, corral hashes the password before it sends "
     "the ACL to the server. If PASSWORD already looks like a SHA-1 hash (20 "
     "bytes in base64), corral stores it unchanged. If your real password looks "
-    "like a hash, add --auth digest:USER:PASSWORD so that corral hashes the "
-    "password.\n";
+    "like a hash, also pass it in --auth digest:USER:PASSWORD. corral always "
+    "hashes a value that matches your own credentials, because the match shows "
+    "that the value is a password.\n";
 
 static const char acl_details[] =
     "A PASSWORD value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 "

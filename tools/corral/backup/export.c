@@ -503,16 +503,14 @@ const struct cli_command cli_copy_commands[] = {
      "       [--no-subtree-acls] [--keep-numbers | --renumber] [FILE]",
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
      .example = "import --to /copy app.jsonl",
-     .notes =
-         "The import restores each znode's data, ACL, type, TTL and sequence "
-         "counter, and skips ephemeral znodes. An existing znode is an error "
-         "unless you specify --skip-existing or --overwrite. Raising an "
-         "existing znode's counter above 2,147,483,647 requires the ADMIN "
-         "permission. Only the superuser can import subtree ACLs.\n"
-         "\n"
-         "If an import with --overwrite is interrupted, repeat the same "
-         "command. Repeat any other interrupted import with --skip-existing. "
-         "With ZooKeeper, the second run can fail.\n"},
+     .notes = "The import restores each znode's data, ACL, type, TTL and "
+              "sequence counter, and skips ephemeral znodes. An existing znode "
+              "is an error unless you specify --skip-existing or --overwrite. "
+              "Only the superuser can import subtree ACLs.\n"
+              "\n"
+              "To resume an interrupted import, repeat the command, adding "
+              "--skip-existing unless you used --overwrite. The ACLs that the "
+              "first run imported can deny access to the second run.\n"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},
@@ -535,10 +533,9 @@ const struct cli_command cli_copy_commands[] = {
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
               "\n"
-              "After a restore, the servers delay new locks and ephemeral "
-              "znodes for maxSessionTimeout, so that former lock holders time "
-              "out. The command itself does not wait. By default, the delay "
-              "applies only if the replaced tree contained ephemeral znodes. "
-              "An unfinished delay from an earlier recovery always "
-              "restarts.\n"},
+              "If the replaced tree contained ephemeral znodes, requests for "
+              "new locks and ephemeral znodes block until maxSessionTimeout "
+              "after the restore, so that former lock holders time out. The "
+              "command itself does not wait. If such a delay is already in "
+              "progress, it restarts, even with --no-lock-wait.\n"},
     {0}};

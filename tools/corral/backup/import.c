@@ -32,11 +32,12 @@ const struct cli_option cli_import_options[] = {
     CLI_ROW(OPTION_NO_FENCES, "no-subtree-acls",
             .help = "ignore exported subtree ACLs, but keep the znodes' ACLs"),
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
-     .help = "preserve large sequence counters even on ZooKeeper,\n"
-             "where this can be slow"},
+     .help = "restore a sequence counter even if it must be raised by more "
+             "than 10,000,000; by default, such an import succeeds on Corral "
+             "but is rejected on ZooKeeper, where it is slow"},
     {CLI_OPTION_RENUMBER, "renumber",
-     .help = "renumber sequential znodes from 0 if their parent's\n"
-             "counter is large"},
+     .help = "renumber sequential znodes from 0 if their parent's counter "
+             "would have to be raised by more than 10,000,000"},
     {0}};
 
 typedef int line_fn(struct import *import, struct export_line *line);

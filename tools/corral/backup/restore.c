@@ -76,11 +76,11 @@ const struct cli_option cli_restore_options[] = {
     {OPTION_MIN_ZXID, "min-zxid", "ZXID",
      .help = "make new zxids and fencing tokens greater than ZXID"},
     {OPTION_LOCK_WAIT, "lock-wait",
-     .help = "hold back locks even if no ephemeral znode exists; use\n"
-             "this option when you restore into a new ensemble"},
+     .help = "delay new locks even if the replaced tree has no ephemeral "
+             "znodes; use this option when you restore into a new ensemble"},
     {OPTION_NO_LOCK_WAIT, "no-lock-wait",
-     .help = "do not start a wait for locks; use this option\n"
-             "only if all former lock holders have stopped"},
+     .help = "do not delay new locks; use this option only if all former lock "
+             "holders have stopped"},
     {0}};
 
 static int select_lock_wait(const struct cli *cli, const struct cli_args *args,

@@ -623,18 +623,17 @@ const struct cli_command cli_cert_commands[] = {
     {"cert renew", "[--dir DIR] [--valid-for DURATION] [--ca | NAME...]",
      "Extend the validity of certificates.", renew_options, 0, -1, run_renew,
      CLI_LOCAL, .example = "cert renew alpha.example admin",
-     .notes =
-         "Renews the named certificates, or by default all server and client "
-         "certificates. Keys and names stay the same, so old and renewed "
-         "certificates work together, even after --ca.\n"
-         "\n"
-         "Without NAME, the command skips client certificates that have "
-         "expired or were issued for less than 730 days, to avoid extending "
-         "temporary access. Certificates cut short by the CA's expiry are "
-         "still renewed.\n"
-         "\n"
-         "To renew a skipped certificate, name it. To include all unexpired "
-         "certificates, specify --valid-for without --ca.\n"},
+     .notes = "Renews the named certificates, or by default all server and "
+              "client certificates. Keys and names stay the same, so old and "
+              "renewed certificates work together, even after --ca.\n"
+              "\n"
+              "To avoid extending temporary access, client certificates that "
+              "have expired or were issued for less than 730 days are skipped "
+              "unless named. To include all unexpired certificates, specify "
+              "--valid-for without --ca.\n"
+              "\n"
+              "A certificate with the same expiry time as the CA is never "
+              "skipped, even if it has expired.\n"},
     {"cert revoke", "[--dir DIR] NAME...",
      "Revoke the key of a client or a server.", revoke_options, 1, -1,
      run_revoke, CLI_LOCAL, .example = "cert revoke billing",
@@ -645,10 +644,9 @@ const struct cli_command cli_cert_commands[] = {
          "key's directory to DIR/revoked, so that you can issue the name "
          "again.\n"
          "\n"
-         "Once the list is in a server's 'tlsDir', that server closes the "
-         "key's connections and rejects every certificate for the key. If "
-         "servers share the key, replace it everywhere before installing the "
-         "list.\n"},
+         "Copy the list to every server's 'tlsDir'. The servers then close and "
+         "reject all connections that use the key. If you installed that key "
+         "on several servers, give them all new keys first.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},

@@ -338,7 +338,11 @@ const struct cli_command cli_fence_commands[] = {
      "Test a subtree ACL without denying requests.", NULL, 2, -1,
      run_fence_dry_run, CLI_ADMIN,
      .example = "subtree-acl dry-run /shop ip:10.0.1.0/24:cdrwa",
-     .notes = ACL_NOTES, .old_name = "fence try"},
+     .notes = "The servers store the ACL and count the requests that it would "
+              "deny. To see the counts, run 'corral subtree-acl list'. To "
+              "enforce the ACL, run 'corral subtree-acl set PATH'. For the "
+              "syntax of an ACL, see 'corral help acl'.\n",
+     .old_name = "fence try"},
     {"subtree-acl list", "[PATH]",
      "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
      CLI_ADMIN | CLI_INSPECTS, .example = "subtree-acl list",

@@ -552,9 +552,9 @@ const struct cli_command cli_session_commands[] = {
      run_sessions, CLI_ADMIN | CLI_INSPECTS,
      .example = "sessions /workers/alpha",
      .notes = "To select a session, specify its ID or the PATH of an ephemeral "
-              "znode that it owns. Only administrators can use this command. "
-              "The exit status is 1 if some servers did not respond, and 7 if "
-              "no server responded.\n"
+              "znode that the session owns. Only administrators can use this "
+              "command. The exit status is 1 if some servers did not respond, "
+              "and 7 if no server responded.\n"
               "\n"
               "AGE is the age of the connection, and IDLE is the time since "
               "the client's last activity.\n"},

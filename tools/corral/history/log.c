@@ -586,9 +586,11 @@ const struct cli_command cli_log_commands[] = {
      "       [PATH] | --redact [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
      run_log, .example = "--operator log -R --deleted /app",
-     .notes =
-         "Only administrators can see authors and redact values. With -R, "
-         "--redact erases both earlier and current values from the history.\n"},
+     .notes = "Only administrators can see authors and redact values. "
+              "Redaction never changes live znodes. Without -R, --redact keeps "
+              "the current value of PATH in the history. With -R, it erases "
+              "all values of the subtree from the history, including the "
+              "history's copies of the current values.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
      "Compare a subtree at two points in time.", diff_options, 1, 1, run_diff,
      .example = "diff --at 1h /app"},

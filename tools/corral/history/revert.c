@@ -538,9 +538,10 @@ const struct cli_command cli_revert_commands[] = {
      run_undo, .example = "undo 0x100000017",
      .notes =
          "With PATH, only the changes at or below that path are undone. The "
-         "command first shows a plan, which lists the writes that will reverse "
-         "the transaction. It fails with exit status 5 if one of the affected "
-         "znodes has changed since the plan was made.\n"},
+         "command shows a plan, which lists the writes that will reverse the "
+         "transaction, and asks for confirmation. The plan skips znodes that "
+         "have changed since the transaction. If a znode in the plan changes "
+         "before you confirm, the command fails with exit status 5.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
      run_revert, .example = "revert --deleted /app"},

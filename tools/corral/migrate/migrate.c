@@ -548,9 +548,9 @@ static const struct cli_option finish_options[] = {
              "(default: systemctl start zookeeper)"},
     CONFIG_OPTION,
     {OPTION_COPIES, "copies", "DIR",
-     .help = "local directory with a copy of each ZooKeeper\n"
-             "server's data; used only without --run\n"
-             "(default: ./zookeeper-{id})"},
+     .help = "without --run, the local directories into which you copy the "
+             "stopped ZooKeeper servers' data when prompted; {id} stands for "
+             "each server's ID (default: ./zookeeper-{id})"},
     {0}};
 static const struct cli_option abort_options[] = {
     {OPTION_RUN, "run", "COMMAND", .help = RUN_HELP},

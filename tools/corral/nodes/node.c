@@ -546,8 +546,9 @@ const struct cli_command cli_node_commands[] = {
     {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
      "Print the data of a znode.", get_options, 1, 1, run_get, CLI_CLIENT,
      .example = "get -s /app/color",
-     .notes = "The data is printed unchanged, except that a newline is added "
-              "if more output follows.\n"},
+     .notes = "On a terminal, control characters are escaped. A file or pipe "
+              "receives the data unchanged. If other output follows, such as "
+              "that of --stat, it starts on a new line.\n"},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
      "Replace the data of a znode.", set_options, 1, 2, run_set,
      .example = "set -v 3 /app/color green",
@@ -555,9 +556,11 @@ const struct cli_command cli_node_commands[] = {
               "--servers.\n"},
     {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
      version_options, 1, 1, run_delete, CLI_CLIENT,
-     .notes = "By default, each client that holds or waits for an exclusive "
-              "lock has two znodes. If PATH is one of them, the command "
-              "deletes both, so that the next client can acquire the lock.\n",
+     .notes = "You can break a lock by deleting the holder's znode. In the "
+              "default layout, each holder or waiter of an exclusive lock has "
+              "two znodes, one in kazoo's format and one in Curator's. If PATH "
+              "is one of such a pair, the command deletes both, so that the "
+              "next client can acquire the lock.\n",
      .example = "delete /app/color"},
     {"exists", "[-w] PATH",
      "Print yes if a znode exists, or no (exit status 3).", watch_options, 1, 1,

@@ -28,9 +28,10 @@
     CLI_WAIT_OPTION(                                                           \
         " and exit with status 121; 0 tries only once (default: no limit)"),   \
         CLI_LAYOUT_OPTION(                                                     \
-            ". The default exclusive lock excludes clients of both "           \
-            "libraries. With kazoo-only, corral omits the extra znode that "   \
-            "excludes Curator"),                                               \
+            ". By default, an exclusive lock creates a znode in each format, " \
+            "so it works with either library. Other locks need 'curator' to "  \
+            "work with Curator. A third value, 'kazoo-only', creates only "    \
+            "kazoo's znode"),                                                  \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
                 .help = "store DATA in this client's znode, to identify the\n" \
                         "client in the output of 'corral contenders'\n"        \
@@ -488,8 +489,8 @@ const struct cli_command cli_claim_commands[] = {
               "COMMAND and exits with status 120. If you omit COMMAND, corral "
               "holds the lock until it receives SIGINT or SIGTERM.\n"
               "\n"
-              "With --renew-session, corral queues again if its session "
-              "expires while it is waiting for the lock.\n"},
+              "With --renew-session, corral queues again if the session "
+              "expires during the wait for the lock.\n"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
      "Run a command while holding a semaphore lease.", semaphore_options, 1, 1,
      run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make",

@@ -74,18 +74,17 @@ const struct cli_command cli_recipe_commands[] = {
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      cli_queue_take, CLI_RUNS,
      .example = "queue take --repeat /jobs -- ./worker",
-     .notes = "COMMAND receives the item on standard input, and the name of "
-              "the item in CORRAL_ITEM. The item is removed if COMMAND "
-              "succeeds. If COMMAND fails or a signal terminates it, the item "
-              "returns to its position in the queue. With --attempts, "
-              "CORRAL_ATTEMPT contains the number of the delivery, starting at "
-              "1.\n"
-              "\n"
-              "Without COMMAND, corral removes the first item and prints "
-              "it.\n"
-              "\n"
-              "If --wait expires while no server is reachable, the exit status "
-              "is 7.\n"},
+     .notes =
+         "COMMAND receives the item on standard input, and the name of the "
+         "item in CORRAL_ITEM. The item is removed if COMMAND succeeds. If "
+         "COMMAND fails or dies from a signal, the item returns to its "
+         "position in the queue. With --attempts, CORRAL_ATTEMPT contains the "
+         "number of the delivery, starting at 1.\n"
+         "\n"
+         "Without COMMAND, corral removes the first item and prints it.\n"
+         "\n"
+         "If --wait expires while no server is reachable, the exit status is "
+         "7.\n"},
     {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
@@ -105,16 +104,18 @@ const struct cli_command cli_recipe_commands[] = {
      "Enter a double barrier and wait for COUNT clients.",
      cli_barrier_enter_options, 2, 2, cli_barrier_enter, CLI_RUNS,
      .example = "barrier enter /start 3 -- ./step",
-     .notes = "COMMAND starts once COUNT clients have entered the barrier. "
-              "After COMMAND\n"
-              "exits, corral waits for all clients to leave. In the corral "
-              "shell, you can\n"
-              "omit COMMAND to stay in the barrier until you run 'barrier "
-              "leave'.\n"
-              "\nIf the servers are unreachable, corral terminates COMMAND "
-              "before the session can expire. With --renew-session, COMMAND "
-              "keeps running until a server reports the expiration, even if "
-              "the other clients have already left.\n"},
+     .notes =
+         "COMMAND starts once COUNT clients have entered the barrier. After "
+         "COMMAND\n"
+         "exits, corral waits for all clients to leave. In the corral shell, "
+         "you can\n"
+         "omit COMMAND to stay in the barrier until you run 'barrier leave'.\n"
+         "\n"
+         "If the servers are unreachable, corral terminates COMMAND before the "
+         "session can expire. With --renew-session, corral terminates COMMAND "
+         "only when a server reports the expiration. By then, the other "
+         "clients may have left, because they do not wait for expired "
+         "clients.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
