@@ -98,7 +98,8 @@
  *
  * Corral servers recognize the lock requests of kazoo, the Python client. Once
  * kazoo has requested a lock, the servers keep that container even when it is
- * empty, because kazoo does not re-create a deleted path. */
+ * empty, because kazoo does not re-create a deleted path. Release 0.5.0 and
+ * older releases do not keep the container. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -122,9 +123,8 @@ extern "C" {
  *
  * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
  * item's handle while the call is pending. If the result is OK, the item's
- * handle is freed. After a failure, repeat the call, or pass the item to
- * corral_item_finish() or corral_item_return(). This call never frees the
- * lock's handle.
+ * handle is freed. After a failure, you still own that handle, so repeat the
+ * call or use corral_item_return(). This call never frees the lock's handle.
  *
  * If the session that held the lock or the item expires, the multi is never
  * sent in a renewed session.

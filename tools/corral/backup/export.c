@@ -534,8 +534,9 @@ const struct cli_command cli_copy_commands[] = {
               "subtree ACL is enforced, a restore requires the superuser.\n"
               "\n"
               "If the replaced tree contained ephemeral znodes, requests for "
-              "new locks and ephemeral znodes block until maxSessionTimeout "
-              "after the restore, so that former lock holders time out. The "
-              "command itself does not wait. If such a delay is already in "
-              "progress, it restarts, even with --no-lock-wait.\n"},
+              "new locks and ephemeral znodes block until at least "
+              "maxSessionTimeout after the restore, so that former lock "
+              "holders time out. The command itself does not wait. If such a "
+              "delay is already in progress, it restarts, even "
+              "with --no-lock-wait.\n"},
     {0}};

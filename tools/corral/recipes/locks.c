@@ -29,9 +29,9 @@
         " and exit with status 121; 0 tries only once (default: no limit)"),   \
         CLI_LAYOUT_OPTION(                                                     \
             ". By default, an exclusive lock creates a znode in each format, " \
-            "so it works with either library. Other locks need 'curator' to "  \
-            "work with Curator. A third value, 'kazoo-only', creates only "    \
-            "kazoo's znode"),                                                  \
+            "so it works with either library, but not with both at once. "     \
+            "Other locks need 'curator' to work with Curator. A third value, " \
+            "'kazoo-only', creates only kazoo's znode"),                       \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
                 .help = "store DATA in this client's znode, to identify the\n" \
                         "client in the output of 'corral contenders'\n"        \

@@ -167,9 +167,8 @@ static void serve_metrics(void *arg, struct http_request *request)
                counts.failed_moves);
     add_metric(&out, "corral_proxy_unconfirmed_sessions_total", "counter",
                "Number of client connections that were closed because the "
-               "session might soon expire. The proxy could not confirm within "
-               "the session timeout that the leader still considered the "
-               "session alive",
+               "session might soon expire. The proxy could not confirm in time "
+               "that the leader still considered the session alive",
                counts.unconfirmed);
     add_metric(&out, "corral_proxy_overtaken_requests_total", "counter",
                "Number of requests that failed with a connection loss during a "
