@@ -49,8 +49,8 @@ struct corral_double_barrier; /* an opaque handle for one member */
  *
  * Each use of the barrier, from entering to leaving, is called a round. A
  * member that arrives during a round waits until all members of that round have
- * left or expired. With the _at_least form, it joins the running round
- * instead. */
+ * left or expired. To let a late member join the running round instead, create
+ * its handle with corral_double_barrier_create_at_least(). */
 CORRAL_API int
 corral_double_barrier_create(struct corral *client, const char *path, int count,
                              struct corral_double_barrier **barrier);
@@ -76,9 +76,8 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * outlasts wait_ms, no server can confirm that the member has withdrawn, so the
  * call can fail with LOST instead of OPERATION_TIMEOUT.
  *
- * If a member loses its znode because its session expires, the member cannot
- * join a running round, even with the _at_least form. It waits for the next
- * round. */
+ * A member whose session expires loses its znode and must wait for the next
+ * round, even with corral_double_barrier_create_at_least(). */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
@@ -94,8 +93,9 @@ corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
  * With renew_session and a nonzero wait_ms, the call keeps waiting for the
  * other members during an outage.
  *
- * A member whose session expired during its work has already been removed from
- * the barrier. With renew_session, its call to leave fails with LOST. */
+ * If the session expired before this call, the member has already been removed
+ * from the barrier, so the call does not wait. It fails with SESSION_EXPIRED,
+ * or with LOST if renew_session is set. */
 CORRAL_API int
 corral_double_barrier_leave(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

@@ -1,5 +1,5 @@
-/* This header defines the result codes of libcorral. It is included by
- * corral.h, so applications do not need to include it. */
+/* This header defines the result codes of libcorral. Applications only need to
+ * include corral.h, which includes this header. */
 #ifndef CORRAL_CODES_H
 #define CORRAL_CODES_H
 
@@ -54,8 +54,7 @@ enum corral_code {
 #undef X
 };
 
-/* Receives a result code. The done callback of an asynchronous function is
- * called exactly once. */
+/* Receives a result code. */
 typedef void corral_code_fn(void *arg, int code);
 
 #endif

@@ -15,9 +15,7 @@
  *
  * A client on a libevent event_base or another loop (loop.h) has no thread.
  * Call such a client only from the loop's thread, which also runs the
- * callbacks. _wait functions always return CORRAL_WOULD_DEADLOCK. For any
- * client, a callback never runs inside the call that registered it. No other
- * thread may use a client during or after corral_close().
+ * callbacks. On such a client, _wait functions return CORRAL_WOULD_DEADLOCK.
  *
  * Ownership. If the client needs an argument after a call has returned, it
  * makes a copy. A result that is passed to a callback is valid until the
@@ -26,17 +24,19 @@
  *
  * Completion. If a call returns CORRAL_OK, its callback is called exactly once,
  * with CORRAL_CLOSING if the client is closed first. If a call returns an
- * error, its callback is never called. After CORRAL_CONNECTION_LOSS or
- * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
+ * error, the callback is never called. A callback never runs inside the call
+ * that registered it. After CORRAL_CONNECTION_LOSS or CORRAL_OPERATION_TIMEOUT,
+ * a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
- * Requests wait for a connection, but fail if the session timeout elapses or
- * the state is LOST. To make them fail sooner, set fail_fast.
+ * Without a connection, a request waits for up to one session timeout, and then
+ * fails with CONNECTION_LOSS. It fails sooner if the state changes to LOST
+ * during the wait, or if fail_fast is set.
  *
- * Reconnects. If a connection breaks, pending requests are normally applied
- * exactly once. However, they can fail with CONNECTION_LOSS if the state
- * becomes LOST, if no_replay is set, or if the server cannot replay what the
- * client missed. See docs/develop/c-library.md.
+ * Reconnects. Unlike ZooKeeper, Corral replays missed replies and events, so a
+ * request that is pending at a disconnection is normally applied exactly once.
+ * The request can still fail with CONNECTION_LOSS if the state becomes LOST,
+ * no_replay is set, or the replay fails. See docs/develop/c-library.md.
  *
  * NULL. If a required pointer is NULL, functions that return a code return
  * BAD_ARGUMENTS, and all other functions do nothing or return an empty value.
@@ -86,8 +86,8 @@ extern "C" {
 struct corral;     /* an opaque client handle */
 struct event_base; /* a libevent event loop */
 
-/* Return the description ("no node") and the name ("CORRAL_NO_NODE") of a code
- * as static strings. Both accept any number and are thread-safe. */
+/* For any code, corral_code_text() returns a static description ("no node") and
+ * corral_code_name() a static name ("CORRAL_NO_NODE"). Both are thread-safe. */
 CORRAL_API const char *corral_code_text(int code);
 CORRAL_API const char *corral_code_name(int code);
 
@@ -183,8 +183,9 @@ enum corral_state {
     /* No server has confirmed the session for two thirds of the timeout, so it
      * may expire at any time. Treat all locks and ephemeral znodes as lost. The
      * client keeps trying to connect, and reports CONNECTED if the session has
-     * survived. For a session that may own ephemeral znodes, confirmations must
-     * come from the leader, so even a connected client can become LOST. */
+     * survived. Normally, any reply confirms the session. If you have tried to
+     * create an ephemeral znode or have set options.resume, only the leader can
+     * confirm it, so a client of an isolated follower also becomes LOST. */
     CORRAL_STATE_LOST,
     /* The remaining states are terminal: the client can only be closed. */
     CORRAL_STATE_EXPIRED,
@@ -203,8 +204,8 @@ enum corral_event_type {
     CORRAL_EVENT_CHILD_WATCH_REMOVED = 6,
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7,
     /* The watch on path may have missed events, but remains set. Every watch
-     * receives this event after a session renewal. After an ordinary reconnect,
-     * only watches in a REPORT_GAPS mode can receive it. */
+     * receives this event when renew_session replaces an expired session. After
+     * an ordinary reconnect, only REPORT_GAPS watches can receive it. */
     CORRAL_EVENT_GAP = 100
 };
 
@@ -222,8 +223,8 @@ typedef void corral_event_fn(void *arg, const struct corral_event *event);
 
 /* Describes a watch, which calls `fn` when a znode changes. Watches with the
  * same path, kind, fn and arg are merged into one. A one-shot watch reports a
- * single change. A watch is not set if its request fails, except that
- * corral_exists() sets its watch even if it fails with NO_NODE.
+ * single change. A failed request sets no watch, except when corral_exists()
+ * fails with NO_NODE.
  *
  * The client restores its watches after each reconnect. One-shot watches then
  * report any change that they missed. Persistent watches do so only if a server
@@ -232,11 +233,11 @@ typedef void corral_event_fn(void *arg, const struct corral_event *event);
 struct corral_watch {
     corral_event_fn *fn;
     void *arg;
-    /* An optional callback that runs on the client's thread when arg is no
-     * longer needed: the watch fired or was removed, its request failed, the
-     * client was closed, or an identical watch was already set. It runs once
-     * for each call that accepted this watch and returned OK, so use a
-     * reference count if several calls share one arg. */
+    /* An optional callback that drops one reference to arg. Count one reference
+     * for each call that takes this watch and returns OK. The callback runs on
+     * the client's thread when that call's watch has fired, was removed or was
+     * merged into an identical watch, its request failed, or the client was
+     * closed. Free arg after the last reference is dropped. */
     void (*release)(void *arg);
     bool session_events; /* also call fn when the client's state changes */
 };
@@ -320,14 +321,15 @@ struct corral_options {
     const char *state_file;
     /* The path of the `corral` program, which is started as a helper that
      * closes the session as soon as this process and its children have exited.
-     * "" disables the helper. If NULL, the helper is started only when
-     * state_file is set, and `corral` is looked up in PATH. */
+     * A path always enables the helper, and "" disables it. NULL means `corral`
+     * from PATH if state_file is set, and no helper otherwise. */
     const char *helper;
     /* The ACL of every znode that the client creates without an explicit ACL,
      * including the znodes of recipes. NULL selects corral_acl_open. */
     const struct corral_acl_list *default_acl;
     int64_t no_replay; /* if not 0, a disconnection fails pending requests */
-    /* If not 0, wait for the usual timeout before leaving a failing server. */
+    /* If not 0, stay on a silent or unhealthy server until the connection times
+     * out. By default, the client moves earlier if another server is better. */
     int64_t no_early_moves;
     /* If not 0, the client replaces an expired session, and reports LOST and
      * then CONNECTED instead of EXPIRED. corral_session() returns a new ID, and
@@ -366,19 +368,20 @@ CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
  * Errors: OPERATION_TIMEOUT, SESSION_EXPIRED, AUTH_FAILED, WOULD_DEADLOCK. */
 CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
 
-/* Makes the client's current and future blocking waits for a connection, lock,
- * item, barrier, membership, cache or change feed fail with INTERRUPTED. All
- * other calls keep working, so the program can release its locks and items.
- * Any thread or signal handler may call this function until corral_close() is
- * called. Accepts NULL. */
+/* Interrupts current and future calls that block while waiting for a connection
+ * or for a recipe (lock, queue item, barrier, group membership, cache or change
+ * feed). They fail with INTERRUPTED. Other calls, such as releasing a lock,
+ * keep working. Any thread or signal handler may call this function before
+ * corral_close(). Accepts NULL. */
 CORRAL_API void corral_interrupt(struct corral *client);
 
-/* Allows blocking waits again, after the interrupted calls have returned. */
+/* Undoes corral_interrupt(). You must first let interrupted calls return. */
 CORRAL_API void corral_interrupt_clear(struct corral *client);
 
-/* Closes the session and frees the client. Accepts NULL. Outstanding requests
- * fail with CORRAL_CLOSING, and no callbacks run after that. Waits for the
- * servers for at most one second or the session timeout, whichever is shorter.
+/* Closes the session and frees the client. Accepts NULL. All threads except the
+ * caller's must have stopped using the client. Outstanding requests fail with
+ * CORRAL_CLOSING, and no callbacks run after that. Waits for the servers for at
+ * most one second or the session timeout, whichever is shorter.
  *
  * In a callback, or on an event_base, this function returns immediately, and
  * the client finishes closing after the current callback. An event_base must
@@ -461,7 +464,7 @@ CORRAL_SIZED int corral_create(struct corral *client, const char *path,
                                const struct corral_create_options *options,
                                corral_done_fn *done, void *arg);
 
-/* Deletes a znode if its version matches and it has no children. */
+/* Deletes a znode that has the given version and no children. */
 CORRAL_API int corral_delete(struct corral *client, const char *path,
                              int32_t version, corral_done_fn *done, void *arg);
 
@@ -541,15 +544,15 @@ CORRAL_API int corral_reconfig(struct corral *client,
 enum corral_members_action {
     CORRAL_MEMBERS_ADD = 1,
     CORRAL_MEMBERS_REMOVE,
-    /* Permanently exclude older releases; takes no servers. */
+    /* Permanently prevent a rollback to release 0.1.0; pass NULL servers. */
     CORRAL_MEMBERS_UPGRADE,
     CORRAL_MEMBERS_LEAD,    /* transfer leadership to the one given server */
     CORRAL_MEMBERS_REPLACE, /* give existing server IDs to new machines */
 };
 
-/* Like corral_reconfig(), but needs a Corral server. The client must be an
- * administrator or have write access to /zookeeper/config. If the servers set
- * skipACL, only administrators are accepted.
+/* Changes the membership of a Corral ensemble, even without reconfigEnabled.
+ * The client must be an administrator (see docs/operate/security.md). Unless
+ * the servers set skipACL, write access to /zookeeper/config also suffices.
  *
  * `servers` is a comma-separated list. For ADD (which can also update a server)
  * and REPLACE, it contains zoo.cfg server lines. For other actions, it contains
@@ -577,9 +580,9 @@ enum corral_op_type {
     CORRAL_OP_CHILDREN,
     /* Like CHECK, but also fails if the znode was deleted and re-created. data
      * points to a struct corral_stat, and len is the size of that struct. Fails
-     * with BAD_VERSION unless the znode's czxid, version and aversion all match
-     * (-1 matches any version). Requires a Corral server; on other servers, the
-     * entire multi fails. */
+     * with BAD_VERSION unless the znode's czxid, version and aversion match the
+     * struct, in which version and aversion may be -1 to match any value. On
+     * servers other than Corral, the entire multi fails. */
     CORRAL_OP_CHECK_STAT
 };
 
@@ -606,16 +609,15 @@ CORRAL_SIZED int corral_multi(struct corral *client,
 
 /* In the REPORT_GAPS modes, a watch also receives CORRAL_EVENT_GAP after each
  * reconnect at which the server cannot replay all missed events. With ZooKeeper
- * servers or no_replay, this happens at every reconnect. The event follows the
- * session event, and contains the watched path.
+ * servers or no_replay, this happens at every reconnect. The event contains the
+ * watched path, and arrives after the client's listeners learn of the
+ * reconnect.
  *
  * After CORRAL_EVENT_GAP, read the watched znodes again, and retry any read
- * that fails with CONNECTION_LOSS. You do not need to set the watch again, and
- * it reports every later change. There are two exceptions:
- *
- * - With the no_watch_reset option, a reconnect removes the watch.
- * - If the new server refuses to restore the watch, the watch reports a gap and
- *   then no changes until the next reconnect.
+ * that fails with CONNECTION_LOSS. The watch normally remains set and reports
+ * every later change. However, with no_watch_reset, a reconnect removes the
+ * watch. If the new server refuses to restore the watch, you receive the gap
+ * event but no changes until the next reconnect.
  *
  * If you add the same watch both with and without REPORT_GAPS, the two are
  * merged into one watch that reports gaps. */

@@ -23,9 +23,11 @@ enum corral_feed_type {
      * a subtree becomes readable, each of its znodes is reported as
      * APPEARED. */
     CORRAL_FEED_ENTRY,
-    /* A bookmark, which carries only a cursor (id). It is delivered between the
-     * initial state and the first change, every mark_ms, and after a
-     * transaction whose last entry carried no cursor. */
+    /* A bookmark, which carries only a cursor: a position, in the event's `id`
+     * field, from which you can resume the feed. A bookmark arrives between the
+     * initial state and the first change, and periodically (see the mark_ms
+     * option). It also follows any transaction whose last entry has no cursor,
+     * as happens when a subtree becomes readable. */
     CORRAL_FEED_MARK,
     /* A bookmark that also indicates that the subscriber has caught up with the
      * server. It is delivered once after the start and once after each STALE
@@ -33,10 +35,13 @@ enum corral_feed_type {
     CORRAL_FEED_CURRENT,
     CORRAL_FEED_STALE, /* disconnected, so changes may be delayed */
     /* The last event. Its code is either an error from history.h or an error
-     * that indicates the end of the session. HISTORY_UNKNOWN means that the
-     * cursor is too old for this server, that the data was restored, or that
-     * the cursor was issued for credentials that the client does not have. In
-     * these cases, read the state again. */
+     * that indicates the end of the session.
+     *
+     * HISTORY_UNKNOWN means that the feed cannot resume from the cursor: the
+     * cursor is too old for this server, the data was restored, or your
+     * credentials have changed (a cursor is tied to the subscriber's
+     * credentials). To reload the state, call corral_follow() with the
+     * with_state option and no cursor. */
     CORRAL_FEED_END
 };
 

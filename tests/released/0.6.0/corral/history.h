@@ -31,10 +31,14 @@ enum corral_question {
     CORRAL_HISTORY_CHANGES,
     /* Lists the ranges of zxids that this server's history covers. */
     CORRAL_HISTORY_CHAPTERS,
-    /* Redacts the data that was written up to the given point in time. Requires
-     * administrator permissions. If the result has the CORRAL_PAGE_REPLICATED
-     * note, the redaction applies to all servers. Otherwise, it applies only to
-     * the connected server. */
+    /* Erases from the history the values that were written to the znode (or its
+     * subtree, depending on `depth`) up to the given point in time. Live znodes
+     * are unchanged. Requires administrator permissions.
+     *
+     * Normally, the redaction applies to all servers, and the result's `notes`
+     * field contains CORRAL_PAGE_REPLICATED. If that flag is missing, for
+     * example because low disk space blocks writes, only the connected server
+     * has applied the redaction. */
     CORRAL_HISTORY_FORGET
 };
 
@@ -43,7 +47,8 @@ enum corral_question {
 enum corral_moment {
     CORRAL_AT_NOW, /* the server's latest transaction */
     /* The state after the transaction with the zxid `at`. That zxid does not
-     * need to exist, so at - 1 selects the state before a transaction. */
+     * need to exist. To select the state before a transaction, subtract 1 from
+     * the transaction's zxid. */
     CORRAL_AT_ZXID,
     /* The time `at`, in ms since the Unix epoch by the leader's clock. */
     CORRAL_AT_TIME,
@@ -87,9 +92,9 @@ struct corral_history_options {
      * path and the other options must stay the same between pages. */
     const char *next;
     int limit; /* the maximum number of entries; 0 for as many as fit */
-    /* How long the client retries the query while the server's index is
-     * catching up, before failing with OPERATION_TIMEOUT. 0 selects
-     * CORRAL_WAIT_FOREVER. */
+    /* A server must index its history before it can answer a query. This field
+     * limits how long the client waits for the indexing before the query fails
+     * with OPERATION_TIMEOUT. 0 selects CORRAL_WAIT_FOREVER. */
     int wait_ms;
 };
 
@@ -108,10 +113,10 @@ enum corral_entry_kind {
     CORRAL_ENTRY_APPEARED,
     /* The znode and its descendants became unreadable (CHANGES only). */
     CORRAL_ENTRY_GONE,
-    /* A gap in the history (LOG only). The changes between the next older entry
-     * and this zxid are unknown. If there is no older entry, all earlier
-     * changes are unknown. `time` is when the server started recording
-     * changes. */
+    /* A gap in the history (LOG only). `zxid` and `time` mark the end of the
+     * gap, when the server started or resumed recording. The gap extends back
+     * to the next entry in the list. If no entry follows, all earlier changes
+     * are unknown. */
     CORRAL_ENTRY_GAP
 };
 
@@ -157,11 +162,13 @@ struct corral_entry {
     int64_t ttl_ms;
 };
 
-/* The reason why the server started a new chapter of its history. */
+/* A server stores its history in contiguous segments, called chapters. These
+ * values explain why the server started a new chapter. */
 enum corral_chapter_cause {
-    /* There was no earlier chapter, or a gap follows the previous chapter. */
+    /* Recording began for the first time, or resumed after a gap. */
     CORRAL_CHAPTER_BEGAN = 1,
-    CORRAL_CHAPTER_CONTINUED, /* the previous chapter grew long enough */
+    /* The previous chapter reached its size or age limit. */
+    CORRAL_CHAPTER_CONTINUED,
     /* The data was replaced by a snapshot from the leader or by a restore. */
     CORRAL_CHAPTER_REPLACED
 };
@@ -181,8 +188,12 @@ struct corral_chapter {
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
     /* The requested time occurred twice, because the leader's clock was set
-     * back. The result refers to the first occurrence. A forward jump past that
-     * time does not count as an occurrence if it was later corrected. */
+     * back. The result refers to the first occurrence.
+     *
+     * The flag is also set if the clock skipped the requested time by jumping
+     * ahead, and was then corrected. For example, if you request 12:30, and the
+     * clock jumped from 12:00 to 13:00 and back to 12:05, the result refers to
+     * 12:30 by the corrected clock. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */

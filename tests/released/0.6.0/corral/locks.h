@@ -78,17 +78,19 @@ CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
 CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
 
 /* Joins the wait queue and waits up to wait_ms for the lock. Returns
- * INVALID_STATE if the handle already holds the lock or is waiting for it. done
- * receives one of these codes:
+ * INVALID_STATE if the handle already holds the lock or is waiting for it. The
+ * outcome, which `done` receives or the blocking form returns, is one of these
+ * codes:
  *
  * - OK: the lock is now held.
  * - OPERATION_TIMEOUT: the lock was not acquired in time.
  * - LOST: this handle lost its position in the wait queue (see "Loss of
  *   ownership" in recipes.h), or the client's state was already LOST and did
  *   not recover within a second.
- * - REVOKED: corral_claim_release() was called during the wait.
- * - INTERRUPTED: corral_interrupt() is in effect, and the call is blocking. The
- *   handle leaves the wait queue.
+ * - REVOKED: you canceled the wait with corral_claim_release(). Here, the code
+ *   does not indicate a request from another client.
+ * - INTERRUPTED: corral_interrupt() stopped the blocking form. The handle
+ *   leaves the wait queue.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
  * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under
@@ -97,9 +99,9 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  *
  * If the client has the renew_session option and wait_ms is not 0, the call
  * keeps waiting instead of failing with LOST or SESSION_EXPIRED. The contender
- * normally keeps its position if the session survives. If its znode is gone,
- * the contender joins the end of the queue, as soon as quotas and the servers'
- * free space allow it.
+ * normally keeps its position if the session survives. A contender whose znode
+ * is gone joins the end of the queue, as soon as quotas and the servers' free
+ * space permit.
  *
  * The library never reacquires a lost lock automatically. You can call this
  * function again as soon as corral_claim_held() is false, without waiting for
@@ -149,10 +151,13 @@ CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
                                       struct corral_result **result);
 
 /* Requests that the holder release the lock, by writing to the first znode in
- * the wait queue. Only holders that use Corral or Curator are notified. Fails
- * with NO_NODE if the lock has no holder. Fails with INVALID_STATE if a Curator
- * LeaderLatch is waiting in the queue, because the write could make the latch
- * miss the leader's resignation. */
+ * the wait queue. If the lock has several holders, only the first is asked. The
+ * holder is notified only if it uses Corral or Curator. Fails with NO_NODE if
+ * the lock has no holder.
+ *
+ * Fails with INVALID_STATE if a Curator LeaderLatch is waiting in the queue.
+ * The write could trigger the latch's one-shot watch, which the latch does not
+ * set again, so the latch would never notice that the leader has resigned. */
 CORRAL_API int corral_claim_revoke(struct corral *client, const char *path,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_revoke_wait(struct corral *client,

@@ -21,11 +21,15 @@ struct corral_queue; /* an opaque queue handle */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
-/* Reports that the named item has used all of its attempts. If code is OK, the
- * item has moved to the queue of failed items, where it has a new name.
+/* Reports that an item was delivered max_attempts times without being finished
+ * (see struct corral_queue_options). `name` is the item's original name. If
+ * code is OK, the item has moved to the queue `path/failed` under a new name.
+ *
  * Otherwise, code explains why the move failed, for example because of a full
- * disk. The queue handle then keeps the item locked, so that consumers skip the
- * item, and retries the move unless the item is too large. */
+ * disk. The queue handle keeps the item locked, so that consumers skip the
+ * item, and retries the move. A move that exceeds the request size limit is not
+ * retried, so that item stays locked until you destroy the queue handle or the
+ * session ends. */
 typedef void corral_item_failed_fn(void *arg, int code, const char *name);
 
 struct corral_queue_options {
@@ -39,12 +43,16 @@ struct corral_queue_options {
      * that write, this handle counts the attempt in memory, and other consumers
      * do not see it.
      *
-     * Moving an item that has a digest ACL requires the ADMIN permission on the
-     * item. */
+     * To move an item that has a digest ACL, the consumer needs the ADMIN
+     * permission on the item, because the servers otherwise hide the password
+     * hashes that must be copied. Without that permission, the `failed`
+     * callback receives NO_AUTH. */
     int max_attempts;
-    /* If not 0, you can finish an item that was lost during an outage, so that
-     * the job is not repeated. If the session survives the LOST state, the item
-     * stays locked until you finish or return it.
+    /* Normally, a consumer loses ownership of its items when the client's state
+     * becomes LOST, and they are delivered again. If this field is not 0 and
+     * the session survives, each item stays locked until you call
+     * corral_item_finish() or corral_item_return(), so that a completed job is
+     * not repeated.
      *
      * corral_item_finish() still fails if the session has expired, the item's
      * znode has been replaced, or another client holds the item. The option
@@ -65,10 +73,13 @@ CORRAL_SIZED int corral_queue_open(struct corral *client, const char *path,
  */
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
-/* Adds an item to the queue exactly once, even if the connection is lost.
- * priority ranges from 0 to 999, and is usually 100. If the client's state
- * becomes LOST, the call fails with either CONNECTION_LOSS (the item may have
- * been added) or CORRAL_LOST (the item was definitely not added). */
+/* Adds an item to the queue. The library retries after a disconnection, but
+ * never adds the item twice. priority ranges from 0 (delivered first) to 999.
+ * By convention, ordinary items use 100.
+ *
+ * If the client's state becomes LOST, the call fails with either
+ * CONNECTION_LOSS (the item may have been added) or CORRAL_LOST (the item was
+ * definitely not added). */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -137,10 +148,12 @@ CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 
-/* Puts an item back at its position in the queue, and frees the handle. If the
- * client's state is or becomes LOST, the call fails with CORRAL_LOST, and the
- * library returns the item to the queue in the background. After the last of
- * max_attempts, the item moves to the queue of failed items instead. */
+/* Puts an item back at its position in the queue, and frees the handle. An item
+ * that has already been delivered max_attempts times moves to the queue
+ * `path/failed` instead.
+ *
+ * If the client's state is or becomes LOST, the call fails with CORRAL_LOST,
+ * and the library returns the item in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);

@@ -4,12 +4,15 @@
  *
  * Threads. The rules in corral.h apply. A recipe may be used from any thread.
  *
- * Function names. To get the name of a blocking function's asynchronous form,
- * remove _wait: for example, corral_queue_put_wait() becomes
- * corral_queue_put(). If a function only waits for a condition, replace _wait
- * with _await instead: corral_barrier_wait() becomes corral_barrier_await().
- * The asynchronous forms of corral_lock() and corral_unlock() are
- * corral_claim_acquire() and corral_claim_release().
+ * Function names. Most operations have an asynchronous form, such as
+ * corral_queue_put(), and a blocking form, such as corral_queue_put_wait(). The
+ * exceptions are:
+ *
+ * - The asynchronous forms of corral_barrier_wait(), corral_member_wait() and
+ *   corral_cache_wait() end in _await instead of _wait.
+ * - corral_lock() and corral_unlock() are blocking shortcuts. In asynchronous
+ *   code, create a lock handle, and use corral_claim_acquire() and
+ *   corral_claim_release().
  *
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
  * close its client. Destroying a recipe releases any lock or other resource
@@ -30,22 +33,27 @@
  * describes the cause. A loss is permanent, so a lost lock must be acquired
  * again. The recipe deletes any leftover znodes in the background.
  *
- * The session may still be alive when the state becomes LOST. To give the
- * holder time to stop, the recipe then keeps the holder's znode, which blocks
- * other clients:
+ * If the loss was caused by the LOST state, the session may still be alive. The
+ * recipe then postpones deleting the former holder's znode, so that the holder
+ * has time to stop before another client takes over. The delay is a third of
+ * the session timeout, but ends early:
  *
- * - A lock is kept for a third of the session timeout, or until you destroy its
- *   handle.
- * - A partition is kept for the same time, or until you close the client.
- * - A queue item is kept for the same time, or until you finish or return it.
- *   With finish_after_lost, there is no time limit.
- * - A member that has entered a double barrier remains in the barrier.
+ * - For a lock, when you destroy the handle.
+ * - For a partition, when you close the client.
+ * - For a queue item, when you finish or return the item. If you set
+ *   finish_after_lost in struct corral_queue_options, the delay has no time
+ *   limit.
  *
- * Outages. A blocking function fails when the client's state becomes LOST, and
- * any cleanup continues in the background. An interrupted write may or may not
- * have been applied. With the renew_session option, some blocking functions
- * keep waiting instead (see "Session renewal" below). The _await functions keep
- * waiting even without that option, because they do not block a thread.
+ * The LOST state does not remove a member that has entered a double barrier.
+ * The member remains until you leave, destroy the handle or lose the session.
+ *
+ * Outages. When the client's state becomes LOST, pending calls fail, whether
+ * they are blocking or asynchronous. The code is CORRAL_LOST or
+ * CONNECTION_LOSS, depending on the function, and any cleanup continues in the
+ * background. A write that was in progress may or may not have been applied.
+ *
+ * The _await functions keep waiting instead of failing. With the renew_session
+ * option, so do the calls listed under "Session renewal" below.
  *
  * If you call a blocking function while the state is already LOST, it returns
  * within a second. The exception is corral_children_data_wait(), which waits up
@@ -53,14 +61,15 @@
  *
  * You can retry a failed call immediately, from a loop or a callback. In the
  * LOST state, the library prevents a busy loop by delaying each failure for at
- * least 100 ms, even if wait_ms is shorter. This delay does not apply to
- * releasing a lock, to finishing or returning an item, or to the return value
- * of an asynchronous function.
+ * least 100 ms, even if wait_ms is shorter. Releasing a lock and finishing or
+ * returning an item fail without this delay. An asynchronous function still
+ * returns at once, because only its callback is delayed.
  *
  * Session renewal. With renew_session (see corral.h), every handle survives an
- * expired session, but held locks and items remain lost. The servers accept a
- * former holder's ordinary writes in the new session, so use
- * corral_guarded_multi() for writes that depend on a lock or an item.
+ * expired session, but the locks and queue items of the old session are not
+ * reacquired. The servers accept a former holder's ordinary writes in the new
+ * session, so use corral_guarded_multi() for writes that depend on a lock or an
+ * item.
  *
  * With renew_session, a call that waits for a lock, item, barrier, membership
  * or cache keeps waiting in the LOST state instead of failing. A single attempt
@@ -84,9 +93,13 @@
  * does, the recipe also creates the chroot, as a persistent znode.
  *
  * The path of a lock is also a container, so it is deleted when the lock is
- * idle. To keep the path or store data in it, first create it as a persistent
- * znode. Corral servers also keep a path that kazoo has used, because kazoo
- * does not re-create a deleted path. */
+ * idle. To keep the path or store data in it, first create the path as a
+ * persistent znode.
+ *
+ * Corral servers recognize the lock requests of kazoo, the Python client. Once
+ * kazoo has requested a lock, the servers keep that container even when it is
+ * empty, because kazoo does not re-create a deleted path. Release 0.5.0 and
+ * older releases do not keep the container. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -103,13 +116,15 @@ extern "C" {
 /* ---- writes that depend on a lock or an item ----------------------------- */
 
 /* Applies the writes in ops like corral_multi(), but only if the caller still
- * holds `lock` when the servers apply them. The same transaction deletes `item`
- * from its queue. Either `lock` or `item` may be NULL, but not both. The
- * result's parts correspond to the elements of ops.
+ * holds `lock` (see locks.h) and the queue item `item` (see queues.h) when the
+ * servers apply them. Either may be NULL, but not both. The same transaction
+ * deletes `item` from its queue, so that storing a job's results and finishing
+ * the job are atomic. The result's parts correspond to the elements of ops.
  *
  * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
- * item's handle while the call is pending. The handle is freed only if the
- * result is OK.
+ * item's handle while the call is pending. If the result is OK, the item's
+ * handle is freed. After a failure, you still own that handle, so repeat the
+ * call or use corral_item_return(). This call never frees the lock's handle.
  *
  * If the session that held the lock or the item expires, the multi is never
  * sent in a renewed session.
@@ -213,9 +228,9 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
  * Errors include:
  *
  * - CONNECTION_LOSS: the addition may or may not have been applied. This
- *   happens if the client's state becomes LOST. It can also happen after any
- *   lost reply if an ACL or a quota forbids children under the counter, because
- *   the recipe records each addition in a temporary child.
+ *   happens if the client's state becomes LOST. The recipe creates a temporary
+ *   child of the counter to learn the outcome after a lost reply. If an ACL or
+ *   a quota forbids that child, any lost reply can cause this error.
  * - BAD_ARGUMENTS: the sum would overflow.
  * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,

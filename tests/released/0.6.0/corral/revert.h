@@ -38,8 +38,8 @@ enum corral_differs {
     /* The data was written between the two points in time, but one of the
      * values was redacted or lost, so they cannot be compared. */
     CORRAL_DIFFERS_DATA_UNKNOWN = 32,
-    /* The ACL was set between the two points in time, but its password hashes
-     * are hidden, so it cannot be compared. */
+    /* The ACL was set between the two points in time, but cannot be compared
+     * because the password hashes are hidden. */
     CORRAL_DIFFERS_ACL_UNKNOWN = 64,
     /* The client may not read the znode, so its descendants are skipped. */
     CORRAL_DIFFERS_UNREADABLE = 128
@@ -97,10 +97,13 @@ enum corral_plan_kind {
      * NO_NODE if the znode did not exist then. */
     CORRAL_PLAN_REVERT,
     /* Re-creates the missing znodes that existed at the given point in time,
-     * and changes no other znodes. To undo the most recent deletion of the
-     * path, use CORRAL_AT_NOW. If that deletion was part of a recursive delete,
-     * the znodes are restored as they were before the recursive delete
-     * began. */
+     * and changes no other znodes.
+     *
+     * CORRAL_AT_NOW has a special meaning here: it selects the state just
+     * before the most recent deletion of the path. To cover a whole recursive
+     * delete, the plan also includes the preceding deletions in the subtree
+     * that were at most 5 seconds apart. For an administrator, they must also
+     * come from the same session. */
     CORRAL_PLAN_UNDELETE
 };
 
@@ -111,10 +114,12 @@ struct corral_plan_options {
     /* The zxid of the state to which the plan applies, or 0 for the current
      * state.
      *
-     * Use this field to rebuild a plan with the same steps, for example after a
-     * user has reviewed them. Set it to the old plan's `base`, and select the
-     * same point in time (for REVERT and UNDELETE, the old plan's `zxid`). The
-     * new plan is rejected if the affected znodes have changed since `base`. */
+     * Use this field to rebuild a plan that you no longer have in memory, for
+     * example if one web request displays the plan and another applies it. Copy
+     * the old plan's `base` to this field. For UNDO, keep the same `at`. For
+     * REVERT and UNDELETE, use CORRAL_AT_ZXID and copy the old plan's `zxid` to
+     * `at`. The new plan has the same steps, but is rejected if the affected
+     * znodes have changed since `base`. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;
@@ -198,10 +203,11 @@ struct corral_step {
  * corral_diff. NO_NODE can also mean that the requested transaction or deletion
  * was not found.
  *
- * If a plan has steps but its code is not OK, the plan was rejected, and reason
- * explains why. MARSHALLING_ERROR means that a znode does not fit in one multi
- * request. Any other code is the error that the leader returned when the
- * library tested the first multi in a dry run. */
+ * corral_plan_make() tests the plan by sending the first multi request to the
+ * leader as a dry run, which changes nothing. If the test fails, the plan is
+ * rejected: it still lists the steps, but `code` and `reason` describe the
+ * leader's error. A plan is also rejected, with MARSHALLING_ERROR, if a znode
+ * does not fit in one multi. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -237,8 +243,9 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       struct corral_plan **plan);
 
 /* Returns the number of multi requests needed to apply a plan. The plan is
- * atomic if the number is 1. A plan with several multis may be split further
- * while it is being applied. */
+ * atomic if the number is 1. A larger number is a minimum, because
+ * corral_plan_apply() splits any multi that the servers reject as too large or
+ * too expensive. */
 CORRAL_API size_t corral_plan_transactions(const struct corral_plan *plan);
 
 /* Applies a plan in one or more multis. Each multi fails atomically if any
