@@ -242,10 +242,10 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       const struct corral_plan_options *options,
                       struct corral_plan **plan);
 
-/* Returns the number of multi requests needed to apply a plan. The plan is
- * atomic if the number is 1. A larger number is a minimum, because
- * corral_plan_apply() splits any multi that the servers reject as too large or
- * too expensive. */
+/* Returns the number of multi requests needed to apply a plan. If the number is
+ * 1, the plan is atomic. Otherwise, corral_plan_apply() may need more requests
+ * than this number, because it splits any multi that the servers reject as too
+ * large or too expensive. */
 CORRAL_API size_t corral_plan_transactions(const struct corral_plan *plan);
 
 /* Applies a plan in one or more multis. Each multi fails atomically if any
