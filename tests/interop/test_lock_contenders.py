@@ -16,7 +16,7 @@ import tempfile
 import threading
 from typing import Any, Iterator, List, Optional, Tuple
 
-from harness import SOURCE, apache_server, named_tests, releases
+from harness import apache_server, named_tests, releases
 from harness.checks import equal
 from harness.claim_agent import Agent
 from harness.claim_servers import (PATIENT_MS, Contest, Server,
@@ -29,15 +29,17 @@ from harness.processes import capture
 OURS, THEIRS, TIMES = (100, 30, 4) if os.environ.get('LONG') else (4, 2, 8)
 PER_SESSION = OURS // 10 or 2
 DEADLINE_S = 300
+EARLIER_RELEASE = '0.4.0'
 
 
 @named_tests.shared
 def released_agent(library: str) -> Iterator[str]:
-    """Links the agent with an earlier release, and returns the program."""
+    """Builds the agent of the earlier release, and returns the program."""
+    source = releases.tree(EARLIER_RELEASE)
     with tempfile.TemporaryDirectory() as directory:
         program = os.path.join(directory, 'client-claims')
-        capture(['cc', '-o', program, '-I', os.path.join(SOURCE, 'client-lib'),
-                 os.path.join(SOURCE, 'tests', 'client', 'test_claims.c'),
+        capture(['cc', '-o', program, '-I', os.path.join(source, 'client-lib'),
+                 os.path.join(source, 'tests', 'client', 'test_claims.c'),
                  library, '-Wl,-rpath,' + os.path.dirname(library), '-levent',
                  '-lpthread'], 0, timeout=120)
         yield program
@@ -130,7 +132,7 @@ def test_lock_is_exclusive_with_an_earlier_libcorral(s: Server) -> None:
             contest.add_libcorral(THEIRS, command=[
                 released_agent(library), s.hosts, str(PATIENT_MS)])
 
-    library = releases.library_if_long('0.4.0')
+    library = releases.library_if_long(EARLIER_RELEASE)
     contend(s, add_released)
 
 
