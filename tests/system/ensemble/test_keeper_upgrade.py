@@ -33,8 +33,11 @@ def restart(member: Member, old: bool) -> None:
 
 
 def make_leader(member: Member) -> None:
-    if member.ensemble.leader() is not member:
-        member.corral('leader', 'move', str(member.id))
+    leader = member.ensemble.leader()
+    if leader is not member:
+        # A successor that runs release 0.3.0 can drop the reply, and then
+        # rejects the repeated request until all servers have rejoined.
+        leader.corral('leader', 'move', str(member.id))
         wait_for(lambda: member.ensemble.leader() is member,
                  '%r to lead' % member)
     member.ensemble.wait_serving()
