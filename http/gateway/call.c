@@ -58,7 +58,15 @@ void call_reply_error(struct call *call, int code)
     /* The server closes the connection after this error. Stop using the
      * session, because the next request sent on it would be lost. */
     if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->ended) {
+        call->session->lacks_auth = true;
         api_session_end(call->session);
+    }
+    /* Give the same reply to the requests that were already in progress. */
+    if (code == CORRAL_CONNECTION_LOSS && call->session->lacks_auth) {
+        code = CORRAL_SESSION_CLOSED_REQUIRE_SASL;
+        buf_deinit(&call->out);
+        json_error_with_message(call_begin_reply(call, NULL), code,
+                                corral_code_text(code));
     }
     if (http_status_for_code(code) == 503) {
         http_add_header(call->request, "Retry-After", "1");

@@ -111,6 +111,8 @@ struct api_session {
     size_t users;        /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */
     bool ended;
+    /* A server rejected the session because authentication is required. */
+    bool lacks_auth;
     /* whether the client is being closed, and whether it has been closed */
     bool closing, closed;
     /* the DELETE request to reply to once the session is closed, or NULL */

@@ -15,6 +15,7 @@ import subprocess
 import tempfile
 import threading
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator, List
 
 from harness import SOURCE, apache_server, named_tests
@@ -465,6 +466,21 @@ def test_a_401_challenge_lets_clients_send_their_password() -> None:
         shed = api.url + '/commands/shed_connections'
         with opener.open(shed, b'{"percentage": 0}') as answer:
             equal(json.loads(answer.read())['connections_shed'], 0)
+
+
+def test_concurrent_requests_without_credentials_all_receive_401() -> None:
+    """The requests share a session, and the server disconnects that session
+    after it has rejected the first request."""
+    with CorralServer('java.security.auth.login.config=%s\n'
+                      'sessionRequireClientSASLAuth=true\n' %
+                      jaas_file()) as server, \
+            Web('--servers', server.hosts) as api, \
+            ThreadPoolExecutor(8) as pool:
+        for path in '/v1/whoami', '/v1/node/', '/v1/children/', '/v1/log/':
+            replies = pool.map(api, ['GET'] * 24, [path] * 24)
+            equal({(reply.status, json.loads(reply.body)['error'])
+                   for reply in replies},
+                  {(401, 'SESSION_CLOSED_REQUIRE_SASL')}, path)
 
 
 def test_a_wrong_method_receives_an_allow_header() -> None:
