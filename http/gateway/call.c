@@ -55,11 +55,8 @@ void call_reply_raw(struct call *call, struct slice data)
 
 void call_reply_error(struct call *call, int code)
 {
-    /* The server closes the connection after this error. Stop using the
-     * session, because the next request sent on it would be lost. */
-    if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->ended) {
-        call->session->lacks_auth = true;
-        api_session_end(call->session);
+    if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL) {
+        api_session_end_unauthenticated(call->session);
     }
     /* Give the same reply to the requests that were already in progress. */
     if (code == CORRAL_CONNECTION_LOSS && call->session->lacks_auth) {

@@ -29,6 +29,7 @@ struct waiter {
  * see the membership. */
 struct config_read {
     struct call *call; /* NULL if the call stopped waiting for the read */
+    struct api_session *session; /* valid until the session's client closes */
     /* A timer that limits the wait for the read, which may never complete
      * without a quorum. */
     struct event *late;
@@ -147,6 +148,9 @@ static void on_config_read(void *arg, const struct corral_result *result)
     struct config_read *pending_read = arg;
     struct call *call = pending_read->call;
 
+    if (result->code == CORRAL_SESSION_CLOSED_REQUIRE_SASL) {
+        api_session_end_unauthenticated(pending_read->session);
+    }
     event_free(pending_read->late);
     mem_free(pending_read);
     if (call == NULL) {
@@ -189,6 +193,7 @@ void api_ensemble_get(struct call *call)
     }
     pending_read = MEM_NEW(struct config_read);
     pending_read->call = call;
+    pending_read->session = call->session;
     pending_read->late =
         evtimer_new(http_event_base(call->session->gateway->http),
                     on_config_read_timeout, pending_read);

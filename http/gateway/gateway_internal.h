@@ -111,7 +111,7 @@ struct api_session {
     size_t users;        /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */
     bool ended;
-    /* A server rejected the session because authentication is required. */
+    /* The server rejected the latest connection for lack of authentication. */
     bool lacks_auth;
     /* whether the client is being closed, and whether it has been closed */
     bool closing, closed;
@@ -136,6 +136,9 @@ void api_session_release(struct api_session *session);
 /* Removes the session from the gateway so that no new call can use it. The
  * session is closed when its last call completes. */
 void api_session_end(struct api_session *session);
+/* Ends a session after CORRAL_SESSION_CLOSED_REQUIRE_SASL. The server closes
+ * the connection after this error, so further requests would be lost. */
+void api_session_end_unauthenticated(struct api_session *session);
 void api_session_expire_idle(struct gateway *gateway, int64_t now_ms);
 /* Closes all sessions. Calls in progress fail with CORRAL_CLOSING. */
 void api_session_end_all(struct gateway *gateway);

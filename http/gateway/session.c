@@ -130,6 +130,8 @@ static void on_session_state(void *arg, const struct corral_event *event)
         /* Stop reusing a lost shared session, because a server without a quorum
          * does not resume it, but may accept a new read-only session. */
         explicit_bzero(session->key, strlen(session->key));
+    } else if (event->state == CORRAL_STATE_CONNECTED) {
+        session->lacks_auth = false;
     }
 }
 
@@ -385,6 +387,14 @@ void api_session_end(struct api_session *session)
     session->ended = true;
     list_remove(&session->link);
     free_if_unused(session);
+}
+
+void api_session_end_unauthenticated(struct api_session *session)
+{
+    session->lacks_auth = true;
+    if (!session->ended) {
+        api_session_end(session);
+    }
 }
 
 static void on_closed(void *arg)

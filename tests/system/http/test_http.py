@@ -481,6 +481,10 @@ def test_concurrent_requests_without_credentials_all_receive_401() -> None:
             equal({(reply.status, json.loads(reply.body)['error'])
                    for reply in replies},
                   {(401, 'SESSION_CLOSED_REQUIRE_SASL')}, path)
+        # The status needs no credentials, but also sends a request.
+        replies = pool.map(api, ['GET'] * 48,
+                           ['/v1/ensemble', '/v1/node/'] * 24)
+        equal([reply.status for reply in replies], [200, 401] * 24)
 
 
 def test_a_wrong_method_receives_an_allow_header() -> None:
