@@ -17,6 +17,11 @@ CORRAL_DUMP = os.path.join(BUILD, 'corral-dump')
 LIBRARIES = os.path.join(BUILD, '.libs')  # libtool's shared libraries
 SHIM = os.path.join(BUILD, 'tests', 'shim.so')
 
+# The environment for a server whose memory usage is limited or measured. By
+# default, AddressSanitizer keeps 256 MB of freed memory in a quarantine.
+SMALL_QUARANTINE = {'ASAN_OPTIONS': os.environ.get('ASAN_OPTIONS', '') +
+                    ':quarantine_size_mb=4'}
+
 
 def built_test(name: str) -> str:
     """Returns the path of a program that `make check-programs` builds."""

@@ -10,6 +10,7 @@ from typing import Iterator
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
+from harness.programs import SMALL_QUARANTINE
 
 DEADLINE_S = 120
 WRITERS = 4
@@ -68,7 +69,7 @@ def wait_until_caught_up(follower: Member, leader: Member, size: int) -> None:
 
 
 def check_catch_up(size: int, config: str) -> None:
-    with Ensemble(3, config=config) as ensemble:
+    with Ensemble(3, config=config, env=SMALL_QUARANTINE) as ensemble:
         ensemble.start().wait_serving()
         leader, follower = ensemble.leader(), ensemble.followers()[0]
         with saturated(leader, size):

@@ -18,6 +18,7 @@ from harness.cgroup import memory_cgroup
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
+from harness.programs import SMALL_QUARANTINE
 
 MB = 1 << 20
 LARGE = 1000000
@@ -324,7 +325,7 @@ def test_a_write_may_be_larger_than_every_buffer() -> None:
 
 def test_slow_readers_hold_little_kernel_memory() -> None:
     """Only cgroup v2 counts socket buffers, so the test measures them."""
-    with CorralServer(config='memoryMax=128M\n') as server, \
+    with CorralServer('memoryMax=128M\n', env=SMALL_QUARANTINE) as server, \
             contextlib.ExitStack() as stack:
         conns = [stack.enter_context(zkwire.open_session(server.address))
                  for _ in range(56)]

@@ -18,7 +18,7 @@ from harness.history_wire import (ANSWERED, BUSY, CHANGES, CHAPTERS, FORGET,
                                   LOG, NOW, STATE, VALUES, WATCH, WATCHING,
                                   Wire)
 from harness.processes import capture
-from harness.programs import CORRAL
+from harness.programs import CORRAL, SMALL_QUARANTINE
 
 CONFIG = 'forceSync=no\nmaxClientCnxns=0\n'
 
@@ -238,9 +238,7 @@ def test_clients_that_never_read_replies_do_not_block_queries() -> None:
 
 
 def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
-    # By default, AddressSanitizer keeps 256 MB of freed memory.
-    options = os.environ.get('ASAN_OPTIONS', '') + ':quarantine_size_mb=4'
-    with CorralServer(CONFIG, env={'ASAN_OPTIONS': options}) as server:
+    with CorralServer(CONFIG, env=SMALL_QUARANTINE) as server:
         conn = zkwire.open_session(server.address)
         conn.must('create', path='/a', data=b'value')
         assert values(conn, '/a') == [b'value']
