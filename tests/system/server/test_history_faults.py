@@ -2,11 +2,13 @@
 """Tests that the server keeps serving if the history's disk fails or hangs, if
 history queries are malformed, and if many clients send queries at once."""
 
+import fcntl
 import glob
 import os
 import random
 import resource
 import select
+import signal
 import struct
 from typing import Any, Dict, List
 
@@ -116,26 +118,26 @@ def test_a_slow_redaction_does_not_time_out() -> None:
         other = zkwire.open_session(server.address)
         other.must('create', path='/a', data=b'secret')
         assert values(other, '/a') == [b'secret']
-        pipe = block_log_reads(server)
+        # Block the first step, because a redaction may receive BUSY between
+        # its steps. A lease makes the server wait when it opens the file.
+        lease = os.open(server.data_dir + '/history/corral-file.tmp',
+                        os.O_RDONLY | os.O_CREAT, 0o600)
+        signal.signal(signal.SIGIO, signal.SIG_IGN)
+        fcntl.fcntl(lease, fcntl.F_SETLEASE, fcntl.F_RDLCK)
         conn.send_request(101, 'history', path='/a', question=FORGET, zxid=NOW)
-        wait_for(lambda: os.path.exists(
-            server.data_dir + '/history/forgotten'), 'the redaction to start')
-        # Other queries can still run between the steps of the redaction.
-        wait_for(lambda: other.must('history', path='/a').body['outcome'] ==
-                 BUSY, 'the redaction to block')
+        wait_for(lambda: fcntl.fcntl(lease, fcntl.F_GETLEASE) == fcntl.F_UNLCK,
+                 'the redaction to block')
         # Together, these queries take longer than a running query may.
         for _ in range(3):
             assert other.must('history', path='/a').body['outcome'] == BUSY
         # A client whose pings are not answered would close the connection.
         conn.send_request(-2, 'ping')
         assert conn.read_reply().xid == -2
-        writer = os.open(pipe, os.O_RDWR)
-        os.unlink(pipe)
+        os.close(lease)
         # The reply is BUSY if further files remain to be searched.
         assert conn.read_reply().xid == 101
         assert ask(conn, path='/a', question=FORGET,
                    zxid=NOW)['outcome'] == ANSWERED
-        os.close(writer)
         assert server.stop() == 0
 
 
