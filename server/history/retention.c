@@ -531,7 +531,7 @@ static void evict_indexes(struct retention *retention)
         retention->changed = true;
     }
     /* Keep the change feed working, whose index grows with the writes. */
-    if (retention->newest != retention->oldest &&
+    if (retention->oldest != NULL && retention->newest != retention->oldest &&
         serves_feed(retention, retention->newest) &&
         disk_space_left_for_history(retention, 0) < 0) {
         delete_chapter(retention, retention->oldest, LOG_WARN,
