@@ -69,7 +69,8 @@ def wait_until_caught_up(follower: Member, leader: Member, size: int) -> None:
 
 
 def check_catch_up(size: int, config: str) -> None:
-    with Ensemble(3, config=config, env=SMALL_QUARANTINE) as ensemble:
+    env = SMALL_QUARANTINE if 'memoryMax' in config else {}
+    with Ensemble(3, config=config, env=env) as ensemble:
         ensemble.start().wait_serving()
         leader, follower = ensemble.leader(), ensemble.followers()[0]
         with saturated(leader, size):
