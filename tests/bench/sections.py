@@ -209,12 +209,16 @@ def headline(results: Dict[str, Samples], versions: Dict[str, str]) -> str:
               FROZEN, 'client_pause_ms'),
         by_client('Failed writes in %d rolling restarts at %d writes/s' % (
             len(first(rolling)), availability.RATE), rolling, total_failed),
-        by_server('Pipelined durable writes per second', 'throughput',
-                  'per_second'),
+        by_server('Pipelined durable writes per second, in a short burst',
+                  'throughput', 'per_second'),
+        by_server('Pipelined durable writes per second, sustained',
+                  'sustained', 'per_second'),
         by_server('Server CPU time per pipelined write (µs)', 'throughput',
                   'cpu_us'),
         by_server('Write latency at %s (p50, µs)' % next(iter(
             results['latency'])), 'latency', 'p50_us'),
+        by_server('Write latency under a sustained load (p99, ms)',
+                  'sustained', 'p99'),
         by_server('Memory of one server with %s (MB)' % next(iter(
             results['memory'])), 'memory', 'filled_mb')])
     return '\n\n'.join([table, *jit_notes(shown_loads)])
