@@ -213,11 +213,11 @@ def headline(results: Dict[str, Samples], versions: Dict[str, str]) -> str:
                   'throughput', 'per_second'),
         by_server('Pipelined durable writes per second, sustained',
                   'sustained', 'per_second'),
-        by_server('Server CPU time per pipelined write (µs)', 'throughput',
-                  'cpu_us'),
+        by_server('Server CPU time per write in the short burst (µs)',
+                  'throughput', 'cpu_us'),
         by_server('Write latency at %s (p50, µs)' % next(iter(
             results['latency'])), 'latency', 'p50_us'),
-        by_server('Write latency under a sustained load (p99, ms)',
+        by_server('Write latency at a sustained 1,000 writes/s (p99, ms)',
                   'sustained', 'p99'),
         by_server('Memory of one server with %s (MB)' % next(iter(
             results['memory'])), 'memory', 'filled_mb')])
