@@ -24,6 +24,13 @@ def obey(order: str, argument: str) -> bytes:
         os._exit(int(argument))
     elif order == 'read':
         return os.read(os.open('/dev/tty', os.O_RDONLY), 100).strip()
+    elif order == 'request':
+        os.read(2, 0)  # Even an empty read causes SIGTTIN in the background.
+    elif order == 'borrow':  # Obtain and return the terminal repeatedly.
+        owner = os.tcgetpgrp(0)
+        for _ in range(int(argument)):
+            obey('request', '')
+            os.tcsetpgrp(0, owner)
     elif order == 'foreground':
         return b'%d' % (os.tcgetpgrp(1) == os.getpgrp())
     elif order == 'suspend':  # as full-screen editors do

@@ -53,6 +53,39 @@ def test_a_command_substitution_can_read_the_terminal() -> None:
     run_table(check, itertools.product(MAIN))
 
 
+def test_a_command_always_continues_after_requesting_the_terminal() -> None:
+    """The SIGCONT from corral must not overtake the kernel's SIGTTIN. This
+    race is rare and needs two CPUs, so the test makes many requests."""
+    def check(case: Case) -> None:
+        # Under a script, the command starts in the background.
+        case.start(*SHELL, *case.wrap('lock'), *case.worker, terminal=True)
+        worker = case.accept()
+        for _ in range(40):
+            worker.tell('foreground')
+            worker.expect('0')
+            worker.tell('borrow 1000')
+            worker.expect('done')
+
+    run_table(check, [()] * 8)
+
+
+def test_a_pipeline_always_continues_after_requesting_the_terminal() -> None:
+    """Tests the same race for a process in corral's own process group."""
+    def check(case: Case) -> None:
+        case.start_shell()
+        # The script ignores SIGTTIN, so that the shell never sees it stop.
+        case.enter(('sh', '-c',
+                    'trap "" TTIN; env --default-signal %s | '
+                    'env --default-signal "$@"' % shlex.join(case.worker),
+                    'sh', *case.wrap('lock'), *case.worker))
+        workers = case.accept(), case.accept()
+        for worker in workers * 4000:
+            worker.tell('request')
+            worker.expect('done')
+
+    run_table(check, [()] * 8)
+
+
 def test_ctrl_c_in_the_command_also_terminates_its_jobs() -> None:
     """The signal does not reach corral, and the command exits at once."""
     def check(case: Case, wrapper: str) -> None:

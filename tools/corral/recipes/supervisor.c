@@ -346,6 +346,7 @@ static void on_suspend_signal(struct supervisor *supervisor,
         /* Another process in the pipeline, such as a pager, needs the terminal.
          * Let that process keep the terminal until the job tries to use it
          * again. */
+        terminal_wait_for_group_signal();
         (void)kill(0, SIGCONT);
         return;
     }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -70,6 +71,14 @@ void terminal_take_back(struct terminal *terminal)
 {
     (void)tcsetpgrp(terminal->fd, getpgrp());
     terminal->lent = false;
+}
+
+void terminal_wait_for_group_signal(void)
+{
+    /* Linux holds tasklist_lock for reading while it signals a process group.
+     * setpgid() acquires that lock for writing, and then fails because no
+     * process can have this PID. */
+    (void)setpgid(INT_MAX, 0);
 }
 
 /* ---- monitors ------------------------------------------------------------ */
@@ -149,6 +158,7 @@ int terminal_monitor_poll(pid_t *monitor)
         return 0;
     }
     if (WIFSTOPPED(how)) {
+        terminal_wait_for_group_signal();
         return WSTOPSIG(how);
     }
     *monitor = 0;

@@ -29,6 +29,10 @@ bool terminal_is_held_by_job(const struct terminal *terminal, pid_t group);
  * blocked or ignored. */
 bool terminal_set_foreground(struct terminal *terminal, pid_t group);
 void terminal_take_back(struct terminal *terminal);
+/* Waits until a signal that one process has received has also been sent to the
+ * rest of its process group. Without this wait, a SIGCONT could overtake a stop
+ * signal and leave part of the group suspended. */
+void terminal_wait_for_group_signal(void);
 
 /* Starts a monitor in a process group. Returns its PID, or 0 on failure. */
 pid_t terminal_monitor_start(pid_t group);
