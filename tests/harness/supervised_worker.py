@@ -26,6 +26,7 @@ def obey(order: str, argument: str) -> bytes:
         return os.read(os.open('/dev/tty', os.O_RDONLY), 100).strip()
     elif order == 'request':
         os.read(2, 0)  # Even an empty read causes SIGTTIN in the background.
+        assert os.tcgetpgrp(2) == os.getpgrp()
     elif order == 'borrow':  # Obtain and return the terminal repeatedly.
         owner = os.tcgetpgrp(0)
         for _ in range(int(argument)):

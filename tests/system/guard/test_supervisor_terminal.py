@@ -60,20 +60,20 @@ def test_a_command_always_continues_after_requesting_the_terminal() -> None:
         # Under a script, the command starts in the background.
         case.start(*SHELL, *case.wrap('lock'), *case.worker, terminal=True)
         worker = case.accept()
-        for _ in range(40):
+        for _ in range(400):
             worker.tell('foreground')
             worker.expect('0')
-            worker.tell('borrow 1000')
+            worker.tell('borrow 100')
             worker.expect('done')
 
     run_table(check, [()] * 8)
 
 
 def test_a_pipeline_always_continues_after_requesting_the_terminal() -> None:
-    """Tests the same race for a process in corral's own process group."""
+    """SIGCONT must not overtake SIGTTIN in corral's own process group."""
     def check(case: Case) -> None:
         case.start_shell()
-        # The script ignores SIGTTIN, so that the shell never sees it stop.
+        # The script ignores SIGTTIN, so that bash keeps it in the foreground.
         case.enter(('sh', '-c',
                     'trap "" TTIN; env --default-signal %s | '
                     'env --default-signal "$@"' % shlex.join(case.worker),
