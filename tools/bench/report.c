@@ -81,7 +81,7 @@ void bench_print_json(const struct bench_options *options,
                  ", \"depth\": %" PRIu64 ", \"size\": %" PRIu64
                  ", \"keys\": %" PRIu64 ", \"rate\": %.1f"
                  ", \"operations\": %" PRIu64 ", \"errors\": %" PRIu64
-                 ", \"seconds\": %.3f, \"per_second\": %.1f",
+                 ", \"seconds\": %.6f, \"per_second\": %.1f",
                  options->work, options->connections, options->depth,
                  options->size, options->keys, options->rate, result->done,
                  result->errors, result->seconds,
