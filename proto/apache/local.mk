@@ -4,6 +4,7 @@ proto_apache_libapache_a_SOURCES = \
 	proto/apache/digest.c proto/apache/digest.h \
 	proto/apache/error.c proto/apache/error.h \
 	proto/apache/log.c proto/apache/log.h \
+	proto/apache/normalize.c proto/apache/normalize.h \
 	proto/apache/quorum.c proto/apache/quorum.h \
 	proto/apache/session.c proto/apache/session.h \
 	proto/apache/snapshot.c proto/apache/snapshot.h \

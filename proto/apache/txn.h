@@ -33,6 +33,16 @@ struct apache_txn {
     uint64_t digest;
 };
 
+/* Returns the deletion of the znode txn->paths[index]. */
+static inline struct txn apache_txn_deletion(const struct apache_txn *txn,
+                                             size_t index)
+{
+    struct txn remove = {.op = ZK_OP_DELETE, .request_op = ZK_OP_DELETE};
+
+    remove.remove.path = txn->paths[index];
+    return remove;
+}
+
 /* Decodes a transaction. The slices in *txn point into `bytes`, and its arrays
  * are allocated in the arena. On failure, returns ERR_MALFORMED and fills in
  * *error, with an offset of 0. */

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "proto/apache/digest.h"
+#include "proto/apache/normalize.h"
 #include "proto/apache/snapshot.h"
 #include "server/import/files/history.h"
 #include "server/import/progress.h"
@@ -41,9 +42,7 @@ static int load_snapshot_item(struct load_state *state,
         case APACHE_ITEM_NODE: {
             struct znode_record node = item->node;
 
-            if (zk_owner_kind(node.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
-                node.sequence = 0; /* an ephemeral znode cannot have children */
-            }
+            apache_normalize_znode(&node);
             return tree_load(loaded->tree, &node);
         }
         case APACHE_ITEM_END:
@@ -145,16 +144,16 @@ static void replay_txn(struct load_state *state, const struct apache_txn *txn)
         if (session != NULL) {
             session_remove(sessions, session);
         }
+        /* Omit the zxid, which the sessions in a snapshot lack too. */
         (void)session_add(sessions, ours->session_id,
                           ours->create_session.timeout_ms,
-                          ours->create_session.password, txn->zxid);
+                          ours->create_session.password, 0);
     } else if (ours->op == ZK_OP_CLOSE_SESSION && session != NULL) {
         session_remove(sessions, session);
     }
     for (size_t i = 0; i < txn->paths_count; i++) {
-        struct txn remove = {.op = ZK_OP_DELETE, .request_op = ZK_OP_DELETE};
+        struct txn remove = apache_txn_deletion(txn, i);
 
-        remove.remove.path = txn->paths[i];
         tree_replay(tree, txn->zxid, &remove, state->arena);
     }
     tree_replay(tree, txn->zxid, ours, state->arena);
@@ -173,6 +172,9 @@ static int replay_logs(struct load_state *state,
 
     while ((err = apache_history_next(history, &txn, text)) == 0) {
         arena_reset(state->arena);
+        if (apache_normalize_txn(&txn)) {
+            loaded->reconfig_zxid = txn.zxid;
+        }
         replay_txn(state, &txn);
         loaded->zxid = txn.zxid;
         loaded->time_ms = txn.txn.time_ms;

@@ -13,6 +13,8 @@ struct loaded_data {
     int64_t time_ms; /* time of the last transaction, or 0 if no log was read */
     const char *snapshot; /* path of the snapshot that was loaded, or NULL */
     uint64_t txns;        /* number of transactions replayed from the logs */
+    /* zxid of the last reconfiguration in the replayed logs, or 0 */
+    zxid_t reconfig_zxid;
     /* Closed sessions whose leftover ephemeral znodes were deleted. */
     uint64_t dead_sessions;
     /* Whether ZooKeeper recorded a digest of the tree, and whether it

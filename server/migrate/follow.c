@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/ring.h"
+#include "proto/apache/normalize.h"
 #include "proto/apache/snapshot.h"
 #include "replica/snapshot/builder.h"
 #include "server/migrate/source_internal.h"
@@ -150,6 +151,19 @@ static void post_held_events(struct follow *follow)
     }
 }
 
+/* Replays a transaction that the fuzzy snapshot may partly contain. The
+ * snapshot can lack a closed session's ephemeral znode, although the parent's
+ * pzxid is from before the deletion. */
+static void replay_on_copy(struct follow *follow, const struct apache_txn *txn)
+{
+    for (size_t i = 0; i < txn->paths_count; i++) {
+        struct txn remove = apache_txn_deletion(txn, i);
+
+        snapshot_builder_apply_txn(follow->copy, txn->zxid, &remove);
+    }
+    snapshot_builder_apply_txn(follow->copy, txn->zxid, &txn->txn);
+}
+
 /* Handles a committed transaction. */
 static int handle_committed_txn(struct follow *follow, struct slice bytes)
 {
@@ -170,7 +184,7 @@ static int handle_committed_txn(struct follow *follow, struct slice bytes)
     }
     follow->last = txn.zxid;
     if (follow->copy != NULL && !follow->up_to_date) {
-        snapshot_builder_apply_txn(follow->copy, txn.zxid, &txn.txn);
+        replay_on_copy(follow, &txn);
         return 0;
     }
     translate_txn_to_event(&txn, &event);
@@ -291,7 +305,7 @@ static int load_snapshot_items(struct follow *follow,
         if (item.type == APACHE_ITEM_SESSION) {
             err = snapshot_builder_add_session(follow->copy, &item.session);
         } else {
-            translate_snapshot_znode(&item.node);
+            apache_normalize_znode(&item.node);
             err = snapshot_builder_add_znode(follow->copy, &item.node);
         }
         if (err != 0) {

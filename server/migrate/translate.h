@@ -4,7 +4,6 @@
 #define CORRAL_SERVER_MIGRATE_TRANSLATE_H
 
 #include "proto/apache/txn.h"
-#include "proto/record.h"
 
 struct source_event;
 
@@ -13,8 +12,6 @@ struct source_event;
  * tree. */
 int translate_txn(struct slice bytes, struct arena *arena,
                   struct apache_txn *txn, struct apache_error *error);
-/* Removes server-specific data from a znode of a snapshot. */
-void translate_snapshot_znode(struct znode_record *node);
 /* Builds the SOURCE_TXN event for txn. The event owns its payload. */
 void translate_txn_to_event(const struct apache_txn *txn,
                             struct source_event *event);
