@@ -97,9 +97,10 @@ struct store_op {
     uint8_t cluster_id[16]; /* used only by STORE_EPOCHS */
     zxid_t zxid;
     uint32_t epoch_accepted, epoch_current;
-    struct blob *payload; /* a reference that the operation owns, or NULL */
-    uint64_t reader_id;   /* for reads, identifies the reader */
-    uint32_t size_max;    /* for reads, the maximum result size in bytes */
+    uint64_t import_stamp; /* STORE_EPOCHS: see struct durable_state */
+    struct blob *payload;  /* a reference that the operation owns, or NULL */
+    uint64_t reader_id;    /* for reads, identifies the reader */
+    uint32_t size_max;     /* for reads, the maximum result size in bytes */
     /* For CHECKPOINT, the estimated size of the records of all znodes and
      * sessions, or 0 if it is unknown. */
     uint64_t tree_bytes;
@@ -172,6 +173,10 @@ struct durable_state {
     bool recovering;
     /* True if the data has only ever been used by a standalone server. */
     bool alone;
+    /* Nonzero if the data is a fresh import, whose current epoch is still
+     * ZooKeeper's (docs/internals/zab.md#replacing-zookeeper). The value
+     * identifies the state of ZooKeeper's files at the time of the import. */
+    uint64_t import_stamp;
     uint64_t data_id; /* a random ID of this data, or 0 if unknown */
     /* All valid membership records in zxid order: the record in the checkpoint,
      * if any, followed by the later records in the log. The array is

@@ -63,6 +63,7 @@ server_libserver_a_SOURCES = \
 	server/api_access.c server/api_access.h \
 	server/web.c server/web.h \
 	server/web_connect.c server/web_connect.h \
+	server/maintenance/import_first.c server/maintenance/import_first.h \
 	server/maintenance/zookeeper_data.c server/maintenance/zookeeper_data.h
 # The build time comes from SOURCE_DATE_EPOCH if that is set, so that builds
 # are reproducible.

@@ -32,6 +32,7 @@
 #include "server/log/log_writer.h"
 #include "server/loop.h"
 #include "server/maintenance/downgrade.h"
+#include "server/maintenance/import_first.h"
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
@@ -375,57 +376,54 @@ static int export_data(const char *to, const struct import_location *from,
     return status;
 }
 
-static int run_import_or_export(const struct options *options,
-                                const struct config *config)
+static struct import_options make_import_options(const struct options *options,
+                                                 const struct config *config)
 {
-    const struct import_location ours = {
-        .data_dir = config->data_dir,
-        .log_dir = config->log_dir,
-        .server_id = config->ensemble ? config->my_id : 0,
-    };
-    const struct import_options import = {
+    return (struct import_options){
         .from = options->import_from,
         .from_log = options->import_log,
-        .to = ours,
+        .to = {.data_dir = config->data_dir,
+               .log_dir = config->log_dir,
+               .server_id = config->ensemble ? config->my_id : 0},
         .data_max = config_max_znode_size(config),
         .check = options->check,
     };
+}
+
+/* Runs the import, or the export to export_to if that is not NULL. */
+static int run_import_or_export(const struct import_options *import,
+                                const char *export_to,
+                                const struct config *config)
+{
     int status;
 
     log_flush();
     log_set_level(LOG_WARN);
-    status = options->import_from != NULL
-                 ? import_run(&import)
-                 : export_data(options->export_to, &ours, config);
+    status = export_to == NULL ? import_run(import)
+                               : export_data(export_to, &import->to, config);
     log_flush();
     return status;
 }
 
-/* Implements --import-first, which imports any ZooKeeper data in dataDir before
- * the first start. Returns false after printing the reason for a failure. */
-static bool import_before_first_start(const struct options *options,
-                                      const struct config *config)
+/* Imports any ZooKeeper data in dataDir if --import-first requires it. Returns
+ * false after printing the reason why the server cannot start. */
+static bool import_before_start(const struct options *options,
+                                const struct config *config)
 {
-    struct options import = *options;
-    struct buf newer = {0};
+    struct import_options import = make_import_options(options, config);
+    struct buf why = {0};
+    enum import_first_action action =
+        import_first_decide(config, options->import_first, &import, &why);
 
-    if (!options->import_first || config->sources_count > 0) {
-        return true;
-    }
-    if (zookeeper_data_is_newer(config->data_dir, config->log_dir, &newer)) {
+    if (action == IMPORT_FIRST_REFUSE) {
         log_flush();
-        (void)fprintf(stderr, "corrald: %s\n", buf_text(&newer));
-        buf_deinit(&newer);
-        return false;
+        (void)fprintf(stderr, "corrald: %s\n", buf_text(&why));
     }
-    if (!zookeeper_data_needs_import(config->data_dir, config->log_dir)) {
-        return true;
+    buf_deinit(&why);
+    if (action != IMPORT_FIRST_IMPORT) {
+        return action == IMPORT_FIRST_SKIP;
     }
-    import.import_from = config->data_dir;
-    if (!zookeeper_data_is_used(config->data_dir, config->log_dir)) {
-        import.import_log = "none";
-    }
-    return run_import_or_export(&import, config) == EXIT_SUCCESS &&
+    return run_import_or_export(&import, NULL, config) == EXIT_SUCCESS &&
            fflush(stdout) == 0;
 }
 
@@ -470,9 +468,12 @@ int main(int argc, char **argv)
         log_flush();
     } else if (status < 0 &&
                (options.import_from != NULL || options.export_to != NULL)) {
-        status = run_import_or_export(&options, &service.config);
-    } else if (status < 0 &&
-               !import_before_first_start(&options, &service.config)) {
+        struct import_options import =
+            make_import_options(&options, &service.config);
+
+        status =
+            run_import_or_export(&import, options.export_to, &service.config);
+    } else if (status < 0 && !import_before_start(&options, &service.config)) {
         status = EXIT_FAILURE;
     } else if (status < 0) {
         notify_init();

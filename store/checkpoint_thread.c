@@ -187,11 +187,12 @@ void store_update_merge_space(struct store *store, uint64_t free_bytes)
 
 /* Begins a new chapter of the history if one is due. Does nothing while the
  * server is recovering lost data, because its empty tree was never a state of
- * the ensemble. */
+ * the ensemble. The same can be true of a fresh import. */
 void store_begin_chapter_if_due(struct store *store)
 {
     chapters_update_sizes(&store->chapters, &store->checkpoint);
     if ((store->state.flags & STATE_RECOVERING) == 0 &&
+        store->state.import_stamp == 0 &&
         chapters_want_new_chapter(
             &store->chapters, checkpoint_durable_zxid(&store->checkpoint))) {
         chapters_begin_new(&store->chapters, &store->state,

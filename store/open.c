@@ -14,6 +14,9 @@
 #include "base/mem.h"
 #include "store/store_internal.h"
 
+/* The space needed to append the store's file names to a directory's path. */
+enum { FILE_NAME_SPACE = 96 };
+
 /* A segment is limited to 1/32 of the disk, so that two segments and the
  * reserve file fit on a small disk. */
 #define SEGMENT_SHARE 32
@@ -43,9 +46,6 @@ int store_abort_open(struct store *store, int err, char *error,
 
 struct store *store_create(const struct store_options *options)
 {
-    /* The space needed to append the store's file names to a directory's
-     * path. */
-    enum { FILE_NAME_SPACE = 96 };
     struct store *store;
     const char *tmp = getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe)
 
@@ -386,6 +386,7 @@ static void fill_durable_state(struct store *store)
         .epoch_ends = log->epoch_ends,
         .epoch_ends_count = log->epoch_ends_count,
         .recovering = (store->state.flags & STATE_RECOVERING) != 0,
+        .import_stamp = store->state.import_stamp,
         .data_id = store->state.data_id,
         .members = log->members,
         .members_count = log->members_count,
@@ -462,6 +463,23 @@ int store_open(const struct store_options *options, struct store **store,
     store_update_disk_usage(made);
     *store = made;
     return 0;
+}
+
+uint64_t store_read_import_stamp(const char *data_dir, uint32_t *epoch_accepted)
+{
+    struct store_fs fs = {.read_only = true};
+    struct state_found found;
+    struct state state;
+
+    if (strlen(data_dir) >= STORE_PATH_SIZE - FILE_NAME_SPACE) {
+        return 0;
+    }
+    (void)snprintf(fs.data_dir, STORE_PATH_SIZE, "%s", data_dir);
+    if (state_load(&fs, &state, &found) != 0) {
+        return 0;
+    }
+    *epoch_accepted = state.epoch_accepted;
+    return state.import_stamp;
 }
 
 int store_open_quarantined(struct store *store, struct store **copy,

@@ -36,6 +36,7 @@ static void decode_state(const uint8_t *from, struct state *state)
         .server_id = bytes_load64(from + 88),
         .data_id = bytes_load64(from + 96),
         .log_end = bytes_load64(from + 104),
+        .import_stamp = bytes_load64(from + 112),
     };
     memcpy(state->cluster_id, from + 32, sizeof(state->cluster_id));
 }
@@ -136,6 +137,7 @@ static void encode_state(const struct state *state, uint8_t *to)
     bytes_store64(to + 88, state->server_id);
     bytes_store64(to + 96, state->data_id);
     bytes_store64(to + 104, state->log_end);
+    bytes_store64(to + 112, state->import_stamp);
     bytes_store32(to + CRC_AT, crc32c(0, slice_make(to, CRC_AT)));
 }
 

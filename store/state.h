@@ -52,6 +52,9 @@ struct state {
     uint64_t server_id;
     /* A random ID that distinguishes this data from any other server's. */
     uint64_t data_id;
+    /* See struct durable_state. Unlike a flag, this field is cleared when an
+     * older release writes the state. */
+    uint64_t import_stamp;
 };
 
 enum state_slot { STATE_MISSING, STATE_EMPTY, STATE_VALID, STATE_BAD };

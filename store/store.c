@@ -174,6 +174,7 @@ static int open_outdated_log(struct store *store)
 
 static int write_epochs(struct store *store, const struct store_op *op)
 {
+    bool was_fresh_import = store->state.import_stamp != 0;
     int err = store->log_outdated ? open_outdated_log(store)
                                   : commit_log_batch(store);
 
@@ -190,6 +191,7 @@ static int write_epochs(struct store *store, const struct store_op *op)
     }
     store->state.epoch_accepted = op->epoch_accepted;
     store->state.epoch_current = op->epoch_current;
+    store->state.import_stamp = op->import_stamp;
     if (op->epoch_current != 0) {
         /* The server has finished resynchronizing. */
         store->state.flags &= ~STATE_RECOVERING;
@@ -199,8 +201,15 @@ static int write_epochs(struct store *store, const struct store_op *op)
            sizeof(store->state.cluster_id));
     store->state.checkpoint = store->log.checkpoint;
     store->state.batch = store->log.number;
-    return store->restoring ? store_finish_restore(store)
-                            : state_write(&store->fs, &store->state);
+    err = store->restoring ? store_finish_restore(store)
+                           : state_write(&store->fs, &store->state);
+    /* The first leader's import is the start of the history. Without log
+     * records, no checkpoint is being written in the meantime. */
+    if (err == 0 && was_fresh_import && store->options.history &&
+        store->log.last <= store->state.base) {
+        store_begin_chapter_if_due(store);
+    }
+    return err;
 }
 
 static int truncate_log(struct store *store, const struct store_op *op)

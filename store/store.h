@@ -86,6 +86,12 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
  * subdirectory is empty. */
 bool store_was_moved_aside(const char *dir);
 
+/* Returns the import_stamp of struct durable_state and stores the accepted
+ * epoch, without opening or locking the store. Returns 0 if the state files
+ * cannot be read. */
+uint64_t store_read_import_stamp(const char *data_dir,
+                                 uint32_t *epoch_accepted);
+
 /* Returns true if dir contains any file of a store. The lock and reserve files
  * are ignored, because even a failed start leaves them behind. */
 bool store_exists_in_dir(const char *dir);

@@ -83,6 +83,33 @@ static int find_logs_in_log_dir(const struct import_options *options,
     return 0;
 }
 
+/* Returns true if no client may ever have connected, in which case ZooKeeper
+ * has written no log. Its snapshot is then named after the start of an
+ * epoch. */
+static bool may_be_unused(const struct import_options *options,
+                          const struct apache_directory *directory)
+{
+    return options->in_place && directory->logs_count == 0 &&
+           directory->snapshots_count > 0 &&
+           zxid_counter(directory->snapshots[0].zxid) == 0;
+}
+
+static int report_missing_files(const struct import_options *options,
+                                const struct apache_directory *directory,
+                                char text[APACHE_TEXT_SIZE])
+{
+    (void)snprintf(
+        text, APACHE_TEXT_SIZE,
+        directory->snapshots_count == 0
+            ? "no ZooKeeper data found in %s"
+            : "no ZooKeeper transaction logs found in %s, so the latest "
+              "changes would be missing. Specify ZooKeeper's dataLogDir "
+              "with --import-log DIR, or use --import-log none to import "
+              "only the snapshot",
+        options->from_log != NULL ? options->from_log : options->from);
+    return ERR_NOT_FOUND;
+}
+
 /* Lists ZooKeeper's snapshots and logs. The caller must release directory only
  * if this function succeeds. */
 static int list_zookeeper_files(const struct import_options *options,
@@ -99,20 +126,12 @@ static int list_zookeeper_files(const struct import_options *options,
     } else if (err != 0) {
         return err;
     }
-    if (err == 0 && (directory->logs_count > 0 || none)) {
+    if (err == 0 && (directory->logs_count > 0 || none ||
+                     may_be_unused(options, directory))) {
         return 0;
     }
     if (err == 0) {
-        (void)snprintf(
-            text, APACHE_TEXT_SIZE,
-            directory->snapshots_count == 0
-                ? "no ZooKeeper data found in %s"
-                : "no ZooKeeper transaction logs found in %s, so the latest "
-                  "changes would be missing. Specify ZooKeeper's dataLogDir "
-                  "with --import-log DIR, or use --import-log none to import "
-                  "only the snapshot",
-            options->from_log != NULL ? options->from_log : options->from);
-        err = ERR_NOT_FOUND;
+        err = report_missing_files(options, directory, text);
     }
     apache_directory_deinit(directory);
     return err;
@@ -144,6 +163,38 @@ static int check_znode_sizes(const struct import_options *options,
             arena_destroy(arena);
             return ERR_INVALID;
         }
+    }
+    return 0;
+}
+
+static bool has_user_data(const struct loaded_data *loaded)
+{
+    return znode_children_count(tree_find(loaded->tree, SLICE_LITERAL("/"))) >
+               1 ||
+           session_count(loaded->sessions) > 0;
+}
+
+/* Fails if the server cannot safely continue in ZooKeeper's place. */
+static int check_in_place(const struct import_options *options,
+                          const struct apache_directory *directory,
+                          const struct loaded_data *loaded,
+                          char text[APACHE_TEXT_SIZE])
+{
+    if (may_be_unused(options, directory) && has_user_data(loaded)) {
+        return report_missing_files(options, directory, text);
+    }
+    /* With the former voters, the replaced servers could form a quorum while
+     * ZooKeeper has a quorum of the new voters. */
+    if (options->members_zxid != 0 &&
+        loaded->reconfig_zxid > options->members_zxid) {
+        (void)snprintf(
+            text, APACHE_TEXT_SIZE,
+            "ZooKeeper stopped during a reconfiguration: its log contains the "
+            "configuration version %" PRIx64 ", but the dynamicConfigFile has "
+            "version %" PRIx64 ". Run ZooKeeper on this server until it has "
+            "rejoined its ensemble, and then replace the server again",
+            loaded->reconfig_zxid, options->members_zxid);
+        return ERR_INVALID;
     }
     return 0;
 }
@@ -232,12 +283,15 @@ make_save_options(const struct import_options *options,
     if (how.epoch_accepted < how.epoch_current) {
         how.epoch_accepted = how.epoch_current;
     }
+    if (how.epoch_accepted < options->replaced_epoch) {
+        how.epoch_accepted = options->replaced_epoch;
+    }
     return how;
 }
 
 static int load_and_save(const struct import_options *options,
                          const struct apache_directory *directory,
-                         struct loaded_data *loaded,
+                         uint64_t stamp, struct loaded_data *loaded,
                          char text[APACHE_TEXT_SIZE])
 {
     struct save_options how;
@@ -248,6 +302,9 @@ static int load_and_save(const struct import_options *options,
     }
     print_import_summary(loaded);
     err = check_znode_sizes(options, loaded, text);
+    if (err == 0 && options->in_place) {
+        err = check_in_place(options, directory, loaded, text);
+    }
     if (err != 0) {
         return err;
     }
@@ -256,8 +313,12 @@ static int load_and_save(const struct import_options *options,
         return 0;
     }
     how = make_save_options(options, directory, loaded->zxid);
+    how.import_stamp = stamp;
     as_owner_begin(how.data_dir);
-    err = save_data_dir(loaded, &how, text);
+    if (options->replaced_epoch != 0) {
+        err = save_remove_fresh_import(&how, text);
+    }
+    err = err != 0 ? err : save_data_dir(loaded, &how, text);
     as_owner_end();
     if (err == 0) {
         (void)printf("Imported into %s. ZooKeeper's files are unchanged.\n",
@@ -291,9 +352,12 @@ int import_run(const struct import_options *options)
     struct apache_directory directory;
     struct loaded_data loaded = {0};
     const struct import_location *to = &options->to;
+    /* Take the stamp first, so that it reveals writes during the import. */
+    uint64_t stamp = apache_directory_stamp(to->data_dir, to->log_dir);
     int err;
 
-    if (!options->check && !import_was_interrupted(to->data_dir) &&
+    if (!options->check && options->replaced_epoch == 0 &&
+        !import_was_interrupted(to->data_dir) &&
         (!is_free_for_import(to->data_dir, text) ||
          !is_free_for_import(to->log_dir, text))) {
         return report_failure(text);
@@ -301,7 +365,7 @@ int import_run(const struct import_options *options)
     if (list_zookeeper_files(options, &directory, text) != 0) {
         return report_failure(text);
     }
-    err = load_and_save(options, &directory, &loaded, text);
+    err = load_and_save(options, &directory, stamp, &loaded, text);
     if (err != 0) { /* the notes about skipped data may explain the failure */
         (void)fprintf(stderr, "%.*s", (int)loaded.notes.len,
                       loaded.notes.len > 0 ? (const char *)loaded.notes.data

@@ -22,6 +22,13 @@ struct import_options {
     struct import_location to;
     uint64_t data_max; /* size of the largest znode that clients can read */
     bool check;        /* only validate the data, and write nothing */
+    /* The server continues in ZooKeeper's place, with ZooKeeper's zoo.cfg. */
+    bool in_place;
+    /* For in_place, the version of the dynamic configuration file, or 0. */
+    uint64_t members_zxid;
+    /* If nonzero, the import replaces a fresh import that has accepted this
+     * epoch. */
+    uint32_t replaced_epoch;
 };
 
 /* The subdirectory of data_dir that holds the imported files until all of them

@@ -142,9 +142,9 @@ static void append_marker_record(struct save_state *state)
     record_put_marker(&state->list, &marker);
 }
 
-/* Derives the cluster id from the oldest persistent znode. The servers of an
- * ensemble are imported separately and may differ by a few transactions, but
- * they must all compute the same id. */
+/* Derives the cluster id from the oldest persistent znode, so that the imports
+ * of one ensemble usually get the same id. Imports with different ids compare
+ * their data when they connect (proto/lineage.h). */
 static void make_cluster_id(const struct loaded_data *loaded, uint8_t id[16])
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
@@ -186,6 +186,7 @@ static int write_checkpoint_and_epochs(struct save_state *state)
         .type = STORE_EPOCHS,
         .epoch_accepted = state->options->epoch_accepted,
         .epoch_current = state->options->epoch_current,
+        .import_stamp = state->options->import_stamp,
     };
     int err = run_store_op(state, &begin);
 
@@ -333,5 +334,24 @@ int save_data_dir(const struct loaded_data *loaded,
     }
     buf_deinit(&state.list);
     mem_free(state.dir);
+    return err;
+}
+
+int save_remove_fresh_import(const struct save_options *options,
+                             char text[APACHE_TEXT_SIZE])
+{
+    const struct store_options store = {.data_dir = options->data_dir,
+                                        .log_dir = options->log_dir,
+                                        .sync = true};
+    struct save_state state = {.text = text};
+    char *dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
+    int err = mkdir(dir, 0777) != 0 && errno != EEXIST
+                  ? report_io_error(&state, dir)
+                  : store_move_data_aside(&store, NULL, text, APACHE_TEXT_SIZE);
+
+    if (err == ERR_BUSY) {
+        (void)rmdir(dir); /* A running server is using the data. */
+    }
+    mem_free(dir);
     return err;
 }

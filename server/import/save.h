@@ -12,6 +12,7 @@ struct save_options {
     uint64_t server_id; /* the server's id, or 0 if it is standalone */
     zxid_t zxid; /* zxid of the saved state; its epoch must be at least 1 */
     uint32_t epoch_accepted, epoch_current;
+    uint64_t import_stamp; /* see struct durable_state */
 };
 
 /* Writes the data directory, after removing any files left by an interrupted
@@ -20,5 +21,10 @@ struct save_options {
 int save_data_dir(const struct loaded_data *loaded,
                   const struct save_options *options,
                   char text[APACHE_TEXT_SIZE]);
+/* Removes the data directory's fresh import, in such a way that the directory
+ * counts as an interrupted import afterward. Reports errors like
+ * save_data_dir(). */
+int save_remove_fresh_import(const struct save_options *options,
+                             char text[APACHE_TEXT_SIZE]);
 
 #endif

@@ -84,14 +84,9 @@ static bool is_modified_after(const char *path, time_t when)
     return stat(path, &status) != 0 || status.st_mtime > when;
 }
 
-struct file_filter {
-    time_t newer_than;
-    bool used; /* ignore snapshot.0, which exists before any client connects */
-};
-
-/* Searches one directory for a matching ZooKeeper file. Returns true and stores
- * the name in path if it finds one. */
-static bool find_in_directory(const char *directory, struct file_filter search,
+/* Searches one directory for a ZooKeeper file that was modified after the given
+ * time. Returns true and stores the name in path if it finds one. */
+static bool find_in_directory(const char *directory, time_t after,
                               struct buf *path)
 {
     DIR *dir = opendir(directory);
@@ -106,19 +101,18 @@ static bool find_in_directory(const char *directory, struct file_filter search,
         buf_clear(path);
         buf_printf(path, "%s/%s", directory, entry->d_name);
         found = is_zookeeper_file(buf_text(path), entry->d_name) &&
-                is_modified_after(buf_text(path), search.newer_than) &&
-                !(search.used && strcmp(entry->d_name, "snapshot.0") == 0);
+                is_modified_after(buf_text(path), after);
     }
     (void)closedir(dir);
     return found;
 }
 
-static bool find_zookeeper_file(const char *directory,
-                                struct file_filter search, struct buf *path)
+static bool find_zookeeper_file(const char *directory, time_t after,
+                                struct buf *path)
 {
     char *below = text_printf("%s/version-2", directory);
-    bool found = find_in_directory(directory, search, path) ||
-                 find_in_directory(below, search, path);
+    bool found = find_in_directory(directory, after, path) ||
+                 find_in_directory(below, after, path);
 
     mem_free(below);
     return found;
@@ -127,8 +121,7 @@ static bool find_zookeeper_file(const char *directory,
 bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                          struct buf *what)
 {
-    const struct file_filter search = {.newer_than =
-                                           obsolete_marker_time(data_dir)};
+    time_t after = obsolete_marker_time(data_dir);
     struct buf path = {0};
     bool found = false;
 
@@ -141,8 +134,8 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
         found = true;
     } else if (!store_exists_in_dir(data_dir) &&
                !store_exists_in_dir(log_dir) &&
-               (find_zookeeper_file(data_dir, search, &path) ||
-                find_zookeeper_file(log_dir, search, &path))) {
+               (find_zookeeper_file(data_dir, after, &path) ||
+                find_zookeeper_file(log_dir, after, &path))) {
         buf_printf(
             what,
             "found ZooKeeper data in %.255s but no Corral data, so clients "
@@ -175,7 +168,7 @@ bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir)
 {
     char *ours = text_printf("%s/" OPERATOR_FILE, data_dir);
     struct buf what = {0};
-    bool new = access(ours, F_OK) != 0 &&
+    bool new = (access(ours, F_OK) != 0 || import_was_interrupted(data_dir)) &&
                zookeeper_data_find(data_dir, log_dir, &what);
 
     buf_deinit(&what);
@@ -213,12 +206,10 @@ static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what)
 {
-    const struct file_filter search = {
-        .newer_than = last_corral_write_time(data_dir, log_dir)};
+    time_t after = last_corral_write_time(data_dir, log_dir);
     struct buf path = {0};
-    bool newer = search.newer_than != 0 &&
-                 (find_zookeeper_file(data_dir, search, &path) ||
-                  find_zookeeper_file(log_dir, search, &path));
+    bool newer = after != 0 && (find_zookeeper_file(data_dir, after, &path) ||
+                                find_zookeeper_file(log_dir, after, &path));
 
     if (newer) {
         buf_printf(what,
@@ -230,15 +221,4 @@ bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
     }
     buf_deinit(&path);
     return newer;
-}
-
-bool zookeeper_data_is_used(const char *data_dir, const char *log_dir)
-{
-    const struct file_filter search = {.used = true};
-    struct buf path = {0};
-    bool used = find_zookeeper_file(data_dir, search, &path) ||
-                find_zookeeper_file(log_dir, search, &path);
-
-    buf_deinit(&path);
-    return used;
 }

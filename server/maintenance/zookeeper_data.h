@@ -22,16 +22,13 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
 int zookeeper_data_mark_obsolete(const char *data_dir);
 
 /* Works like zookeeper_data_find(), but returns true only if Corral has never
- * run in data_dir. After that, ZooKeeper's files are stale and lack the writes
- * that Corral acknowledged. */
+ * run in data_dir, or if an import was interrupted. Otherwise, ZooKeeper's
+ * files are stale and lack the writes that Corral acknowledged. */
 bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir);
 /* Returns true if ZooKeeper has run in the directories more recently than
  * Corral, for example after a temporary rollback. Each then has changes that
  * the other lacks. Appends a message with the remedy to `what`. */
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what);
-/* Returns false if no client ever connected to the ZooKeeper server that used
- * the directories, in which case there is no transaction log yet. */
-bool zookeeper_data_is_used(const char *data_dir, const char *log_dir);
 
 #endif

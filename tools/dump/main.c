@@ -228,10 +228,11 @@ static void print_state(struct dump *dump)
     }
     buf_printf(&dump->line,
                " checkpoint=0x%" PRIx64 " log_first=0x%" PRIx64
-               " log_last=0x%" PRIx64 " committed=0x%" PRIx64 "%s",
+               " log_last=0x%" PRIx64 " committed=0x%" PRIx64 "%s%s",
                durable->zxid_checkpoint, durable->zxid_first,
                durable->zxid_last, durable->zxid_committed,
-               durable->recovering ? " recovering" : "");
+               durable->recovering ? " recovering" : "",
+               durable->import_stamp != 0 ? " fresh_import" : "");
     flush_line(dump);
 }
 

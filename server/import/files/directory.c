@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -122,21 +123,36 @@ static void reverse_names(struct apache_name *names, size_t count)
     }
 }
 
-static uint32_t read_epoch(const char *dir, const char *name)
+/* Reads an epoch file. A missing or empty file means epoch 0. Any other problem
+ * is an error, because an epoch that is too low could be used a second time. */
+static int read_epoch(const char *dir, const char *name, uint32_t *epoch,
+                      char text[APACHE_TEXT_SIZE])
 {
     char *path = text_printf("%s/%s", dir, name);
     FILE *file = fopen(path, "re");
-    char text[32] = "";
-    unsigned long epoch;
+    const char *problem = NULL;
+    char line[32] = "";
+    unsigned long number;
+    char *end;
 
-    mem_free(path);
-    if (file == NULL) {
-        return 0;
+    if (file == NULL
+            ? errno != ENOENT
+            : fgets(line, sizeof(line), file) == NULL && ferror(file) != 0) {
+        problem = errno_text(errno);
     }
-    (void)!fgets(text, sizeof(text), file); /* an empty file means epoch 0 */
-    (void)fclose(file);
-    epoch = strtoul(text, NULL, 10);
-    return epoch > INT32_MAX ? 0 : (uint32_t)epoch;
+    number = strtoul(line, &end, 10);
+    if (number > INT32_MAX || end[strspn(end, " \t\r\n")] != '\0') {
+        problem = "the file does not contain a valid epoch number";
+    }
+    if (problem != NULL) {
+        (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", path, problem);
+    }
+    if (file != NULL) {
+        (void)fclose(file); /* the file was only read */
+    }
+    mem_free(path);
+    *epoch = (uint32_t)number;
+    return problem != NULL ? ERR_IO : 0;
 }
 
 int apache_directory_read(const char *data_dir, const char *log_dir,
@@ -155,12 +171,61 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
                                      &directory->logs_count, text);
     }
     reverse_names(directory->snapshots, directory->snapshots_count);
-    directory->epoch_accepted = read_epoch(snapshots, "acceptedEpoch");
-    directory->epoch_current = read_epoch(snapshots, "currentEpoch");
+    if (err == 0) {
+        err = read_epoch(snapshots, "acceptedEpoch", &directory->epoch_accepted,
+                         text);
+    }
+    if (err == 0) {
+        err = read_epoch(snapshots, "currentEpoch", &directory->epoch_current,
+                         text);
+    }
     mem_free(snapshots);
     mem_free(logs);
     if (err != 0) {
         apache_directory_deinit(directory);
     }
     return err;
+}
+
+static uint64_t modified_ns(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) != 0
+               ? 0
+               : (uint64_t)status.st_mtim.tv_sec * 1000000000 +
+                     (uint64_t)status.st_mtim.tv_nsec;
+}
+
+/* Returns the modification time of the last file with this prefix, or 0. */
+static uint64_t last_file_modified_ns(const char *dir, const char *prefix)
+{
+    char *below = resolve_version_dir(dir);
+    char text[APACHE_TEXT_SIZE];
+    struct apache_name *names = NULL;
+    size_t count = 0;
+    uint64_t time_ns = 0;
+
+    if (list_files_with_prefix(below, prefix, &names, &count, text) == 0 &&
+        count > 0) {
+        time_ns = modified_ns(names[count - 1].path);
+    }
+    free_names(names, count);
+    mem_free(below);
+    return time_ns;
+}
+
+uint64_t apache_directory_stamp(const char *data_dir, const char *log_dir)
+{
+    char *accepted = text_printf("%s/version-2/acceptedEpoch", data_dir);
+    char *current = text_printf("%s/version-2/currentEpoch", data_dir);
+    uint64_t sum = last_file_modified_ns(data_dir, "snapshot.") +
+                   last_file_modified_ns(log_dir, "log.");
+
+    if (sum != 0) {
+        sum += modified_ns(accepted) + modified_ns(current);
+    }
+    mem_free(accepted);
+    mem_free(current);
+    return APACHE_STAMP_NO_FILES + sum;
 }

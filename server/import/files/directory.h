@@ -33,4 +33,9 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
                           char text[APACHE_TEXT_SIZE]);
 void apache_directory_deinit(struct apache_directory *directory);
 
+#define APACHE_STAMP_NO_FILES 1
+/* Returns a number that changes whenever ZooKeeper writes to the directories,
+ * regardless of how its clock is set. */
+uint64_t apache_directory_stamp(const char *data_dir, const char *log_dir);
+
 #endif
