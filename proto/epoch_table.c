@@ -34,6 +34,11 @@ static size_t count_entries_up_to(struct slice entries, zxid_t zxid)
     return count;
 }
 
+uint32_t epoch_table_first_epoch(struct slice entries)
+{
+    return entry_count(entries) == 0 ? 0 : zxid_epoch(entry_end(entries, 0));
+}
+
 zxid_t epoch_table_last_zxid(struct slice entries)
 {
     size_t count = entry_count(entries);

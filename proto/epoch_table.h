@@ -43,6 +43,8 @@ void epoch_table_load(struct epoch_table *table, struct slice entries,
 /* Adds the next committed transaction. `tag` is the transaction's epoch_tag. */
 void epoch_table_append(struct epoch_table *table, zxid_t zxid, uint64_t tag);
 
+/* Returns the epoch of the first entry, or 0 if there are no entries. */
+uint32_t epoch_table_first_epoch(struct slice entries);
 /* Returns the last zxid of the history, or 0 if there are no entries. */
 zxid_t epoch_table_last_zxid(struct slice entries);
 /* Omits the leading entries that say nothing about the zxid or later ones. */

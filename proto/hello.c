@@ -97,6 +97,8 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
     hello->called = pb_get_optional_bytes(in->has_called, &in->called);
     hello->operator_digest =
         pb_get_optional_bytes(in->has_operator_digest, &in->operator_digest);
+    hello->lineage =
+        lineage_decode(pb_get_optional_bytes(in->has_lineage, &in->lineage));
     return 0;
 }
 
@@ -104,7 +106,7 @@ void hello_encode(const struct hello *hello, struct buf *out)
 {
     size_t begin = out->len, len;
     struct slice summed;
-    uint8_t *frame;
+    uint8_t *frame, lineage[LINEAGE_SIZE_MAX];
     Peer__Hello to;
 
     peer__hello__init(&to);
@@ -133,6 +135,12 @@ void hello_encode(const struct hello *hello, struct buf *out)
             HELLO_ADDRESS_MAX) {
         pb_set_optional_bytes(&to.has_operator_digest, &to.operator_digest,
                               hello->operator_digest);
+    }
+    if (hello->lineage.known) {
+        pb_set_optional_bytes(&to.has_lineage, &to.lineage,
+                              lineage_encode(&hello->lineage, lineage));
+        to.has_lineage = HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
+                         HELLO_SIZE_MAX;
     }
     CHECK(validate_hello(&to) == 0);
     (void)buf_extend(out, LENGTH_SIZE + HELLO_SIZE_MIN);

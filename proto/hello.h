@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/slice.h"
+#include "proto/lineage.h"
 
 #define HELLO_SIZE_MAX 512U /* excluding the length prefix */
 #define HELLO_SIZE_MIN 8U   /* the CRC and the magic */
@@ -63,6 +64,8 @@ struct hello {
      * ptr is NULL if it is not included. The encoder omits this field if
      * `address` and `called` leave too little space in the frame. */
     struct slice operator_digest;
+    /* The encoder omits the lineage if the frame has no space left for it. */
+    struct lineage lineage;
 };
 
 /* Decodes a hello from a frame without its length prefix. The slices point into

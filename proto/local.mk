@@ -18,6 +18,7 @@ proto_libproto_a_SOURCES = \
 	proto/hello.c proto/hello.h \
 	proto/history.c proto/history.h \
 	proto/jute.c proto/jute.h \
+	proto/lineage.c proto/lineage.h \
 	proto/members.c proto/members.h \
 	proto/members_location.c proto/members_location.h \
 	proto/members_text.c proto/members_text.h \

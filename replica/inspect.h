@@ -10,6 +10,7 @@
 
 #include "base/histogram.h"
 #include "proto/client_op.h"
+#include "proto/lineage.h"
 #include "proto/redaction.h"
 #include "proto/wait_reason.h"
 #include "replica/replica.h"
@@ -229,6 +230,11 @@ bool inspect_has_members_record(const struct replica *replica);
  * belongs to no ensemble yet. */
 bool inspect_cluster_id(const struct replica *replica,
                         uint8_t id[PEER_CLUSTER_ID_SIZE]);
+struct lineage inspect_lineage(const struct replica *r);
+/* Compares this server's data with a peer's. Both must have a cluster ID. */
+enum lineage_relation inspect_relation(const struct replica *r,
+                                       const struct lineage *theirs,
+                                       bool same_cluster_id);
 
 /* Returns the digest ID of this machine's operator, or an absent slice. */
 struct slice inspect_operator_digest_id(const struct replica *replica);

@@ -55,6 +55,7 @@ replica_libreplica_a_SOURCES = \
 	replica/snapshot/load.c \
 	replica/clients/local_sessions.c \
 	replica/read/long_lists.c \
+	replica/ensemble/lineage.c \
 	replica/ensemble/lost_txns.c \
 	replica/ensemble/members.c \
 	replica/ensemble/members_auto.c \

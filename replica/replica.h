@@ -111,6 +111,9 @@ struct replica_config {
     /* The longest time for which the leader delays a COMMIT, or 0 for no
      * delay. */
     uint32_t commit_wait_ms;
+    /* For how long a ZooKeeper leader without a quorum may keep answering the
+     * pings of its clients. */
+    int64_t import_grace_ms;
     /* The number of bytes of log that triggers a checkpoint, or 0 for no
      * limit. */
     uint64_t checkpoint_log_bytes;

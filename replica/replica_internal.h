@@ -122,6 +122,9 @@ struct replica {
     struct server_state server;
     struct role role;
     struct service service;
+    /* The time by which ZooKeeper has stopped serving the imported sessions, or
+     * 0 before this server's first role. */
+    int64_t import_grace_until_ms;
     struct replica_members members;
     struct operators operators;
     struct conns conns;

@@ -67,14 +67,19 @@ static void fill_random(void *bytes, size_t size)
     CHECK(getrandom(bytes, size, 0) == (ssize_t)size);
 }
 
+static int64_t sync_limit_ms(const struct config *config)
+{
+    return (int64_t)(config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT) *
+           config->tick_ms;
+}
+
 /* Returns how long the leader waits for a silent learner before dropping it. A
  * learner whose messages are lost may still hear the leader and keep serving
  * clients. The leader must drop the learner early enough for those clients to
  * reach another server before their sessions expire. */
 static int64_t learner_timeout_ms(const struct config *config)
 {
-    int64_t sync = config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT;
-    int64_t max = sync * config->tick_ms;
+    int64_t max = sync_limit_ms(config);
     int64_t least = 2 * (int64_t)config->leader_timeout_ms;
 
     if (max > config->session_timeout_ms_min / 2) {
@@ -174,9 +179,7 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     zab->self_id = config->my_id;
     zab->ticks_init_max = ms_to_zab_ticks(config_init_limit_ms(config));
     zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
-    zab->ticks_disk_max = ms_to_zab_ticks(
-        (int64_t)(config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT) *
-        config->tick_ms);
+    zab->ticks_disk_max = ms_to_zab_ticks(sync_limit_ms(config));
     zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
     zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);
     if (config->restart_wait_ms != 0) {
@@ -255,6 +258,7 @@ static void fill_replica_config(const struct config *config,
         config->archive_dir == NULL ? 0 : config->archive_seconds * 1000;
     replica->lazy_after_ms = LAZY_AFTER_MS;
     replica->commit_wait_ms = COMMIT_WAIT_MS;
+    replica->import_grace_ms = config->ensemble ? sync_limit_ms(config) : 0;
 }
 
 /* Returns true if the ensemble has another voter. A sole voter holds the only

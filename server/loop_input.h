@@ -3,6 +3,7 @@
 #ifndef CORRAL_SERVER_LOOP_INPUT_H
 #define CORRAL_SERVER_LOOP_INPUT_H
 
+#include "proto/lineage.h"
 #include "replica/replica.h"
 
 struct loop;
@@ -44,6 +45,11 @@ bool loop_is_backlogged(const struct loop *loop);
 /* Copies the 16-byte cluster id to id, for the handshake between servers.
  * Returns false if this server has no data and belongs to no cluster yet. */
 bool loop_cluster_id(const struct loop *loop, uint8_t *id);
+/* These functions call inspect_lineage() and inspect_relation(). */
+struct lineage loop_lineage(const struct loop *loop);
+enum lineage_relation loop_relation(const struct loop *loop,
+                                    const struct lineage *theirs,
+                                    bool same_cluster_id);
 
 /* Returns the lowest version of the peer protocol whose servers can read this
  * server's data. */

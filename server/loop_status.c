@@ -94,6 +94,18 @@ bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
     return migrate_get_status(loop->migrate, view);
 }
 
+struct lineage loop_lineage(const struct loop *loop)
+{
+    return inspect_lineage(loop->replica);
+}
+
+enum lineage_relation loop_relation(const struct loop *loop,
+                                    const struct lineage *theirs,
+                                    bool same_cluster_id)
+{
+    return inspect_relation(loop->replica, theirs, same_cluster_id);
+}
+
 bool loop_has_migrated(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];

@@ -218,7 +218,11 @@ void zab_store_epochs(struct zab *zab, uint32_t accepted, uint32_t current,
     CHECK(accepted >= zab->requested.accepted);
     CHECK(current <= accepted);
     op->epoch_accepted = accepted;
+    if (current != zab->requested.current) {
+        zab->import_stamp = 0;
+    }
     op->epoch_current = current;
+    op->import_stamp = zab->import_stamp;
     memcpy(op->cluster_id, zab->cluster_id, sizeof(op->cluster_id));
     zab->requested.accepted = accepted;
     zab->requested.current = current;

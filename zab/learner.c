@@ -101,6 +101,8 @@ void learner_store_current_epoch(struct zab *zab, struct zab_effects *effects)
     if (accepted < zab->link.epoch) {
         accepted = zab->link.epoch;
     }
+    /* The epoch need not change, because ZooKeeper may have used it too. */
+    zab->import_stamp = 0;
     zab_store_epochs(zab, accepted, zab->link.epoch, effects);
     zab->link.ack_leader_due = true;
 }
@@ -201,11 +203,12 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     msg->ack_epoch.counted = zab->link.ack_counted;
     /* A recovering server's history cannot be trusted, so it needs a snapshot
      * unless the history is empty and a DIFF is acceptable. So does a server
-     * whose committed transactions the leader lacks. */
+     * whose committed transactions the leader lacks. A fresh import takes a
+     * snapshot because ZooKeeper's servers can differ at the same zxid. */
     msg->ack_epoch.whole =
         (!zab_is_recovering(zab) ||
          (zab->logged == 0 && !zab->config.wants_snapshot)) &&
-        !zab_leader_lacks_txns(zab);
+        !zab_leader_lacks_txns(zab) && !zab_is_fresh_import(zab);
     zab->link.snapshot_requested = !msg->ack_epoch.whole;
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;
@@ -270,8 +273,10 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
     }
     /* Accept a different cluster ID if we have no data. The ensemble's first
      * leader may have stored its cluster ID on some servers and then failed
-     * before it was established. */
+     * before it was established. The ID of a fresh import is provisional, and
+     * the link's handshake has compared the data instead. */
     if (!zab_is_recovering(zab) && zab->logged != 0 &&
+        !zab_is_fresh_import(zab) &&
         memcmp(msg->new_epoch.cluster_id, zab->cluster_id,
                sizeof(zab->cluster_id)) != 0) {
         return "the leader belongs to a different ensemble";

@@ -20,8 +20,11 @@
 
 void restart_wait_init(struct zab *zab)
 {
-    zab->restart.restarted =
-        zab->config.ticks_restart_wait != 0 && !zab_is_recovering(zab);
+    /* The absent voters of a fresh import may still run ZooKeeper, and then
+     * never connect. */
+    zab->restart.restarted = zab->config.ticks_restart_wait != 0 &&
+                             !zab_is_recovering(zab) &&
+                             !zab_is_fresh_import(zab);
 }
 
 /* ---- Sets of voters */

@@ -131,6 +131,11 @@ bool zab_is_recovering(const struct zab *zab)
     return zab->epochs.current == 0 || zab->requested.current == 0;
 }
 
+bool zab_is_fresh_import(const struct zab *zab)
+{
+    return zab->import_stamp != 0;
+}
+
 bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     memcpy(id, zab->cluster_id, PEER_CLUSTER_ID_SIZE);

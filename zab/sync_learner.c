@@ -67,13 +67,21 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
+/* Returns true if a snapshot at this zxid would discard committed transactions.
+ * The checkpoint of a fresh import contains all that ZooKeeper had logged, but
+ * every leader's checkpoint contains all that ZooKeeper had committed. */
+static bool snapshot_rolls_back(const struct zab *zab, zxid_t zxid)
+{
+    return zxid < zab->committed && !zab_is_fresh_import(zab);
+}
+
 static const char *on_snap(struct zab *zab, zxid_t zxid,
                            struct zab_effects *effects)
 {
     struct store_op *op;
 
     /* Roll back committed data only after it has been quarantined. */
-    if (!zab_is_recovering(zab) && zxid < zab->committed) {
+    if (!zab_is_recovering(zab) && snapshot_rolls_back(zab, zxid)) {
         note_lost_txns(zab);
         if (!zab_leader_lacks_txns(zab)) {
             return "the leader's snapshot is older than the local committed "
@@ -116,7 +124,8 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
 static void suspend_vote_for_older_snapshot(struct zab *zab,
                                             struct zab_effects *effects)
 {
-    if (zab->snap.zxid < zab->committed && zab->requested.current != 0) {
+    if (snapshot_rolls_back(zab, zab->snap.zxid) &&
+        zab->requested.current != 0) {
         zab_store_epochs(zab, zab->requested.accepted, 0, effects);
         /* After an empty snapshot, --bootstrap would allow a vote. */
         zab->config.bootstrap = false;

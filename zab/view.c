@@ -242,7 +242,8 @@ static enum wait_code explain_no_quorum(const struct zab *zab,
         return WAIT_CODE_EMPTY_PEERS_JOINING;
     }
     if (!quorum_reached(&zab->quorum, ~no_link)) {
-        return WAIT_CODE_NO_QUORUM;
+        return zab_is_fresh_import(zab) ? WAIT_CODE_IMPORTED
+                                        : WAIT_CODE_NO_QUORUM;
     }
     return quorum_reached(&zab->quorum, ~no_link & ~no_vote)
                ? WAIT_CODE_ELECTING

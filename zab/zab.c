@@ -77,6 +77,7 @@ static void restore_durable_state(struct zab *zab,
     zab->data_lost = durable->recovering;
     memcpy(zab->cluster_id, durable->cluster_id, sizeof(zab->cluster_id));
     zab->alone = durable->alone;
+    zab->import_stamp = zab_is_recovering(zab) ? 0 : durable->import_stamp;
     restore_log_state(zab, durable);
     if (voter && zab->epochs.current != 0 &&
         zxid_epoch(zab->logged) > zab->epochs.accepted) {

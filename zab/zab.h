@@ -340,6 +340,9 @@ bool zab_is_quorum_with(const struct zab *zab, uint64_t learner_id);
 bool zab_has_delayed_commits(const struct zab *zab);
 /* Returns the last zxid appended to the log, which may not be durable yet. */
 zxid_t zab_last_logged_zxid(const struct zab *zab);
+/* Returns true if the data was imported from ZooKeeper, and this server has not
+ * yet stored a current epoch of its own. */
+bool zab_is_fresh_import(const struct zab *zab);
 /* Copies the cluster ID to `id`. Returns false if this server does not belong
  * to a cluster yet because its log is empty or it is recovering. */
 bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE]);

@@ -530,6 +530,8 @@ struct zab {
      * yet. */
     struct zab_epochs requested;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
+    /* Nonzero while the data is a fresh import. See struct durable_state. */
+    uint64_t import_stamp;
     /* True if the data was written by a standalone server. Used only by
      * zab_get_wait_reason(). */
     bool alone;

@@ -108,6 +108,10 @@ static const char *advice_for_wait(const struct server_state *state)
             /* The unreachable servers may have a quorum of their own. */
             return "start the missing servers, or repair the network between "
                    "them; see docs/operate/ensembles.md, \"Loss of quorum\"";
+        case WAIT_CODE_IMPORTED:
+            return "replace the next ZooKeeper server, or start the other "
+                   "imported servers; see docs/operate/migration.md, "
+                   "\"Replacing one server at a time\"";
         case WAIT_CODE_RESTART_WAIT:
             return "start the absent voters; if they will not return and the "
                    "time left is too long, set restartWaitMs=0 on the running "
@@ -606,6 +610,7 @@ static bool is_ensemble_member(const struct server_state *state)
         case WAIT_CODE_EMPTY_EXISTING_ENSEMBLE:
         case WAIT_CODE_EMPTY_PEERS_JOINING:
         case WAIT_CODE_RESTART_WAIT:
+        case WAIT_CODE_IMPORTED:
             return true;
         default:
             return diagnose_serves_as_voter(state);

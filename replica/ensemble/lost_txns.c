@@ -39,7 +39,14 @@ bool lost_txns_in_new_epoch(struct replica *r, const struct peer_msg *msg)
     struct epoch_table epochs = committed_epochs(r);
     struct slice ours = epoch_table_bytes(&epochs);
     zxid_t last = epoch_table_last_zxid(ours);
+    uint32_t first = epoch_table_first_epoch(msg->new_epoch.epochs);
 
+    /* ZooKeeper has continued in an epoch that the leader has used too. The
+     * handshake misses this if it precedes the loading of the leader's data. */
+    if (zab_is_fresh_import(r->zab) && first != 0 &&
+        first <= zab_epoch(r->zab)) {
+        return true;
+    }
     return epoch_table_excludes(msg->new_epoch.epochs, last,
                                 epoch_table_find_tag(ours, last));
 }

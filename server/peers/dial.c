@@ -98,24 +98,36 @@ static void record_failed_attempt(struct peer_dial *dial, const char *why)
     log_end(&line);
 }
 
+/* Returns the longest backoff. A long one does not delay the link to a server
+ * that replaces ZooKeeper, because that server connects to us at startup. */
+static int64_t pause_ms_max(const struct peer_dial *dial, size_t member)
+{
+    return dial->net->replaces_zookeeper && dial->connected &&
+                   !dial->net->members[member].runs_corral
+               ? PEER_ZOOKEEPER_PAUSE_MS_MAX
+               : PEER_PAUSE_MS_MAX;
+}
+
 void peer_dial_schedule_retry(struct peer_dial *dial, size_t member)
 {
-    int64_t pause_ms = dial->pause_ms * 2;
-    struct timeval pause = {0};
+    int64_t pause_ms = dial->pause_ms * 2, pause_us;
+    struct timeval pause;
 
     cancel_attempt(dial);
     if (pause_ms < PEER_PAUSE_MS_MIN) {
         pause_ms = PEER_PAUSE_MS_MIN;
-    } else if (pause_ms > PEER_PAUSE_MS_MAX) {
-        pause_ms = PEER_PAUSE_MS_MAX;
+    } else if (pause_ms > pause_ms_max(dial, member)) {
+        pause_ms = pause_ms_max(dial, member);
     }
     dial->pause_ms = pause_ms;
     dial->member = member;
     /* Randomize half of the backoff, so that servers do not all reconnect at
      * the same time. */
-    pause.tv_usec =
-        (suseconds_t)(pause_ms * 500) +
-        (suseconds_t)prng_below(&dial->net->prng, (uint64_t)pause_ms * 500 + 1);
+    pause_us =
+        pause_ms * 500 +
+        (int64_t)prng_below(&dial->net->prng, (uint64_t)pause_ms * 500 + 1);
+    pause.tv_sec = (time_t)(pause_us / 1000000);
+    pause.tv_usec = (suseconds_t)(pause_us % 1000000);
     CHECK(event_add(&dial->again, &pause) == 0);
 }
 
@@ -155,6 +167,7 @@ void peer_dial_start(struct peer_dial *dial, size_t member)
     dial->member = member;
     peer_name_start_lookup(dial->net, member);
     dial->active = true;
+    dial->connected = false;
     dial->next = 0;
     dial->until_ms = clock_monotonic_ms() + peer_attempt_timeout_ms(dial);
     try_next_address(dial, NULL);
@@ -258,6 +271,7 @@ void peer_dial_on_connect_result(struct peer_conn *conn)
         resume_slow_connect(dial);
     }
     cancel_slow_connect(dial);
+    dial->connected = true;
     peer_address_text(&conn->at, conn->net->members[conn->member].address);
     peer_secure_dial(conn);
 }

@@ -35,6 +35,7 @@ static struct hello build_hello(const struct peer_conn *conn, uint64_t receiver)
     };
 
     hello.has_cluster = loop_cluster_id(net->loop, hello.cluster_id);
+    hello.lineage = loop_lineage(net->loop);
     hello.address = buf_bytes(&net->own_address);
     hello.operator_digest = loop_operator_digest(net->loop);
     if (!conn->accepted && conn->member != SIZE_MAX) {
@@ -98,23 +99,44 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
                : NULL;
 }
 
-/* Returns true if the two servers belong to unrelated ensembles. A server
- * without data does not belong to any ensemble yet. */
-static bool is_other_ensemble(const struct hello *ours,
-                              const struct hello *hello)
+/* The other end compares these reasons for a refusal, which are therefore part
+ * of the protocol and must not change. */
+static const char other_ensemble[] =
+    "the servers belong to different ensembles";
+static const char still_loading[] = "a server is still loading its data";
+/* Both ends connect at the same time, as after a period without a link. */
+static const char we_dial[] = "we dial the election link to it";
+
+/* Returns true if a refusal resolves by itself, and so is not logged. */
+static bool is_routine_refusal(const char *refusal)
 {
-    return ours->has_cluster && hello->has_cluster &&
-           memcmp(ours->cluster_id, hello->cluster_id,
-                  sizeof(ours->cluster_id)) != 0 &&
-           !cluster_id_is_successor(ours->cluster_id, hello->cluster_id) &&
-           !cluster_id_is_successor(hello->cluster_id, ours->cluster_id);
+    return refusal == we_dial || refusal == still_loading;
 }
 
-/* The reason for a refusal when both ends connect at the same time. This is
- * normal after a period without a link, so it is not logged. The other end
- * compares the text, which is therefore part of the protocol and must not
- * change. */
-static const char we_dial[] = "we dial the election link to it";
+/* Checks that the two servers do not belong to unrelated ensembles. Returns the
+ * reason for refusing the link, or NULL. A server without data does not belong
+ * to any ensemble yet. */
+static const char *check_same_ensemble(const struct peer_conn *conn,
+                                       const struct hello *ours,
+                                       const struct hello *hello)
+{
+    if (!ours->has_cluster || !hello->has_cluster ||
+        cluster_id_is_successor(ours->cluster_id, hello->cluster_id) ||
+        cluster_id_is_successor(hello->cluster_id, ours->cluster_id)) {
+        return NULL;
+    }
+    switch (loop_relation(conn->net->loop, &hello->lineage,
+                          memcmp(ours->cluster_id, hello->cluster_id,
+                                 sizeof(ours->cluster_id)) == 0)) {
+        case LINEAGE_UNRELATED:
+            return other_ensemble;
+        case LINEAGE_UNDECIDED:
+            return still_loading;
+        case LINEAGE_RELATED:
+            break;
+    }
+    return NULL;
+}
 
 static const char *version_mismatch_reason(const struct hello *ours,
                                            const struct hello *hello)
@@ -163,6 +185,7 @@ static const char *check_incoming_hello(const struct peer_conn *conn,
 {
     const struct net_peer *net = conn->net;
     size_t member = peer_table_find(net, hello->sender);
+    const char *refusal;
 
     if (hello->sender == ours->sender) {
         return "both servers have the same server ID";
@@ -186,8 +209,9 @@ static const char *check_incoming_hello(const struct peer_conn *conn,
     if (hello_common_version(ours, hello) == 0) {
         return version_mismatch_reason(ours, hello);
     }
-    if (is_other_ensemble(ours, hello)) {
-        return "the servers belong to different ensembles";
+    refusal = check_same_ensemble(conn, ours, hello);
+    if (refusal != NULL) {
+        return refusal;
     }
     if (hello->link == HELLO_ELECTION && member != SIZE_MAX &&
         peer_own_dial_preferred(net, member)) {
@@ -206,7 +230,7 @@ static void send_refusal(struct peer_conn *conn, uint64_t id,
         conn->net->members[conn->member].refused++;
         ours.proofs = peer_secret_prove(conn, &proofs);
     }
-    if (refusal != we_dial) {
+    if (!is_routine_refusal(refusal)) {
         peer_log_refused(conn, id, refusal, slice_make(NULL, 0));
     }
     ours.refused = slice_from_text(refusal);
@@ -219,6 +243,7 @@ void peer_hello_accept(struct peer_conn *conn)
     struct hello ours = build_hello(conn, conn->net->members[conn->member].id);
     struct peer_proofs proofs;
 
+    conn->net->members[conn->member].runs_corral = true;
     conn->net->members[conn->member].foreign = false;
     ours.proofs = peer_secret_prove(conn, &proofs);
     send_hello(conn, &ours);
@@ -296,6 +321,9 @@ static const char *check_hello_reply(const struct peer_conn *conn,
     if (slice_equal_text(hello->refused, we_dial)) {
         return we_dial;
     }
+    if (slice_equal_text(hello->refused, still_loading)) {
+        return still_loading;
+    }
     if (!slice_is_absent(hello->refused)) {
         return "the peer refused the connection";
     }
@@ -303,10 +331,7 @@ static const char *check_hello_reply(const struct peer_conn *conn,
         hello->receiver != ours->sender || hello->link != ours->link) {
         return "a different server answered at the peer's address";
     }
-    if (is_other_ensemble(ours, hello)) {
-        return "the servers belong to different ensembles";
-    }
-    return NULL;
+    return check_same_ensemble(conn, ours, hello);
 }
 
 static void handle_hello_reply(struct peer_conn *conn,
@@ -317,8 +342,9 @@ static void handle_hello_reply(struct peer_conn *conn,
     const char *refusal = check_hello_reply(conn, &ours, hello);
     struct peer_proofs proofs;
 
-    member->foreign = is_other_ensemble(&ours, hello);
-
+    member->runs_corral = true;
+    member->foreign = slice_equal_text(hello->refused, other_ensemble) ||
+                      check_same_ensemble(conn, &ours, hello) == other_ensemble;
     if (refusal == NULL &&
         peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
         ours.proofs = peer_secret_prove(conn, &proofs);
@@ -340,7 +366,7 @@ static void handle_hello_reply(struct peer_conn *conn,
     }
     if (refusal != NULL) {
         member->refused++;
-        if (refusal != we_dial) {
+        if (!is_routine_refusal(refusal)) {
             peer_log_refused(conn, member->id, refusal, hello->refused);
         }
         peer_link_fail(conn, refusal);

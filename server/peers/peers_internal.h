@@ -44,6 +44,9 @@
 /* Initial backoff between attempts, which then doubles. */
 #define PEER_PAUSE_MS_MIN 20
 #define PEER_PAUSE_MS_MAX 100
+/* The longest backoff for a peer that appears to run ZooKeeper, which logs a
+ * stack trace for every attempt. */
+#define PEER_ZOOKEEPER_PAUSE_MS_MAX 60000
 /* The backoff is reset after a link has been up for this long. */
 #define PEER_STABLE_MS 1000
 /* The limit on a link's unsent bytes. Normal traffic stays below it, because
@@ -187,6 +190,7 @@ struct peer_dial {
     size_t member;
     enum peer_link link; /* PEER_LINK_ELECTION or PEER_LINK_LEADER */
     bool active;         /* an attempt is in progress */
+    bool connected;      /* the last attempt has established a TCP connection */
     size_t next;         /* index of the next address to try */
     /* the last address tried, without a port */
     struct sockaddr_storage address;
@@ -217,7 +221,8 @@ struct peer_member {
      * after a failed connection, `replaced` holds the previous address. Either
      * host can be NULL. */
     struct server_line announced, replaced;
-    bool foreign; /* the server's data belongs to a different ensemble */
+    bool runs_corral; /* the server has sent a hello to this process */
+    bool foreign;     /* the server's data belongs to a different ensemble */
     /* start of the current period without an election link */
     int64_t unlinked_since_ms;
     struct peer_name name;
@@ -292,6 +297,9 @@ struct net_peer {
     struct peer_dial leader_dial;
     /* a failed attempt to reach the leader must be reported */
     bool leader_failed;
+    /* This process started with a fresh import, so its peers may still run
+     * ZooKeeper. */
+    bool replaces_zookeeper;
     bool changes; /* the membership has changed or may change (see table.c) */
     struct peer_port port;
     struct peer_dns dns;

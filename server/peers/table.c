@@ -378,6 +378,12 @@ bool peer_should_dial(const struct net_peer *net, size_t member)
            net->members[member].id < net->members[net->self].id;
 }
 
+/* Returns true if the server with the lower ID may have to open the link. */
+static bool both_ends_dial(const struct net_peer *net)
+{
+    return net->changes || net->replaces_zookeeper;
+}
+
 bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
 {
     const struct peer_dial *dial = &net->members[member].dial;
@@ -385,7 +391,7 @@ bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
     /* If both ends accepted while their handshakes cross on a slow network,
      * each would cancel the connection that the other has accepted. */
     return peer_should_dial(net, member) &&
-           (!net->changes || dial->failed == 0 ||
+           (!both_ends_dial(net) || dial->failed == 0 ||
             (dial->conn != NULL && peer_handshake_is_on_time(dial->conn)));
 }
 
@@ -393,7 +399,7 @@ bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
  * not know yet that we are a member, or may not know our address. */
 void peer_dial_unlinked_members(struct net_peer *net, int64_t now_ms)
 {
-    for (size_t i = 0; i < net->members_count && net->changes; i++) {
+    for (size_t i = 0; i < net->members_count && both_ends_dial(net); i++) {
         struct peer_member *member = &net->members[i];
 
         if (member->id == 0 || i == net->self) {

@@ -64,6 +64,21 @@ bool loop_cluster_id(const struct loop *loop, uint8_t *id)
     return loop->has_cluster;
 }
 
+struct lineage loop_lineage(const struct loop *loop)
+{
+    (void)loop;
+    return (struct lineage){0};
+}
+
+enum lineage_relation loop_relation(const struct loop *loop,
+                                    const struct lineage *theirs,
+                                    bool same_cluster_id)
+{
+    (void)loop;
+    (void)theirs;
+    return same_cluster_id ? LINEAGE_RELATED : LINEAGE_UNRELATED;
+}
+
 uint32_t loop_min_peer_version(const struct loop *loop)
 {
     return loop->version_least;
