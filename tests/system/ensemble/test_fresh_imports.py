@@ -1,0 +1,258 @@
+#!/usr/bin/python3
+"""Tests how separately imported servers form an ensemble. The ZooKeeper data
+directories are exports of a standalone server, so no JVM is needed."""
+
+import contextlib
+import glob
+import os
+import shutil
+import socket
+import struct
+import time
+from pathlib import Path
+from typing import Iterator, List, Sequence
+
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble, Member
+from harness.keep_going import keep_going
+from harness.processes import capture
+from harness.programs import CORRAL, CORRALD
+
+FOREIGN = 'servers with data from a different ensemble'
+
+
+@contextlib.contextmanager
+def history() -> Iterator[CorralServer]:
+    """Returns a server whose successive states stand for ZooKeeper's."""
+    with CorralServer('sessionPasswords=zookeeper\ntickTime=500\n') as source:
+        yield source
+
+
+def change(source: CorralServer, create: Sequence[str] = (),
+           delete: Sequence[str] = ()) -> None:
+    with zkwire.open_session(source.address) as conn:
+        for path in delete:
+            conn.must('delete', path=path, version=-1)
+        for path in create:
+            conn.must('create', path=path)
+        conn.must('closeSession')
+
+
+def give(source: CorralServer, *members: Member) -> None:
+    """Gives the members ZooKeeper's files for the source's present state."""
+    equal(source.stop(), 0)
+    for member in members:
+        member.write_files()
+        files = os.path.join(member.data_dir, 'version-2')
+        out = os.path.join(member.directory, 'export')
+        capture([CORRALD, '--export', out,
+                 os.path.join(source.directory, 'zoo.cfg')], 0)
+        shutil.rmtree(files, ignore_errors=True)
+        os.rename(os.path.join(out, 'version-2'), files)
+        snapshot, = glob.glob(files + '/snapshot.*')
+        zxid = int(snapshot.rsplit('.', 1)[1], 16)
+        Path(files, 'log.%x' % (zxid + 1)).write_bytes(
+            struct.pack('>4siq', b'ZKLG', 2, 0))
+    source.start()
+
+
+def ensemble(voters: int = 3, observers: int = 0, config: str = '') -> Ensemble:
+    return Ensemble(voters, observers, config=config, args=['--import-first'])
+
+
+def top_znodes(member: Member) -> List[str]:
+    with zkwire.open_session(member.address) as conn:
+        names = conn.must('getChildren', path='/').body['names']
+    return sorted(name.decode() for name in names if name != b'zookeeper')
+
+
+def serve(*members: Member) -> None:
+    for member in members:
+        member.start()
+    for member in members:
+        member.wait_serving(15)  # A restart wait takes longer.
+
+
+def test_imports_without_a_common_znode_form_one_ensemble() -> None:
+    """The observer's import has no znodes, and meets an established leader."""
+    with history() as source, ensemble(observers=1) as servers:
+        early, middle, _, observer = servers.servers
+        give(source, observer)
+        change(source, create=['/a'])
+        give(source, early)
+        change(source, create=['/b'], delete=['/a'])
+        give(source, middle)
+        serve(early, middle)
+        serve(observer)
+        for member in early, middle, observer:
+            equal(top_znodes(member), ['b'])
+            assert 'peer_refused' not in member.log_text(), member
+        keep_going(servers)
+
+
+def test_import_of_an_unrelated_ensemble_is_refused() -> None:
+    """The stranger has the latest zxid, and would win an election."""
+    with history() as ours, history() as theirs, ensemble() as servers:
+        stranger, first, second = servers.servers
+        change(ours, create=['/app', '/more'])
+        change(theirs, create=['/app', '/other'])
+        change(theirs, create=['/later'])
+        give(ours, first, second)
+        give(theirs, stranger)
+        for member in first, stranger:
+            member.start()
+        for member in first, stranger:
+            member.wait_log(FOREIGN)
+        serve(second)
+        first.wait_serving()
+        stranger.stop()
+        stranger.start()
+        stranger.wait_until(
+            lambda: FOREIGN + ': 2, 3' in stranger.log_text(stranger.log_start),
+            'both refusals', 30)
+        equal(stranger.mode(), None)
+        equal(top_znodes(first), ['app', 'more'])
+
+
+def test_unrelated_import_with_only_later_znodes_is_refused() -> None:
+    """The stranger's root has never lost a child, so it never had ours."""
+    with history() as ours, history() as theirs, ensemble() as servers:
+        stranger, member, _ = servers.servers
+        change(ours, create=['/app'])
+        give(ours, member)
+        give(theirs, stranger)  # The source restarts in a later epoch.
+        change(theirs, create=['/other'])
+        give(theirs, stranger)
+        stranger.start()
+        member.start().wait_log(FOREIGN)
+        equal([member.mode(), stranger.mode()], [None, None])
+
+
+def test_import_is_refused_by_a_new_empty_ensemble() -> None:
+    with history() as source, ensemble() as servers:
+        servers.start().wait_serving()
+        member = servers.followers()[0]
+        member.kill()
+        member.wipe()
+        change(source, create=['/app'])
+        give(source, member)
+        member.start().wait_log(FOREIGN)
+        equal(member.mode(), None)
+
+
+def test_import_is_refused_if_zookeeper_continued_after_the_switch() -> None:
+    """An operator has undone the replacement of only one of two servers."""
+    with history() as source, ensemble() as servers:
+        first, second, third = servers.servers
+        change(source, create=['/app'])
+        give(source, first, second, third)
+        serve(first, second)
+        epoch = int(first.info()['Zxid'], 16) >> 32
+        second.stop()
+        Path(third.data_dir, 'version-2/currentEpoch').write_text(
+            str(epoch + 1))
+        third.start().wait_log(FOREIGN)
+        equal([first.mode(), third.mode()], [None, None])
+
+
+def test_import_is_repeated_only_while_it_is_fresh() -> None:
+    with history() as source, ensemble() as servers:
+        first, second, _ = servers.servers
+        change(source, create=['/a'])
+        give(source, first, second)
+        first.start().wait_log('event=waiting')
+        first.kill()
+        first.start().wait_until(lambda: 'event=loaded' in first.log_text(
+            first.log_start), 'the data', 30)
+        assert 'Imported' not in first.log_text(first.log_start)
+        first.kill()
+
+        change(source, create=['/b'])
+        give(source, first)
+        said = capture([CORRALD, first.config_path], 1).stderr
+        assert 'start corrald with --import-first' in said, said
+        # A failed repetition keeps the earlier import, and is tried again.
+        epoch = Path(first.data_dir, 'version-2/currentEpoch')
+        epoch.write_text('garbage')
+        for _ in range(2):
+            equal(first.start().wait_exit(), 1)
+            assert 'currentEpoch: the file does not contain a valid epoch' in \
+                first.log_text(first.log_start)
+        epoch.unlink()
+        serve(first, second)
+        equal(top_znodes(second), ['a', 'b'])
+
+        first.stop()
+        give(source, first)
+        later = time.time() + 60
+        for path in Path(first.data_dir, 'version-2').iterdir():
+            os.utime(path, (later, later))
+        equal(first.start().wait_exit(), 1)
+        assert 'ZooKeeper has run here more recently' in first.log_text()
+
+
+def test_restart_wait_applies_once_the_import_has_served() -> None:
+    with history() as source, ensemble() as servers:
+        members = servers.servers[:2]
+        give(source, *members)
+        serve(*members)
+        for member in members:
+            member.kill()
+        for member in members:
+            member.start()
+        members[0].wait_log('restartWaitMs')
+
+
+def test_imported_sessions_get_extra_time_before_they_expire() -> None:
+    """A later session of Corral's with the same timeout expires first."""
+    with history() as source, ensemble(
+            config='tickTime=500\nsyncLimit=12\n') as servers:
+        imported = zkwire.open_session(source.address, timeout=3000)
+        imported.must('create', path='/imported', flags=1)
+        give(source, *servers.servers)
+        serve(*servers.servers)
+        leader = servers.leader()
+        with zkwire.open_session(leader.address, timeout=3000) as conn:
+            conn.must('create', path='/own', flags=1)
+        wait_for(lambda: 'own' not in top_znodes(leader), 'the first expiry')
+        equal(top_znodes(leader), ['imported'])
+        wait_for(lambda: not top_znodes(leader), 'the second expiry', 30)
+
+
+def test_history_begins_with_the_data_of_the_first_leader() -> None:
+    with history() as source, ensemble() as servers:
+        change(source, create=['/app'])
+        give(source, *servers.servers)
+        serve(*servers.servers)
+        servers.leader().corral('set', '/app', 'changed')
+        for member in servers.servers:
+            wait_for(lambda: '/app' in capture(
+                [CORRAL, '-s', member.hosts, '--auth-file',
+                 member.operator_file, 'log', '/app']).stdout, 'the change')
+            assert 'event=history_' not in member.log_text(), member
+
+
+def test_waiting_server_backs_off_from_zookeepers_election_port() -> None:
+    """ZooKeeper closes each such connection, and logs a stack trace. The link
+    still forms as soon as Corral takes over the port."""
+    with history() as source, ensemble() as servers:
+        other, _, waiting = servers.servers
+        give(source, other, waiting)
+        with socket.create_server((other.host, other.election_port)) as port:
+            port.settimeout(30)
+            waiting.start()
+            last = time.monotonic()
+            for attempts in range(20):
+                port.accept()[0].close()
+                if attempts > 0 and time.monotonic() - last > 2:
+                    break
+                last = time.monotonic()
+            else:
+                raise AssertionError('the server does not back off')
+        serve(other)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
