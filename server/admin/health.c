@@ -442,7 +442,8 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);
     print_non_members(job, out);
-    if (config->quorum_secret_file != NULL) {
+    if (config->quorum_secret_file != NULL ||
+        config->quorum_secrets.count > 0) {
         print_number_field(job, out, "quorum_secret_shared",
                            job->view.quorum_secret_shared);
     }

@@ -16,7 +16,6 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
-#include "server/config/secrets.h"
 
 #define MEMORY_MIN (UINT64_C(32) << 20)
 #define OUTPUT_SPARE (16 * 1024 * 1024)
@@ -132,6 +131,7 @@ void config_deinit(struct config *config)
 
     config_sasl_deinit(&config->sasl);
     config_tls_dir_deinit(config);
+    config_secrets_wipe(&config->quorum_secrets);
     for (size_t i = 0; i < count; i++) {
         if (keys[i].stored && config_type_is_text(keys[i].type)) {
             char **text = (void *)((char *)config + keys[i].offset);
@@ -169,7 +169,7 @@ static void report_unknown_key(struct config_parser *parser,
 }
 
 static void apply_entry(struct config_parser *parser,
-                        const struct config_entry *entry)
+                        struct config_entry *entry)
 {
     const struct config_key *key = config_key_find(entry->key);
     bool harmless;
@@ -178,6 +178,10 @@ static void apply_entry(struct config_parser *parser,
         report_unknown_key(parser, entry);
         return;
     }
+    if (config_skip_ignored_value(parser, key, entry)) {
+        return;
+    }
+    config_replace_ignored_value(parser, key, entry);
     harmless = config_value_is_harmless(key, entry->value);
     if (!harmless && !config_value_store(parser, key, entry)) {
         return;
@@ -396,6 +400,7 @@ static void check_dependent_keys(struct config_parser *parser)
     check_timeouts(parser);
     check_admin_settings(parser);
     config_sasl_validate(parser);
+    config_quorum_auth_validate(parser);
     if (config->output_max != 0 && config->output_max < config->output_mark) {
         config_error(parser, config_key_line_number(parser, "outputMax"),
                      "outputMax must not be less than outputMark");
@@ -434,6 +439,7 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
     if (!config_entries_add(parser, text)) {
         return;
     }
+    config_add_properties(parser);
     config_read_dynamic_file(parser);
     for (size_t i = 0; i < parser->entries_count; i++) {
         parser->name = parser->entries[i].file;
@@ -671,6 +677,7 @@ int config_reread_log_level(const struct config *config)
     if (text_file_read_raw(config->file, CONFIG_FILE_MAX, &bytes) != 0) {
         config_error(&parser, 0, "%s", errno_text(errno));
     } else if (config_entries_add(&parser, buf_bytes(&bytes))) {
+        config_add_properties(&parser);
         for (size_t i = 0; i < parser.entries_count; i++) {
             if (!parser.entries[i].overridden &&
                 strcmp(parser.entries[i].key, "logLevel") == 0) {

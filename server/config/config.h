@@ -11,6 +11,7 @@
 
 #include "proto/server_line.h"
 #include "server/config/sasl.h"
+#include "server/config/secrets.h"
 #include "server/config/tls.h"
 
 struct buf;
@@ -30,6 +31,12 @@ struct config_admin {
     char *metrics_class, *metrics_address;
     uint16_t metrics_port;
 };
+
+/* The environment variable in which the emulated ZooKeeper scripts pass Java
+ * system properties to the server, in the format of zoo.cfg. Every function
+ * that parses a zoo.cfg also applies this variable. */
+#define CONFIG_PROPERTIES_VARIABLE "CORRAL_JAVA_PROPERTIES"
+#define CONFIG_JAAS_KEY "java.security.auth.login.config"
 
 /* The value of operatorSocket that disables the socket. */
 #define CONFIG_NO_SOCKET "none"
@@ -54,6 +61,8 @@ struct config {
     struct config_tls_ids client_ids;
     struct config_sasl sasl;
     struct config_admin admin;
+    /* The secrets that are derived from the passwords for quorum.auth.*. */
+    struct config_secrets quorum_secrets;
 
     char *file; /* path of zoo.cfg, or NULL if only defaults are used */
     bool client_port_given;
@@ -146,6 +155,21 @@ bool config_has_key(const char *name);
 /* Returns true if the setting weakens security or durability. Such a setting
  * must not be applied when it is spelled in a way that ZooKeeper ignores. */
 bool config_setting_is_unsafe(const char *key, const char *value);
+/* Works like config_setting_is_unsafe(), but also returns true for the less
+ * safe value of a Boolean key whose default is that value. */
+bool config_setting_weakens(const char *key, const char *value);
+/* Returns true if the key is known and the server accepts the value. */
+bool config_setting_is_valid(const char *key, const char *value);
+/* Returns true if ZooKeeper reads the key only from zoo.cfg. */
+bool config_key_is_file_only(const char *key);
+/* Returns true if ZooKeeper reads the key from a Java system property that has,
+ * or lacks, the prefix "zookeeper.". */
+bool config_property_is_read(const char *key, bool prefixed);
+/* Returns true if a setting with this name, which need not be a known key,
+ * probably concerns security. */
+bool config_name_suggests_protection(const char *name);
+/* Appends a KEY=TEXT line, escaped as in a Java properties file. */
+void config_text_print(const char *key, struct slice text, struct buf *out);
 /* Returns the key that matches `letters` when case and punctuation are ignored,
  * or NULL. For example, SSL_KEYSTORE_LOCATION matches ssl.keyStore.location. */
 const char *config_key_find_loosely(const char *letters);

@@ -14,6 +14,11 @@
 #define CONFIG_VALUE_MAX 4096
 #define CONFIG_SERVERS_MAX 64 /* maximum size of an ensemble */
 
+/* The line number of a setting that is a Java property. */
+#define CONFIG_PROPERTY_LINE SIZE_MAX
+
+struct jaas;
+
 /* The level of support for a configuration key. */
 enum config_class {
     CONFIG_WORKS,
@@ -115,6 +120,8 @@ struct config_parser {
     /* the data directory from the command line, or NULL */
     const char *data_dir;
     bool ignores_members_file;
+    /* The JAAS file may be meant only for clients or for quorum.auth.*. */
+    bool jaas_is_shared;
     bool files;     /* the parser may read other files */
     uint64_t my_id; /* if not 0, used instead of the file myid */
 };
@@ -166,6 +173,26 @@ struct config_entry config_text_first_entry(struct slice text);
  * "zookeeper." and could weaken security or durability. Logs a warning for each
  * removed entry. */
 void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from);
+/* Returns true if the entry would weaken security or durability, given the
+ * entries without a prefix. */
+bool config_entry_is_unsafe(const struct config_parser *parser,
+                            const struct config_entry *entry);
+/* Returns true if the setting is unsafe in at least one configuration. */
+bool config_setting_has_risk(const char *key, const char *value);
+
+/* Adds the Java properties that apply to parser->entries. */
+void config_add_properties(struct config_parser *parser);
+
+/* If ZooKeeper does not recognize the entry's value and its reading is safe,
+ * warns and replaces the value with that reading. */
+void config_replace_ignored_value(struct config_parser *parser,
+                                  const struct config_key *key,
+                                  struct config_entry *entry);
+/* Warns and returns true if the value is invalid, but ZooKeeper accepts it and
+ * the key has no effect in Corral. */
+bool config_skip_ignored_value(struct config_parser *parser,
+                               const struct config_key *key,
+                               const struct config_entry *entry);
 
 /* Checks a value for text that was clearly not meant to be part of it, such as
  * quotes or a trailing comment. Returns a hint of the form ": HINT" to append
@@ -236,8 +263,6 @@ config_server_in_print_order(const struct config *config, size_t index);
 void config_server_print(const struct server_line *line, const char *any,
                          struct buf *out);
 
-/* Appends a KEY=TEXT line, escaped as in a Java properties file. */
-void config_text_print(const char *key, struct slice text, struct buf *out);
 /* Returns true if id has the form USER:<base64 of SHA-1>. */
 bool config_is_digest_id(struct slice id);
 /* Parses the list of administrators and replaces *lines with it. Returns false
@@ -268,6 +293,13 @@ void config_sasl_validate(struct config_parser *parser);
 void config_sasl_read(struct config_parser *parser);
 /* Parses and applies the contents of a jaas.conf file. */
 void config_sasl_parse_jaas(struct config_parser *parser, struct slice bytes);
+
+/* Returns true if the secrets of the servers come from jaas.conf. */
+bool config_quorum_auth_uses_jaas(const struct config *config);
+void config_quorum_auth_validate(struct config_parser *parser);
+/* Sets config->quorum_secrets if quorum.auth.* calls for them. */
+void config_quorum_auth_apply(struct config_parser *parser,
+                              const struct jaas *jaas);
 
 /* Adds the entries of the dynamicConfigFile, if one is configured. */
 void config_read_dynamic_file(struct config_parser *parser);

@@ -113,10 +113,6 @@
      .type = (kind),                      \
      .harmless = (off),                   \
      .instead = ": " why},
-/* Defines one of the keys that configure SASL between servers. */
-#define REFUSED_AUTH(text, kind, off) \
-    REFUSED_BUT(text, kind, off,      \
-                "use quorumSecretFile or sslQuorum to authenticate servers")
 /* These two macros define a key under both ssl. and ssl.quorum. */
 #define TLS_IGNORED(text) \
     IGNORED("ssl." text, CONFIG_TEXT) IGNORED("ssl.quorum." text, CONFIG_TEXT)

@@ -5,12 +5,16 @@ server_config_sources = \
 	server/config/descriptors.c server/config/descriptors.h \
 	server/config/edit.c \
 	server/config/ensemble.c \
+	server/config/ignored_values.c \
 	server/config/jaas.c server/config/jaas.h \
 	server/config/keeper_features.c \
 	server/config/keys.c \
 	server/config/machine_memory.c server/config/machine_memory.h \
 	server/config/memory.c server/config/memory.h \
 	server/config/prefix.c \
+	server/config/properties.c \
+	server/config/property_names.c \
+	server/config/quorum_auth.c \
 	server/config/report.c \
 	server/config/rules.c server/config/rules.h \
 	server/config/sasl.c server/config/sasl.h \

@@ -100,6 +100,19 @@ bool config_setting_is_unsafe(const char *key, const char *value)
     return rule != NULL && rule->only_with == NULL;
 }
 
+bool config_setting_weakens(const char *key, const char *value)
+{
+    const struct rule *rule = find_unsafe_rule(key, value);
+
+    return rule != NULL &&
+           (rule->only_with == NULL || rule->safe_values[0] != '\0');
+}
+
+bool config_setting_has_risk(const char *key, const char *value)
+{
+    return find_unsafe_rule(key, value) != NULL;
+}
+
 static bool has_unprefixed_key(const struct config_parser *parser,
                                const char *key)
 {
@@ -112,11 +125,10 @@ static bool has_unprefixed_key(const struct config_parser *parser,
     return false;
 }
 
-static bool should_ignore_entry(const struct config_parser *parser,
-                                const struct config_entry *entry)
+bool config_entry_is_unsafe(const struct config_parser *parser,
+                            const struct config_entry *entry)
 {
-    const struct rule *rule =
-        entry->prefixed ? find_unsafe_rule(entry->key, entry->value) : NULL;
+    const struct rule *rule = find_unsafe_rule(entry->key, entry->value);
 
     return rule != NULL && (rule->only_with == NULL ||
                             has_unprefixed_key(parser, rule->only_with));
@@ -128,7 +140,7 @@ void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from)
         struct config_entry *entry = &parser->entries[i];
         char shown[CONFIG_SANITIZED_SIZE];
 
-        if (!should_ignore_entry(parser, entry)) {
+        if (!entry->prefixed || !config_entry_is_unsafe(parser, entry)) {
             i++;
             continue;
         }

@@ -33,14 +33,29 @@ void config_print_error(void *arg, bool error, const char *text)
     }
 }
 
+enum { LOCATION_SIZE = 300 };
+
+static const char *format_location(const struct config_parser *parser,
+                                   size_t line, char text[LOCATION_SIZE])
+{
+    if (line == CONFIG_PROPERTY_LINE) {
+        return "Java property";
+    }
+    if (line == 0) {
+        (void)snprintf(text, LOCATION_SIZE, "%.256s", parser->name);
+    } else {
+        (void)snprintf(text, LOCATION_SIZE, "%.256s:%zu", parser->name, line);
+    }
+    return text;
+}
+
 __attribute__((format(printf, 4, 0))) static void
 report_at(struct config_parser *parser, bool error, size_t line,
           const char *format, va_list args)
 {
-    char text[1024];
-    int len = line == 0 ? snprintf(text, sizeof(text), "%.256s: ", parser->name)
-                        : snprintf(text, sizeof(text),
-                                   "%.256s:%zu: ", parser->name, line);
+    char text[1024], location[LOCATION_SIZE];
+    int len = snprintf(text, sizeof(text),
+                       "%s: ", format_location(parser, line, location));
 
     (void)vsnprintf(text + len, sizeof(text) - (size_t)len, format, args);
     parser->errors += error ? 1 : 0;
@@ -71,11 +86,11 @@ void config_report_key(struct config_parser *parser, bool error,
                        const char *what, const struct config_entry *entry,
                        const char *more)
 {
-    char text[1024], shown[CONFIG_SANITIZED_SIZE];
+    char text[1024], shown[CONFIG_SANITIZED_SIZE], location[LOCATION_SIZE];
 
-    (void)snprintf(text, sizeof(text), "%s: %s (%.256s:%zu)%s", what,
-                   config_sanitize(entry->key, shown), parser->name,
-                   entry->line, more);
+    (void)snprintf(text, sizeof(text), "%s: %s (%s)%s", what,
+                   config_sanitize(entry->key, shown),
+                   format_location(parser, entry->line, location), more);
     parser->errors += error ? 1 : 0;
     parser->report(parser->arg, error, text);
 }

@@ -16,7 +16,6 @@
 #include "server/config/jaas.h"
 #include "server/config/rules.h"
 
-#define FILE_KEY "java.security.auth.login.config"
 #define DIGEST_MODULE "org.apache.zookeeper.server.auth.DigestLoginModule"
 #define KERBEROS_MODULE "com.sun.security.auth.module.Krb5LoginModule"
 #define PROVIDERS "org.apache.zookeeper.server.auth."
@@ -224,14 +223,15 @@ void config_sasl_validate(struct config_parser *parser)
                                                ? "sessionRequireClientSASLAuth"
                                                : "enforce.auth.schemes"),
             "SASL authentication is required but not configured, so no client "
-            "can connect: set " FILE_KEY " to the path of the JAAS file");
+            "can connect: set " CONFIG_JAAS_KEY
+            " to the path of the JAAS file");
     } else if (config->sasl.file == NULL &&
                (config->providers & CONFIG_SASL_PROVIDER) != 0) {
         config_warning(parser, 0,
                        "SASLAuthenticationProvider: clients cannot "
-                       "authenticate until " FILE_KEY
-                       " is set to the path of the JAAS file; JVM options "
-                       "(JVMFLAGS) are ignored");
+                       "authenticate until " CONFIG_JAAS_KEY
+                       " is set to the path of the JAAS file; corrald itself "
+                       "does not read JVMFLAGS");
     }
 }
 
@@ -417,6 +417,18 @@ static void apply_login_module(struct config_parser *parser,
     }
 }
 
+/* Returns true if a JAAS file without a section for clients merely disables
+ * SASL for clients, as in ZooKeeper. */
+static bool is_server_section_optional(const struct config_parser *parser)
+{
+    const struct config *config = parser->config;
+
+    return (parser->jaas_is_shared || config->quorum_sasl) &&
+           config->sasl.section == NULL &&
+           (config->schemes_required == NULL ||
+            !text_has_word(config->schemes_required, "sasl"));
+}
+
 static void apply_server_section(struct config_parser *parser,
                                  const struct jaas *jaas)
 {
@@ -432,7 +444,13 @@ static void apply_server_section(struct config_parser *parser,
         }
     }
     merge_duplicate_users(sasl);
-    if (line == 0) {
+    if (line == 0 && is_server_section_optional(parser)) {
+        config_warning(parser, 0,
+                       "the file has no section Server, so clients cannot "
+                       "authenticate with SASL");
+        mem_free(sasl->file);
+        sasl->file = NULL;
+    } else if (line == 0) {
         config_error(parser, 0,
                      "section %s is missing or has no login module (set "
                      "sasl.serverconfig to use another section)",
@@ -452,6 +470,7 @@ void config_sasl_parse_jaas(struct config_parser *parser, struct slice bytes)
 
     if (config_text_decode(parser, bytes, &text)) {
         if (jaas_parse(buf_bytes(&text), &jaas) == 0) {
+            config_quorum_auth_apply(parser, &jaas);
             apply_server_section(parser, &jaas);
         } else {
             config_error(parser, jaas.error_line, "%s", jaas.error);
@@ -466,22 +485,23 @@ void config_sasl_read(struct config_parser *parser)
     struct config_sasl *sasl = &parser->config->sasl;
     const char *name = parser->name;
     struct buf bytes = {0};
-    const char *path;
+    char *path;
     char shown[CONFIG_SANITIZED_SIZE];
 
     if (sasl->file == NULL) {
         return;
     }
-    path = strip_file_prefix(sasl->file);
+    path = mem_copy_text(strip_file_prefix(sasl->file));
     if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
-        config_error(parser, config_key_line_number(parser, FILE_KEY),
-                     FILE_KEY " %s: %s", config_sanitize(path, shown),
+        config_error(parser, config_key_line_number(parser, CONFIG_JAAS_KEY),
+                     CONFIG_JAAS_KEY " %s: %s", config_sanitize(path, shown),
                      errno_text(errno));
     } else {
         parser->name = path;
         config_sasl_parse_jaas(parser, buf_bytes(&bytes));
         parser->name = name;
     }
+    mem_free(path);
     buf_wipe(&bytes);
 }
 

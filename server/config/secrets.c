@@ -1,10 +1,14 @@
-/* Reads the shared secrets of an ensemble from quorumSecretFile. */
+/* Reads the shared secrets of an ensemble from quorumSecretFile, or derives
+ * them from passwords. */
 #include "server/config/secrets.h"
 
 #include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/parse.h"
 #include "base/portable.h"
@@ -92,6 +96,48 @@ static int parse_secrets_file(const char *file, struct slice bytes,
     }
     buf_wipe(&text);
     return err;
+}
+
+/* Hashes the password, because it may be shorter than a secret must be. The
+ * result must be the same in all releases. */
+static void derive_secret(struct slice password, struct config_secret *secret)
+{
+    struct buf text = {0};
+    uint8_t hash[EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+
+    buf_append_text(&text, "corral quorum secret\n");
+    buf_append(&text, password);
+    CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
+    for (size_t i = 0; i < len; i++) {
+        (void)snprintf((char *)secret->bytes + 2 * i, 3, "%02x", hash[i]);
+    }
+    secret->len = 2 * (size_t)len;
+    explicit_bzero(hash, sizeof(hash));
+    buf_wipe(&text);
+}
+
+void config_secrets_add_password(struct config_secrets *secrets,
+                                 struct slice password)
+{
+    struct config_secret secret = {0};
+    struct config_secret *items = secrets->items;
+    size_t at = 0;
+
+    derive_secret(password, &secret);
+    while (at < secrets->count &&
+           memcmp(items[at].bytes, secret.bytes, secret.len) < 0) {
+        at++;
+    }
+    if (at < CONFIG_SECRETS_MAX &&
+        (at == secrets->count ||
+         memcmp(items[at].bytes, secret.bytes, secret.len) != 0)) {
+        secrets->count += secrets->count < CONFIG_SECRETS_MAX ? 1 : 0;
+        memmove(items + at + 1, items + at,
+                (secrets->count - at - 1) * sizeof(secret));
+        items[at] = secret;
+    }
+    explicit_bzero(&secret, sizeof(secret));
 }
 
 void config_secrets_wipe(struct config_secrets *secrets)

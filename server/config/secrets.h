@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 #define CONFIG_SECRETS_MAX 4
 #define CONFIG_SECRET_SIZE_MIN 16 /* shorter secrets can be guessed */
 #define CONFIG_SECRET_SIZE_MAX 256
@@ -26,6 +28,11 @@ struct config_secrets {
  * one-line message to why, which names the file but never contains a secret. */
 int config_secrets_read(const char *file, struct config_secrets *secrets,
                         struct buf *why);
+/* Adds a secret that is derived from password. The secrets are kept sorted, and
+ * only the first CONFIG_SECRETS_MAX remain, so the result depends only on the
+ * set of passwords. */
+void config_secrets_add_password(struct config_secrets *secrets,
+                                 struct slice password);
 void config_secrets_wipe(struct config_secrets *secrets);
 
 #endif

@@ -71,7 +71,10 @@ static const char *const classes[] = {
     [CONFIG_FALLBACK] =
         /* Files. */
     "tlsDir quorumSecretFile java.security.auth.login.config "
-    "sasl.serverconfig ssl.crlFile "
+    "sasl.serverconfig ssl.crlFile quorum.auth.enableSasl "
+    "quorum.auth.learnerRequireSasl quorum.auth.serverRequireSasl "
+    "quorum.auth.learner.saslLoginContext "
+    "quorum.auth.server.saslLoginContext "
     "ssl.keyStore.location ssl.keyStore.passwordPath "
     "ssl.trustStore.location ssl.trustStore.passwordPath "
     "ssl.client.keyStore.location ssl.client.keyStore.passwordPath "

@@ -305,32 +305,6 @@ static bool set_bool_value(struct config_parser *parser,
     return true;
 }
 
-/* Stores a yes/no value. ZooKeeper recognizes only the exact word that changes
- * the default, so forceSync=false and skipACL=true have no effect there. Such
- * values are rejected here. */
-static bool set_yes_no_value(struct config_parser *parser,
-                             const struct config_key *key,
-                             const struct config_entry *entry)
-{
-    const char *word;
-    char shown[CONFIG_SANITIZED_SIZE];
-    bool value;
-
-    if (parse_bool(entry->value, &value)) {
-        word = value ? "yes" : "no";
-        if (strcmp(word, key->initial) != 0 &&
-            strcmp(word, entry->value) != 0) {
-            config_error(parser, entry->line,
-                         "%s: ZooKeeper recognizes only yes or no for this key "
-                         "and would treat \"%s\" as %s; use %s instead",
-                         entry->key, config_sanitize(entry->value, shown),
-                         key->initial, word);
-            return false;
-        }
-    }
-    return set_bool_value(parser, key, entry);
-}
-
 static bool set_choice_value(struct config_parser *parser,
                              const struct config_key *key,
                              const struct config_entry *entry)
@@ -375,9 +349,8 @@ bool config_value_store(struct config_parser *parser,
 {
     switch (key->type) {
         case CONFIG_BOOL:
-            return set_bool_value(parser, key, entry);
         case CONFIG_YES_NO:
-            return set_yes_no_value(parser, key, entry);
+            return set_bool_value(parser, key, entry);
         case CONFIG_INT:
         case CONFIG_LIMIT:
         case CONFIG_SIZE:
@@ -463,6 +436,40 @@ bool config_value_is_harmless(const struct config_key *key, const char *value)
                number == harmless_number;
     }
     return text_has_word_nocase(key->harmless, value);
+}
+
+static void discard_report(void *arg, bool error, const char *text)
+{
+    (void)arg;
+    (void)error;
+    (void)text;
+}
+
+bool config_setting_is_valid(const char *key, const char *value)
+{
+    const struct config_key *row = config_key_find(key);
+    struct config scratch = {0};
+    struct config_parser parser = {
+        .config = &scratch, .name = "", .report = discard_report};
+    struct config_entry entry = {0};
+    bool valid;
+
+    if (row == NULL) {
+        return false;
+    }
+    /* Lines that describe servers can be validated only together. */
+    if (row->type >= CONFIG_SERVER || config_value_is_harmless(row, value)) {
+        return true;
+    }
+    entry.key = mem_copy_text(key);
+    entry.value = mem_copy_text(value);
+    valid = config_value_store(&parser, row, &entry) && parser.errors == 0;
+    if (row->stored && config_type_is_text(row->type)) {
+        mem_free(*(char **)config_field(&parser, row));
+    }
+    mem_free(entry.key);
+    mem_free(entry.value);
+    return valid;
 }
 
 static void print_int(const struct config_key *key, int64_t value,

@@ -56,6 +56,9 @@ int peer_secrets_read(struct net_peer *net)
     int err;
 
     if (file == NULL) {
+        /* These secrets come from quorum.auth.*, and never change. */
+        net->secrets.known = net->config->quorum_secrets;
+        net->secrets.generation = net->secrets.known.count > 0 ? 1 : 0;
         return 0;
     }
     (void)file_changed(&net->secrets, file);

@@ -48,13 +48,13 @@ BASE = 'dataDir=./data\nclientPort=0\nclientPortAddress=127.0.0.1\n'
 def test_every_problem_stops_the_start():
     with Directory() as place:
         status, out, err = place.run(
-            BASE + 'tickTme=2000\nssl.authProvider=own\nforceSync=perhaps\n'
+            BASE + 'tickTme=2000\nssl.authProvider=own\nsslQuorum=perhaps\n'
             'server.1=a:2888:3888\nserver.2=b:2888:3888|c:2888:3888\n')
         assert status == 1 and out == '', (status, out)
         assert err.splitlines() == [
             'corrald: zoo.cfg:4: unknown key tickTme (did you mean tickTime?)',
             'corrald: not supported yet: ssl.authProvider (zoo.cfg:5)',
-            'corrald: zoo.cfg:6: forceSync: invalid value "perhaps": expected '
+            'corrald: zoo.cfg:6: sslQuorum: invalid value "perhaps": expected '
             'yes, no, true or false',
             'corrald: zoo.cfg:8: server.2: multiple addresses (multiAddress) '
             'are not supported (expected HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]'

@@ -245,11 +245,11 @@ Test(server_config, every_problem_is_reported_not_only_the_first)
         "tickTime=soon\n"
         "clientPort=70000\n"
         "ssl.authProvider=sasl\n"
-        "forceSync=maybe\n",
+        "sslQuorum=maybe\n",
         "E z:1: unknown key tickTme (did you mean tickTime?)\nE z:2: tickTime: "
         "invalid value \"soon\": expected a number\nE z:3: clientPort: 70000 "
         "is not between 0 and 65535\nE not supported yet: ssl.authProvider "
-        "(z:4)\nE z:5: forceSync: invalid value \"maybe\": expected yes, no, "
+        "(z:4)\nE z:5: sslQuorum: invalid value \"maybe\": expected yes, no, "
         "true or false\nE z: dataDir is not set; set it to the directory in "
         "which the server should store its data\n");
     config_rig_expect(
@@ -276,10 +276,11 @@ Test(server_config, invalid_value_is_reported_with_its_key_and_line)
          "E z:3: tickTime: invalid value \"99999999999999999999\": expected a "
          "number\n"},
         {"electionAlg=1", "E z:3: electionAlg: 1 is not between 3 and 3\n"},
-        {"snapCount=many",
-         "E z:3: snapCount: invalid value \"many\": expected a number\n"},
-        {"snapshotSizeFactor=nan", "E z:3: snapshotSizeFactor: invalid value "
-                                   "\"nan\": expected a number\n"},
+        {"snapCount=many", "W z:3: snapCount: ignoring the invalid value "
+                           "\"many\", because the key has no effect\n"},
+        {"snapshotSizeFactor=nan",
+         "W z:3: snapshotSizeFactor: ignoring the invalid value \"nan\", "
+         "because the key has no effect\n"},
         {"autopurge.purgeInterval=1y",
          "E z:3: autopurge.purgeInterval: invalid value \"1y\": expected a "
          "number of hours or a duration with the unit ms, s, m, h or d\n"},
@@ -344,14 +345,6 @@ Test(server_config,
     }
     config_rig_accept(&config, off);
     config_deinit(&config);
-}
-
-Test(server_config, quorum_sasl_error_suggests_alternatives)
-{
-    config_rig_expect(
-        BASE "quorum.auth.enableSasl=true\n",
-        "E not supported: quorum.auth.enableSasl (z:3): use quorumSecretFile "
-        "or sslQuorum to authenticate servers\n");
 }
 
 Test(server_config, each_key_without_effect_causes_one_warning)

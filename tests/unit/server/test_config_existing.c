@@ -102,24 +102,88 @@ Test(server_config_existing, zookeepers_keys_are_known)
         "W setting has no effect: letAnySaslUserDoX (z:5)\n");
 }
 
-#define OPPOSITE(key, given, means, word)                                   \
-    config_rig_expect(                                                      \
-        CONFIG_BASE key "=" given "\n",                                     \
-        "E z:3: " key ": ZooKeeper recognizes only yes or no for this key " \
-        "and would treat \"" given "\" as " means "; use " word " instead\n")
-
 /* In ZooKeeper, forceSync=false still syncs, and skipACL=true still checks
  * every ACL. */
-Test(server_config_existing,
-     booleans_that_zookeeper_reads_as_their_opposite_are_rejected)
+Test(server_config_existing, unrecognized_value_gets_zookeepers_safe_reading)
+{
+    static const struct {
+        const char *key, *value, *reading;
+    } rows[] = {
+        {"forceSync", "false", "yes"},
+        {"forceSync", "No", "yes"},
+        {"forceSync", "0", "yes"},
+        {"skipACL", "true", "no"},
+        {"skipACL", "YES", "no"},
+        {"skipACL", "", "no"},
+        {"leaderServes", "false", "yes"},
+        {"allowSaslFailedClients", "1", "false"},
+        {"DigestAuthenticationProvider.enabled", "on", "false"},
+        {"kerberos.removeHostFromPrincipal", "1", "false"},
+        {"db.autocreate", "off", "false"},
+        {"jute.maxbuffer", "4M", "1048575"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        char *text =
+            text_printf(CONFIG_BASE "%s=%s\n", rows[i].key, rows[i].value);
+        char *warning =
+            text_printf("W z:3: %s: the value \"%s\" is not recognized; using "
+                        "%s, as ZooKeeper does\n",
+                        rows[i].key, rows[i].value, rows[i].reading);
+        char *line = text_printf("\n%s=%s\n", rows[i].key, rows[i].reading);
+        struct config config = {0};
+        struct buf said = {0}, printed = {0};
+
+        cr_expect_eq(config_rig_parse(&config, text, &said), 0);
+        cr_expect_str_eq((const char *)said.data, warning);
+        config_print(&config, &printed);
+        cr_expect(strstr(buf_text(&printed), line), "%s", text);
+        config_deinit(&config);
+        buf_deinit(&said);
+        buf_deinit(&printed);
+        mem_free(text);
+        mem_free(warning);
+        mem_free(line);
+    }
+    config_rig_expect(CONFIG_BASE "tcpKeepAlive=1\n",
+                      "W z:3: tcpKeepAlive: ignoring the invalid value \"1\", "
+                      "because the key has no effect\n");
+}
+
+/* ZooKeeper reads these values as "off", which is not what their author wanted.
+ */
+Test(server_config_existing, unrecognized_value_of_a_protection_is_an_error)
+{
+    static const char *const keys[] = {"sessionRequireClientSASLAuth",
+                                       "enforce.auth.enabled",
+                                       "audit.enable",
+                                       "enforceQuota",
+                                       "ssl.crl",
+                                       "ssl.ocsp",
+                                       "ssl.hostnameVerification",
+                                       "ssl.clientAuth",
+                                       "admin.forceHttps",
+                                       "admin.needClientAuth",
+                                       "sslQuorum",
+                                       "quorum.auth.enableSasl"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        char *text = text_printf(CONFIG_BASE "%s=1\n", keys[i]);
+        struct config config = {0};
+        struct buf said = {0};
+
+        cr_expect_neq(config_rig_parse(&config, text, &said), 0, "%s", text);
+        config_deinit(&config);
+        buf_deinit(&said);
+        mem_free(text);
+    }
+}
+
+Test(server_config_existing, default_of_a_yes_no_key_can_have_any_spelling)
 {
     struct config config = {0};
     struct buf printed = {0};
 
-    OPPOSITE("forceSync", "false", "yes", "no");
-    OPPOSITE("forceSync", "No", "yes", "no");
-    OPPOSITE("skipACL", "true", "no", "yes");
-    OPPOSITE("skipACL", "YES", "no", "yes");
     config_rig_accept(&config, CONFIG_BASE "forceSync=YES\nskipACL=NO\n");
     config_rig_accept(&config, CONFIG_BASE "forceSync=true\nskipACL=false\n");
     cr_expect(config.force_sync && !config.skip_acl);
@@ -267,4 +331,30 @@ Test(server_config_existing, tls_address_of_another_server_is_validated)
             "a port from 1 to 65535 (expected "
             "HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])\n");
     }
+}
+
+Test(server_config_existing, quorum_sasl_needs_passwords_and_consistent_keys)
+{
+    config_rig_expect(
+        CONFIG_BASE "quorum.auth.enableSasl=true\n",
+        "E z:3: quorum.auth.enableSasl requires the servers' passwords: set "
+        "java.security.auth.login.config to the path of the JAAS file\n");
+    config_rig_expect(CONFIG_BASE "quorum.auth.serverRequireSasl=true\n",
+                      "E z:3: quorum.auth.serverRequireSasl requires "
+                      "quorum.auth.enableSasl=true\n");
+}
+
+Test(server_config_existing, quorum_sasl_is_optional_until_a_key_requires_it)
+{
+#define ENABLED \
+    CONFIG_BASE "quorum.auth.enableSasl=true\n" CONFIG_JAAS_KEY "=/j\n"
+    struct config config = {0};
+
+    config_rig_accept(&config, ENABLED);
+    cr_expect_not(config.quorum_secret_required);
+    config_rig_accept(&config, ENABLED "quorum.auth.learnerRequireSasl=true\n");
+    cr_expect(config.quorum_secret_required);
+    config_rig_accept(&config, ENABLED "quorumSecretFile=/s\n");
+    cr_expect(config.quorum_secret_required);
+    config_deinit(&config);
 }

@@ -293,7 +293,7 @@ Test(server_jaas, inconsistent_authentication_settings_are_reported)
                     "SASLAuthenticationProvider\n",
         "W z: SASLAuthenticationProvider: clients cannot authenticate until "
         "java.security.auth.login.config is set to the path of the JAAS file; "
-        "JVM options (JVMFLAGS) are ignored\n");
+        "corrald itself does not read JVMFLAGS\n");
     config_rig_expect(CONFIG_BASE "authProvider.1=org.example.Provider\n",
                       "E z:3: authProvider.1: custom Java classes are not "
                       "supported; only ZooKeeper's built-in sasl, x509, "
