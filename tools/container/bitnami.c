@@ -1,12 +1,10 @@
 /* Translates the environment variables of Bitnami's image, bitnami/zookeeper,
  * into zoo.cfg settings. */
 #include <ctype.h>
-#include <openssl/evp.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/mem.h"
+#include "server/config/config.h"
 #include "tools/container/images.h"
 #include "tools/container/settings.h"
 
@@ -180,35 +178,11 @@ static void apply_client_auth(struct settings *settings)
 
 /* ---- quorum authentication ---- */
 
-/* Adds a quorum secret that is derived from password, unless the secret is
- * already present. The password is hashed because it may be shorter than the
- * minimum length of a secret. */
-static void add_quorum_secret(struct settings *settings, struct slice password)
-{
-    struct buf text = {0}, line = {0};
-    uint8_t hash[EVP_MAX_MD_SIZE];
-    unsigned len = 0;
-
-    buf_append_text(&text, "corral quorum secret\n");
-    buf_append(&text, password);
-    CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
-    for (unsigned i = 0; i < len; i++) {
-        buf_printf(&line, "%02x", hash[i]);
-    }
-    buf_append_text(&line, "\n");
-    if (settings->secrets.len == 0 ||
-        memmem(settings->secrets.data, settings->secrets.len, line.data,
-               line.len) == NULL) {
-        buf_append(&settings->secrets, buf_bytes(&line));
-    }
-    buf_wipe(&text);
-    buf_wipe(&line);
-}
-
 /* Converts the quorum SASL passwords into shared secrets. Corral's servers
  * authenticate each other with a shared secret instead of SASL. */
 static void apply_quorum_auth(struct settings *settings)
 {
+    struct config_secrets secrets = {0};
     const char *own, *others;
     struct slice password;
 
@@ -226,10 +200,16 @@ static void apply_quorum_auth(struct settings *settings)
                 "ZOO_ENABLE_QUORUM_AUTH requires ZOO_QUORUM_LEARNER_PASSWORD"));
         return;
     }
-    add_quorum_secret(settings, slice_from_text(own));
+    config_secrets_add_password(&secrets, slice_from_text(own));
     while (settings_next_token(&others, SEPARATORS, &password)) {
-        add_quorum_secret(settings, password);
+        config_secrets_add_password(&secrets, password);
     }
+    for (size_t i = 0; i < secrets.count; i++) {
+        buf_append(&settings->secrets,
+                   slice_make(secrets.items[i].bytes, secrets.items[i].len));
+        buf_append_text(&settings->secrets, "\n");
+    }
+    config_secrets_wipe(&secrets);
 }
 
 /* ---- TLS and other configuration keys ---- */

@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "tools/container/java_options.h"
 #include "tools/container/settings.h"
 
 static bool has_any_variable(const struct settings *settings,
@@ -153,9 +154,7 @@ void settings_read(struct settings *settings,
     enum image image;
 
     settings_init(settings, input);
-    settings_apply_java_options(settings, "KAFKA_OPTS");
-    settings_apply_java_options(settings, "SERVER_JVMFLAGS");
-    settings_apply_java_options(settings, "JVMFLAGS");
+    java_options_add_to_config(settings);
     image = choose_image(settings);
     if (image == IMAGE_CONFLUENT) {
         confluent_apply_variables(settings);
@@ -166,7 +165,11 @@ void settings_read(struct settings *settings,
     }
     /* Listen on all addresses by default, as ZooKeeper's AdminServer does. */
     if (settings_find(settings, "admin.serverAddress") == NULL) {
-        settings_set_text(settings, "admin.serverAddress", "0.0.0.0");
+        char *address = java_options_find(settings, "admin.serverAddress");
+
+        settings_set_text(settings, "admin.serverAddress",
+                          address != NULL ? address : "0.0.0.0");
+        mem_free(address);
     }
     check_server_ids_agree(settings);
     settings_warn_unused(settings);

@@ -6,6 +6,7 @@ tools_container_libcontainer_a_SOURCES = \
 	tools/container/bitnami.c \
 	tools/container/confluent.c \
 	tools/container/images.c tools/container/images.h \
+	tools/container/java_options.c tools/container/java_options.h \
 	tools/container/official.c \
 	tools/container/settings.c tools/container/settings.h
 
@@ -14,6 +15,8 @@ if SERVER
 noinst_PROGRAMS += corral-container
 endif
 corral_container_SOURCES = \
+	tools/container/env_files.c tools/container/env_files.h \
+	tools/container/environment.c tools/container/environment.h \
 	tools/container/health.c tools/container/health.h \
 	tools/container/layout.c tools/container/layout.h \
 	tools/container/main.c \

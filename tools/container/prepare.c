@@ -18,68 +18,19 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "server/config/config.h"
+#include "tools/container/environment.h"
 #include "tools/container/layout.h"
 #include "tools/container/settings.h"
 #include "tools/container/volumes.h"
 
 #define SOCKET_DIR "/run/corral" /* see proto/operator_socket.h */
 #define FILE_MAX ((size_t)1024 * 1024)
-/* The ID of the user "zookeeper", which owns the official image's volumes. */
-#define USER_ID 1000
 #define GENERATED " Generated from the container's variables at each start.\n"
 
 /* The first line of a generated zoo.cfg. A file that starts with this line is
  * regenerated at each start, and any other file is left unchanged. */
 static const char mark[] =
     "# Made of the container's variables, at each start.\n";
-
-/* ---- variables ---- */
-
-static char *read_variable_file(void *arg, const char *path, const char **why)
-{
-    struct buf text = {0};
-    char *value;
-
-    (void)arg;
-    if (text_file_read(path, FILE_MAX, &text, why) != 0) {
-        buf_wipe(&text);
-        return NULL;
-    }
-    value = text_copy(text_trim_newlines(buf_bytes(&text)));
-    buf_wipe(&text);
-    return value;
-}
-
-static void report_problem(void *arg, bool error, const char *line)
-{
-    (void)arg;
-    if (error) {
-        (void)fprintf(stderr, "corral-container: %s\n", line);
-    } else {
-        log_single_field(LOG_WARN, "container", "text", line);
-    }
-}
-
-static void ignore_problem(void *arg, bool error, const char *line)
-{
-    (void)arg;
-    (void)error;
-    (void)line;
-}
-
-static void read_variables(struct settings *settings,
-                           void (*reporter)(void *, bool, const char *))
-{
-    const struct settings_input input = {
-        .environment = environ,
-        .read_file = read_variable_file,
-        .report = reporter,
-        .mounted_for = volumes_image_by_mounts(),
-        .filled_by = volumes_image_by_data(),
-        .official_in_use = volumes_have_corral_state(VOLUMES_OFFICIAL_DATA)};
-
-    settings_read(settings, &input);
-}
 
 /* ---- files ---- */
 
@@ -212,11 +163,10 @@ static int write_config(const struct settings *settings, const char *dir)
     return err;
 }
 
-/* Returns the path of a zoo.cfg in dir that the user has mounted or written, or
- * NULL if there is none. The caller must free the result. */
-static char *find_mounted_config_in(const char *dir)
+/* Returns path if it is a zoo.cfg that the user has mounted or written.
+ * Otherwise, frees path and returns NULL. */
+static char *keep_if_mounted(char *path)
 {
-    char *path = text_printf("%s/zoo.cfg", dir);
     struct buf text = {0};
     bool mounted = access(path, F_OK) == 0 &&
                    (getenv(PREPARED_VARIABLE) != NULL ||
@@ -230,14 +180,35 @@ static char *find_mounted_config_in(const char *dir)
     return path;
 }
 
+static char *find_mounted_config_in(const char *dir)
+{
+    return keep_if_mounted(text_printf("%s/zoo.cfg", dir));
+}
+
+/* Returns the file that the user has selected with ZOOCFGDIR or ZOOCFG, or
+ * NULL. The caller must free the result. */
+static char *find_selected_config(void)
+{
+    char *path = environment_config_path();
+
+    if (strcmp(path, SETTINGS_CONFIG_DIR "/zoo.cfg") == 0) {
+        mem_free(path); /* This is the image's default. */
+        return NULL;
+    }
+    return keep_if_mounted(path);
+}
+
 /* Returns the path of the user's own zoo.cfg, or NULL. Also searches the other
  * image's configuration directory, in case the wrong image was detected. The
  * caller must free the result. */
 static char *find_mounted_config(const struct settings *settings)
 {
     const char *dir = settings->config_dir;
-    char *path = find_mounted_config_in(dir);
+    char *path = find_selected_config();
 
+    if (path == NULL) {
+        path = find_mounted_config_in(dir);
+    }
     if (path == NULL && strcmp(dir, SETTINGS_CONFIG_DIR) == 0) {
         return find_mounted_config_in(SETTINGS_BITNAMI_CONFIG_DIR);
     }
@@ -331,28 +302,6 @@ static bool write_myid_file(const struct settings *settings)
 }
 
 /* ---- directories and ownership ---- */
-
-struct user {
-    uid_t id;
-    gid_t group;
-};
-
-/* Returns the user that the server should run as. If the process is root, this
- * is the owner of the data directory, or USER_ID if there is no such owner
- * other than root. Other vendors' images use different users, and keeping the
- * owner allows a rollback to them. */
-static struct user choose_user(const char *data_dir)
-{
-    struct stat status;
-
-    if (getuid() != 0) {
-        return (struct user){geteuid(), getegid()};
-    }
-    if (stat(data_dir, &status) == 0 && status.st_uid != 0) {
-        return (struct user){status.st_uid, status.st_gid};
-    }
-    return (struct user){USER_ID, USER_ID};
-}
 
 static void make_directory(const char *path)
 {
@@ -520,7 +469,9 @@ static bool set_up_files_and_user(struct settings *settings, bool serves,
     done = !serves || *config != NULL ||
            !layout_report_misplaced_data(settings, named_data, named_log);
     if (done) {
-        user = choose_user(access(data_dir, F_OK) == 0 ? data_dir : named_data);
+        user = volumes_choose_user(access(data_dir, F_OK) == 0 ? data_dir
+                                                               : named_data,
+                                   VOLUMES_USER_ID);
         set_up_directory(data_dir, named_data, user);
         set_up_directory(log_dir, named_log, user);
         /* Skip a configuration directory that the user already owns, so that
@@ -547,11 +498,19 @@ char *prepare_container(bool serves)
     char *config;
     bool done;
 
-    read_variables(&settings, ignore_problem);
+    /* A script that starts the server later will get the warnings then. */
+    if (!environment_export_properties(serves ? ENVIRONMENT_ALL
+                                              : ENVIRONMENT_ERRORS)) {
+        return NULL;
+    }
+    if (environment_is_host()) {
+        return environment_config_path();
+    }
+    environment_read_settings(&settings, ENVIRONMENT_SILENT);
     config = find_mounted_config(&settings);
     if (config == NULL) {
         settings_deinit(&settings);
-        read_variables(&settings, report_problem);
+        environment_read_settings(&settings, ENVIRONMENT_ALL);
         if (settings.errors > 0) {
             settings_deinit(&settings);
             return NULL;
@@ -576,7 +535,11 @@ char *prepare_find_config(void)
     struct settings settings;
     char *path;
 
-    read_variables(&settings, ignore_problem);
+    (void)environment_export_properties(ENVIRONMENT_SILENT);
+    if (environment_is_host()) {
+        return environment_config_path();
+    }
+    environment_read_settings(&settings, ENVIRONMENT_SILENT);
     path = find_mounted_config(&settings);
     if (path == NULL) {
         path = text_printf("%s/zoo.cfg", settings.config_dir);
@@ -592,13 +555,7 @@ char *prepare_find_config(void)
 
 char *prepare_get_variable(const char *name)
 {
-    struct settings settings;
-    char *value;
-
-    read_variables(&settings, ignore_problem);
-    value = mem_copy_text(settings_peek_variable(&settings, name, NULL));
-    settings_deinit(&settings);
-    return value;
+    return environment_get(name);
 }
 
 int prepare_print_and_check(void)
@@ -608,8 +565,9 @@ int prepare_print_and_check(void)
     struct buf text = {0};
     int status = EXIT_FAILURE;
 
-    read_variables(&settings, report_problem);
-    if (settings.errors == 0) {
+    environment_read_settings(&settings, ENVIRONMENT_ALL);
+    if (environment_export_properties(ENVIRONMENT_ALL) &&
+        settings.errors == 0) {
         layout_choose_directories(&settings);
         settings_print(&settings, settings.config_dir, (struct slice){NULL, 0},
                        &text);
@@ -617,7 +575,7 @@ int prepare_print_and_check(void)
         /* Print the file before any diagnostics about it. */
         (void)fflush(stdout);
         if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len,
-                         report_problem, NULL) == 0) {
+                         environment_report_problem, NULL) == 0) {
             status = EXIT_SUCCESS;
         }
         config_deinit(&config);

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "server/config/config.h"
 
 struct variable {
     char *name, *value;
@@ -67,9 +66,18 @@ static bool is_kubernetes_service_var(const char *name, const char *value)
 
 static bool has_zookeeper_prefix(const char *name)
 {
-    static const char *const prefixes[] = {
-        "ZOO_",     "ZOOKEEPER_",      "ZK_", "ALLOW_ANONYMOUS_LOGIN",
-        "JVMFLAGS", "SERVER_JVMFLAGS", "JMX", "KAFKA_"};
+    static const char *const prefixes[] = {"ZOO_",
+                                           "ZOOKEEPER_",
+                                           "ZK_",
+                                           "ALLOW_ANONYMOUS_LOGIN",
+                                           "JVMFLAGS",
+                                           "SERVER_JVMFLAGS",
+                                           "JMX",
+                                           "KAFKA_",
+                                           "JAVA_TOOL_OPTIONS=",
+                                           "JDK_JAVA_OPTIONS=",
+                                           "_JAVA_OPTIONS=",
+                                           "EXTRA_ARGS="};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (text_starts_with(name, prefixes[i])) {
@@ -216,6 +224,11 @@ const char *settings_get_variable(struct settings *settings, const char *name,
 bool settings_variable_is_true(struct settings *settings, const char *name)
 {
     static const char *const words[] = {"no", "yes", "false", "true", "0", "1"};
+    /* Bitnami's image reads an unknown value as "no". For these variables,
+     * that disables no protection. */
+    static const char no_is_safe[] =
+        "ZOO_ENABLE_ADMIN_SERVER ZOO_ENABLE_PROMETHEUS_METRICS ZOO_FIPS_MODE "
+        "ZOO_LISTEN_ALLIPS_ENABLED ZOO_RECONFIG_ENABLED";
     const char *value = settings_get_variable(settings, name, "no");
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
@@ -223,10 +236,23 @@ bool settings_variable_is_true(struct settings *settings, const char *name)
             return i % 2 == 1;
         }
     }
+    if (text_has_word(no_is_safe, name)) {
+        settings_warn(settings,
+                      text_printf("%s: the value \"%s\" is not recognized; "
+                                  "using no, as Bitnami's image does",
+                                  name, value));
+        return false;
+    }
     settings_report_error(
         settings, text_printf("%s: invalid value \"%s\": expected yes or no",
                               name, value));
     return false;
+}
+
+const char *settings_next_variable(const struct settings *settings, size_t *at)
+{
+    return *at < settings->variables_count ? settings->variables[(*at)++].name
+                                           : NULL;
 }
 
 const char *settings_next_unused_variable(const struct settings *settings,
@@ -389,59 +415,18 @@ bool settings_next_token(const char **text, const char *separators,
     return word->len > 0;
 }
 
-/* Applies a Java system property from an environment variable. ZooKeeper reads
- * security and durability properties only if they have the prefix "zookeeper.",
- * so unsafe settings without the prefix are ignored. */
-static void apply_java_property(struct settings *settings, const char *variable,
-                                const char *key, const char *value,
-                                bool prefixed)
+const char *settings_lookup(char *const *environment, const char *name)
 {
-    if (!prefixed && config_setting_is_unsafe(key, value)) {
-        settings_warn(settings,
-                      text_printf("%s: -D%s is ignored, as in ZooKeeper, "
-                                  "because it could weaken security or "
-                                  "durability (use -Dzookeeper.%s to apply it)",
-                                  variable, key, key));
-        return;
-    }
-    settings->given = true;
-    settings_set_text(settings, key, value);
-}
+    size_t len = strlen(name);
 
-void settings_apply_java_options(struct settings *settings, const char *name)
-{
-    const char *rest = settings_get_variable(settings, name, "");
-    struct buf others = {0};
-    struct slice word;
-
-    while (settings_next_token(&rest, SETTINGS_BLANKS, &word)) {
-        const uint8_t *equals = memchr(word.ptr, '=', word.len);
-        size_t len = equals != NULL ? (size_t)(equals - word.ptr) : word.len;
-        char *option = text_copy(slice_make(word.ptr, len));
-        const char *key = option + (text_starts_with(option, "-D") ? 2 : 0);
-        bool prefixed = text_starts_with(key, "zookeeper.");
-        char *value;
-
-        key += prefixed ? strlen("zookeeper.") : 0;
-        if (key != option && equals != NULL && config_has_key(key)) {
-            value = text_copy(slice_after(word, len + 1));
-            apply_java_property(settings, name, key, value, prefixed);
-            mem_free(value);
-        } else {
-            /* Report only the option's name, because its value may be a
-             * password. */
-            buf_printf(&others, "%s%s", others.len > 0 ? ", " : "", option);
+    for (; *environment != NULL; environment++) {
+        if (text_starts_with(*environment, name) &&
+            (*environment)[len] == '=') {
+            return (*environment)[len + 1] != '\0' ? *environment + len + 1
+                                                   : NULL;
         }
-        mem_free(option);
     }
-    if (others.len > 0) {
-        settings_warn(
-            settings,
-            text_printf(
-                "%s: ignoring Java options that do not apply to Corral: %s",
-                name, buf_text(&others)));
-    }
-    buf_deinit(&others);
+    return NULL;
 }
 
 void settings_apply_log_level(struct settings *settings, const char *name)
@@ -463,10 +448,10 @@ void settings_apply_log_level(struct settings *settings, const char *name)
         }
     }
     if (*value != '\0') {
-        settings_report_error(settings,
-                              text_printf("%s: invalid log level \"%s\": "
-                                          "expected ERROR, WARN, INFO or DEBUG",
-                                          name, value));
+        settings_warn(settings,
+                      text_printf("%s: ignoring the log level \"%s\": "
+                                  "expected ERROR, WARN, INFO or DEBUG",
+                                  name, value));
     }
 }
 

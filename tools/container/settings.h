@@ -24,6 +24,9 @@ enum image image_if_unique(unsigned images);
 
 struct settings_input {
     char *const *environment; /* NULL-terminated array of NAME=VALUE strings */
+    /* The same after zookeeper-env.sh and java.env, or NULL without them. */
+    char *const *after_files;
+    bool on_host; /* The scripts run outside the image. */
     /* Returns the allocated contents of the file that a NAME_FILE variable
      * names. On failure, returns NULL and sets *why to a static message. */
     char *(*read_file)(void *arg, const char *path, const char **why);
@@ -102,9 +105,12 @@ const char *settings_peek_variable(const struct settings *settings,
 const char *settings_get_variable(struct settings *settings, const char *name,
                                   const char *default_value);
 /* Returns true if the variable is "yes", "true" or "1", and false if it is
- * unset, "no", "false" or "0". For any other value, reports an error and
- * returns false. */
+ * unset, "no", "false" or "0". For any other value, returns false and reports
+ * an error, or a warning if false is the safe reading. */
 bool settings_variable_is_true(struct settings *settings, const char *name);
+/* Returns the name of the next variable, or NULL if there are no more. Set *at
+ * to 0 before the first call. */
+const char *settings_next_variable(const struct settings *settings, size_t *at);
 /* Returns the name of the next unused variable that begins with prefix, or NULL
  * if there are no more. Set *at to 0 before the first call. */
 const char *settings_next_unused_variable(const struct settings *settings,
@@ -137,14 +143,13 @@ void settings_apply_mappings(struct settings *settings,
                              const struct settings_mapping *rows, size_t count);
 #define SETTINGS_APPLY_MAPPINGS(settings, rows) \
     settings_apply_mappings((settings), (rows), ARRAY_SIZE(rows))
-/* Applies a variable that contains JVM options. Properties such as
- * -Dzookeeper.KEY=VALUE become zoo.cfg settings, and all other options are
- * listed in a warning. */
-void settings_apply_java_options(struct settings *settings, const char *name);
 /* Sets logLevel from a variable that contains a Log4j level, optionally
  * followed by ",APPENDER". */
 void settings_apply_log_level(struct settings *settings, const char *name);
 
+/* Returns the value of a variable in a NULL-terminated array of NAME=VALUE
+ * strings, or NULL if the variable is unset or empty. */
+const char *settings_lookup(char *const *environment, const char *name);
 /* Stores the next token of *text in word and advances *text past it. Returns
  * false if there are no more tokens. */
 bool settings_next_token(const char **text, const char *separators,

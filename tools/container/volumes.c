@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/array_size.h"
@@ -233,4 +234,17 @@ bool volumes_have_corral_state(const char *dir)
 bool volumes_have_log(const char *dir)
 {
     return has_file_with_prefix(dir, "log.");
+}
+
+struct user volumes_choose_user(const char *dir, uid_t otherwise)
+{
+    struct stat status;
+
+    if (getuid() != 0) {
+        return (struct user){geteuid(), getegid()};
+    }
+    if (stat(dir, &status) == 0 && status.st_uid != 0) {
+        return (struct user){status.st_uid, status.st_gid};
+    }
+    return (struct user){otherwise, otherwise};
 }

@@ -2,6 +2,8 @@
 #ifndef CORRAL_TOOLS_CONTAINER_VOLUMES_H
 #define CORRAL_TOOLS_CONTAINER_VOLUMES_H
 
+#include <sys/types.h>
+
 #include "tools/container/settings.h"
 
 /* The default directories of ZooKeeper's images. */
@@ -37,5 +39,17 @@ bool volumes_have_corral_state(const char *dir);
 bool volumes_have_log(const char *dir);
 /* Returns true if path is dir itself or lies below dir. */
 bool volumes_path_is_within(const char *path, const char *dir);
+
+struct user {
+    uid_t id;
+    gid_t group;
+};
+/* The ID of the user "zookeeper", which owns the official image's volumes. */
+#define VOLUMES_USER_ID 1000
+/* Returns the user of the process, unless that is root. Otherwise, returns the
+ * owner of dir, or the ID `otherwise` if dir is missing or belongs to root.
+ * Other vendors' images use different users, and keeping the owner of the data
+ * allows a rollback to them. */
+struct user volumes_choose_user(const char *dir, uid_t otherwise);
 
 #endif

@@ -9,6 +9,7 @@
 #include "http/gateway/input.h"
 #include "proto/path.h"
 #include "tests/fuzz/parsers/targets.h"
+#include "tools/container/java_options.h"
 #include "tools/container/settings.h"
 #include "tools/corral/backup/export_format.h"
 #include "tools/corral/text.h"
@@ -263,6 +264,9 @@ static void run_container(char *text)
                                      (settings.jaas.len > 0) +
                                      (settings.secrets.len > 0));
     CHECK(settings_find(&settings, "dataDir") != NULL);
+    settings.input = &input;
+    java_options_format(&settings, &config);
+    CHECK(settings.errors == errors);
     settings_deinit(&settings);
     buf_deinit(&config);
 }

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "server/config/config.h"
+#include "tools/container/java_options.h"
 #include "tools/container/settings.h"
 
 static char *read_file(void *arg, const char *path, const char **why)
@@ -39,6 +40,7 @@ void rig_read(const char *const *environment, struct buf *out)
                                    .arg = out};
     struct settings settings;
     struct config config = {0};
+    struct buf properties = {0};
     size_t from;
 
     for (size_t i = 0; environment[i] != NULL; i++) {
@@ -46,6 +48,9 @@ void rig_read(const char *const *environment, struct buf *out)
         copies[i] = mem_copy_text(environment[i]);
     }
     settings_read(&settings, &input);
+    settings.input = &input;
+    java_options_format(&settings, &properties);
+    buf_deinit(&properties);
     from = out->len;
     settings_print(&settings, "/conf", (struct slice){NULL, 0}, out);
     if (settings.errors == 0) {

@@ -48,6 +48,9 @@ Test(container_bitnami, each_variable_is_translated_or_reported)
          "N ignoring unsupported environment variables: ZOO_CFG_EXTRA"},
         {"ZOO_HEAP_SIZE=1024",
          "N ignoring unsupported environment variables: ZOO_HEAP_SIZE"},
+        {"ZOO_RECONFIG_ENABLED=off",
+         "reconfigEnabled=false\nN ZOO_RECONFIG_ENABLED: the value \"off\" is "
+         "not recognized; using no, as Bitnami's image does"},
         {"ZOO_ENABLE_AUTH=yse",
          "E ZOO_ENABLE_AUTH: invalid value \"yse\": expected yes or no"},
         {"ZOO_TLS_QUORUM_ENABLE=on",
@@ -152,6 +155,20 @@ Test(container_bitnami, quorum_secret_is_derived_from_the_learner_password)
                                       "ZOO_ENABLE_QUORUM_AUTH=yes",
                                       "ZOO_QUORUM_SERVER_PASSWORDS=p", NULL}),
                rows);
+}
+
+Test(container_bitnami, quorum_secrets_do_not_depend_on_the_own_password)
+{
+    const char *environment[] = {"ALLOW_ANONYMOUS_LOGIN=yes",
+                                 "ZOO_ENABLE_QUORUM_AUTH=yes",
+                                 "ZOO_QUORUM_SERVER_PASSWORDS=a,b,c,d,e",
+                                 "ZOO_QUORUM_LEARNER_PASSWORD=a", NULL};
+    struct buf first = {0};
+
+    rig_read(environment, &first);
+    environment[3] = "ZOO_QUORUM_LEARNER_PASSWORD=e";
+    rig_expect_all(environment, buf_text(&first));
+    buf_deinit(&first);
 }
 
 Test(container_bitnami, tls_variables_are_translated_to_ssl_settings)

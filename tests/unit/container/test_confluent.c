@@ -46,8 +46,8 @@ Test(container_confluent, each_variable_is_translated_or_reported)
         {"ZOOKEEPER_LOG4J_ROOT_LOGLEVEL=WARN", "logLevel=warn"},
         {"KAFKA_OPTS=-Dzookeeper.4lw.commands.whitelist=*",
          "4lw.commands.whitelist=*"},
-        {"KAFKA_HEAP_OPTS=-Xmx1g",
-         "N ignoring unsupported environment variables: KAFKA_HEAP_OPTS"},
+        {"KAFKA_HEAP_OPTS=-Xmx1g", "N KAFKA_HEAP_OPTS: ignoring Java options "
+                                   "that do not apply to Corral: -Xmx1g"},
         {"ZOOKEEPER_TRACE_FILE=/t",
          "N ignoring unsupported environment variables: ZOOKEEPER_TRACE_FILE"},
     };

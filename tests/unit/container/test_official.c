@@ -40,8 +40,9 @@ Test(container_official, each_variable_is_translated_or_reported)
         {"ZOO_4LW_COMMANDS_WHITELIST=srvr, mntr",
          "4lw.commands.whitelist=srvr, mntr"},
         {"ZOO_LOG4J_PROP=WARN,CONSOLE", "logLevel=warn"},
-        {"ZOO_LOG4J_PROP=LOUD", "E ZOO_LOG4J_PROP: invalid log level \"LOUD\": "
-                                "expected ERROR, WARN, INFO or DEBUG"},
+        {"ZOO_LOG4J_PROP=LOUD",
+         "N ZOO_LOG4J_PROP: ignoring the log level \"LOUD\": "
+         "expected ERROR, WARN, INFO or DEBUG"},
         {"ZOO_STANDALONE_ENABLED=no",
          "standaloneEnabled=false\nserver.1=localhost:2888:3888"},
         {"ZOO_STANDALONE_ENABLED=flase", "E ZOO_STANDALONE_ENABLED: invalid "

@@ -1,0 +1,35 @@
+/* Reads the environment that ZooKeeper's start scripts would see: the variables
+ * of the process, followed by zookeeper-env.sh and java.env. Those files run at
+ * most once in a process. */
+#ifndef CORRAL_TOOLS_CONTAINER_ENVIRONMENT_H
+#define CORRAL_TOOLS_CONTAINER_ENVIRONMENT_H
+
+#include <stdbool.h>
+
+struct settings;
+
+/* Selects which problems are printed. */
+enum environment_report {
+    ENVIRONMENT_SILENT,
+    ENVIRONMENT_ERRORS,
+    ENVIRONMENT_ALL
+};
+
+/* Returns true if PREPARE_HOST_VARIABLE is set. */
+bool environment_is_host(void);
+/* Calls settings_read(). The caller must call settings_deinit(). */
+void environment_read_settings(struct settings *settings,
+                               enum environment_report report);
+/* Puts the Java properties into the environment of the process, where corrald
+ * and config_read() find them. Returns false if the server must not start. */
+bool environment_export_properties(enum environment_report report);
+/* Returns the value of a variable, or NULL if it is unset or empty. The caller
+ * must free the result. */
+char *environment_get(const char *name);
+/* Returns the path that ZOOCFGDIR and ZOOCFG select. The caller must free the
+ * result. */
+char *environment_config_path(void);
+/* Prints an error, or logs a warning. arg is not used. */
+void environment_report_problem(void *arg, bool error, const char *line);
+
+#endif
