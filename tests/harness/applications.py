@@ -59,13 +59,13 @@ class CuratorWriter(LineProcess):
     root = '/curator'
 
     def __init__(self, hosts: str, timeout_s: float,
-                 properties: Sequence[str]) -> None:
+                 properties: Sequence[str], jars: str) -> None:
         self.acks: List[float] = []
         self.lost = False
         super().__init__([
             'setpriv', '--pdeathsig', 'KILL', *jvm.command(), '-Xmx128m',
             '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', *properties,
-            '-cp', compiled('LockedWriter', curator_class_path()),
+            '-cp', compiled('LockedWriter', jars or curator_class_path()),
             'LockedWriter', hosts, self.root, '%d' % (timeout_s * 1000)])
 
     def on_line(self, line: str) -> None:
@@ -75,11 +75,11 @@ class CuratorWriter(LineProcess):
 
 
 class Applications:
-    """java_properties are the -D options of Curator's JVM, and kazoo_options
-    are passed to KazooClient."""
+    """java_properties are the -D options of Curator's JVM, and curator_jars
+    selects another release of Curator. kazoo_options are passed to KazooClient."""
 
     def __init__(self, hosts: str, timeout_s: float = SESSION_S,
-                 java_properties: Sequence[str] = (),
+                 java_properties: Sequence[str] = (), curator_jars: str = '',
                  **kazoo_options: Any) -> None:
         self.writers: List[Union[KazooWriter, CuratorWriter]] = []
         with contextlib.ExitStack() as stack:
@@ -87,11 +87,9 @@ class Applications:
             self.zk = connect(hosts, timeout_s, **kazoo_options)
             for root in KazooWriter.root, CuratorWriter.root:
                 self.zk.ensure_path(root + '/writes')
-                # Curator would create a container, which ZooKeeper 3.4 lacks.
-                self.zk.ensure_path(root + '/lock')
             self.writers.append(KazooWriter(hosts, timeout_s, kazoo_options))
             self.writers.append(
-                CuratorWriter(hosts, timeout_s, java_properties))
+                CuratorWriter(hosts, timeout_s, java_properties, curator_jars))
             self.wait_progress()
             self.locks = self.lock_owners()
             equal(len(self.locks), 2, 'the number of locks')

@@ -1,7 +1,6 @@
 """Apache's Java client and Curator, as processes that a test controls."""
 
 import os
-import shutil
 import subprocess
 import tempfile
 import time
@@ -28,15 +27,8 @@ def current_curator() -> str:
     """Returns the class path of Curator 5.9, which the first call downloads.
     Unlike Debian's 5.4, this version switches to the host names in
     /zookeeper/config even if it cannot resolve them."""
-    directory = os.path.join(SOURCE, 'build-tests', 'maven', 'curator')
-    jars = os.path.join(directory, 'jars')
-    complete = os.path.join(directory, 'complete')
-    if not os.path.exists(complete):
-        if not shutil.which('mvn') or not maven.jars(
-                directory, 'org.apache.curator:curator-recipes:5.9.0'):
-            raise named_tests.Skip('Maven cannot download Curator')
-        open(complete, 'w').close()
-    return jars + '/*'
+    return maven.class_path('curator',
+                            'org.apache.curator:curator-recipes:5.9.0')
 
 
 @named_tests.shared

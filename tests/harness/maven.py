@@ -1,7 +1,10 @@
 """Downloads Java libraries and programs from the Maven repository."""
 
 import os
+import shutil
 import subprocess
+
+from harness import SOURCE, named_tests
 
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -31,3 +34,15 @@ def jars(directory: str, *names: str) -> str:
         ['mvn', '-q', '-B', '-f', pom, 'dependency:copy-dependencies',
          '-DoutputDirectory=' + into], stdin=subprocess.DEVNULL, timeout=600)
     return into if done.returncode == 0 else ''
+
+
+def class_path(name: str, *artifacts: str) -> str:
+    """Returns the class path of the artifacts, which the first call downloads
+    into build-tests/maven/NAME. Skips the test if that fails."""
+    directory = os.path.join(SOURCE, 'build-tests', 'maven', name)
+    complete = os.path.join(directory, 'complete')
+    if not os.path.exists(complete):
+        if not shutil.which('mvn') or not jars(directory, *artifacts):
+            raise named_tests.Skip('Maven cannot download ' + name)
+        open(complete, 'w').close()
+    return os.path.join(directory, 'jars', '*')

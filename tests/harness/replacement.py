@@ -1,12 +1,11 @@
 """A ZooKeeper ensemble whose servers are replaced with Corral one at a time.
 Corral gets ZooKeeper's zoo.cfg, directories and ports, as in a container."""
 
-import os
-import shutil
 import time
-from typing import Any, List, Optional, Set
+from pathlib import Path
+from typing import Any, Dict, List, Optional, Set
 
-from harness import SOURCE, apache_server, jvm, maven, named_tests, zkwire
+from harness import apache_server, jvm, maven, zkwire
 from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
 
@@ -15,18 +14,10 @@ OLDEST = '3.4.14'
 
 
 def zookeeper_class_path(version: str) -> str:
-    """Returns the class path of a release, which the first call downloads."""
-    directory = os.path.join(SOURCE, 'build-tests', 'maven',
-                             'zookeeper-' + version)
-    complete = os.path.join(directory, 'complete')
-    if not os.path.exists(complete):
-        if not shutil.which('mvn') or not maven.jars(
-                directory, 'org.apache.zookeeper:zookeeper:' + version,
-                'io.dropwizard.metrics:metrics-core:4.1.12.1',
-                'org.xerial.snappy:snappy-java:1.1.10.5'):
-            raise named_tests.Skip('Maven cannot download ZooKeeper')
-        open(complete, 'w').close()
-    return os.path.join(directory, 'jars', '*')
+    return maven.class_path('zookeeper-' + version,
+                            'org.apache.zookeeper:zookeeper:' + version,
+                            'io.dropwizard.metrics:metrics-core:4.1.12.1',
+                            'org.xerial.snappy:snappy-java:1.1.10.5')
 
 
 class Replacement(Ensemble):
@@ -37,6 +28,7 @@ class Replacement(Ensemble):
         apache_server.require()
         self.class_path = zookeeper_class_path(version)
         self.replaced: Set[int] = set()
+        self.rewritten: Dict[int, str] = {}  # ZooKeeper's own zoo.cfg files
         options.setdefault('heap', '128m')
         super().__init__(servers, kind='apache', **options)
 
@@ -50,15 +42,7 @@ class Replacement(Ensemble):
                 member.config_path]
 
     def config_text(self, member: Member) -> str:
-        """Keeps a zoo.cfg that ZooKeeper has rewritten."""
-        if member.process is not None and self.has_dynamic_file(member):
-            with open(member.config_path) as file:
-                return file.read()
-        return str(super().config_text(member))
-
-    def has_dynamic_file(self, member: Member) -> bool:
-        with open(member.config_path) as file:
-            return 'dynamicConfigFile' in file.read()
+        return self.rewritten.get(member.id) or super().config_text(member)
 
     def in_order(self, leader_at: int) -> List[Member]:
         """Returns the voters, with the present leader at this position."""
@@ -71,6 +55,7 @@ class Replacement(Ensemble):
         the seconds for which the server was down."""
         began = time.monotonic()
         member.kill() if kill else member.stop()
+        self.rewritten[member.id] = Path(member.config_path).read_text()
         self.replaced.add(member.id)
         member.start()
         member.wait_until(lambda: answers_ruok(member), 'imok', 120)

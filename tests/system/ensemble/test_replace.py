@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import Any, Dict, List, Sequence
 
-from harness import named_tests, zkwire
+from harness import maven, named_tests, zkwire
 from harness.applications import Applications, connect
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
@@ -235,8 +235,11 @@ def test_observers_before_and_after_the_voters() -> str:
 
 def test_oldest_supported_release() -> str:
     require_long()
+    jars = maven.class_path('curator-2',
+                            'org.apache.curator:curator-recipes:2.13.0')
     with Replacement(version=OLDEST).running() as servers:
-        note = replace_and_continue(servers, servers.in_order(1), kill=True)
+        note = replace_and_continue(servers, servers.in_order(1), kill=True,
+                                    curator_jars=jars)
         return_to_zookeeper(servers)
         return note
 
