@@ -79,6 +79,8 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
                                  i % 2 == 1 ? HELLO_NONCE_SIZE : 0);
         hello.proofs =
             slice_make(i >= 6 ? random : NULL, i >= 6 ? sizeof(random) : 0);
+        hello.lineage =
+            (struct lineage){.known = i >= 4, .znodes_count = (size_t)i % 4};
         buf_clear(&input);
         hello_encode(&hello, &input);
         /* Replace the last byte of the length with the CRC selector. */

@@ -263,8 +263,9 @@ def test_sasl_and_tls() -> str:
                 authority.issue('member'), authority.file, jaas + jaas_file()))
         sasl = {'mechanism': 'DIGEST-MD5', 'username': 'bob',
                 'password': 'secret'}
-        with Replacement(config=config,
-                         args=['-D' + jaas + jaas_file()]).running() as servers:
+        # ZooKeeper's FIPS mode disables DIGEST-MD5.
+        args = ['-D' + jaas + jaas_file(), '-Dzookeeper.fips-mode=false']
+        with Replacement(config=config, args=args).running() as servers:
             with zkwire.open_session(servers.leader().address) as conn:
                 conn.must('create', path='/private',
                           acl=[(31, b'sasl', b'bob')])

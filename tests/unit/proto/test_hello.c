@@ -136,6 +136,8 @@ Test(proto_peer_handshake, host_names_round_trip_if_they_fit)
         in.address = slice_make(host, len);
         in.called = slice_make(host, len);
         in.operator_digest = slice_make(host, HELLO_OPERATOR_SIZE);
+        in.lineage =
+            (struct lineage){.known = true, .znodes_count = LINEAGE_ZNODES_MAX};
         encode(&in);
         cr_assert_eq(decode(&out), 0);
         cr_expect(slice_equal(out.address, in.address));
@@ -144,6 +146,30 @@ Test(proto_peer_handshake, host_names_round_trip_if_they_fit)
         cr_expect(len > 100 ||
                   slice_equal(out.operator_digest, in.operator_digest));
     }
+}
+
+Test(proto_peer_handshake, lineage_round_trips)
+{
+    struct hello in = sample(), out;
+    uint8_t sent[LINEAGE_SIZE_MAX], received[LINEAGE_SIZE_MAX];
+    struct slice bytes;
+
+    in.lineage = (struct lineage){.known = true,
+                                  .loaded = true,
+                                  .import_epoch = 3,
+                                  .first_epoch = 4,
+                                  .zxid = 5,
+                                  .deleted = 6,
+                                  .znodes = {{7, 8}, {9, -10}},
+                                  .znodes_count = 2};
+    encode(&in);
+    cr_assert_eq(decode(&out), 0);
+    cr_assert_eq(out.lineage.znodes_count, 2);
+    cr_assert_eq(out.lineage.znodes[1].ctime_ms, -10);
+    bytes = lineage_encode(&in.lineage, sent);
+    cr_assert(slice_equal(lineage_encode(&out.lineage, received), bytes));
+    bytes.len--;
+    cr_assert_not(lineage_decode(bytes).known);
 }
 
 Test(proto_peer_handshake, wire_encoding_is_stable)

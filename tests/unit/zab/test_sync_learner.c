@@ -416,6 +416,59 @@ Test(zab_sync_learner,
     fixture_finish(f);
 }
 
+/* Restarts the server as a fresh import that ends at Z(2, 9). */
+static void restart_as_fresh_import(void)
+{
+    fixture_crash(f);
+    f->durable.import_stamp = 77;
+    f->config.ticks_restart_wait = 100;
+    fixture_start_learner(f);
+    fixture_clear(f);
+}
+
+static void begin_with_fresh_import(void)
+{
+    fixture_init_follower(f, 5);
+    run_to_ack_epoch(f, 3);
+    leader_sends_type(f, PEER_SYNC_SNAP, 3, Z(2, 9));
+    leader_sends_chunk(f, 3, 1, true);
+    fixture_settle(f);
+    restart_as_fresh_import();
+}
+
+Test(zab_sync_learner, fresh_import_discards_its_tail_and_keeps_its_vote)
+{
+    begin_with_fresh_import();
+    run_to_ack_epoch(f, 5);
+    cr_assert_not(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.whole);
+    cr_assert_eq(fixture_op(f, STORE_EPOCHS)->import_stamp, 77,
+                 "a promise keeps the import fresh");
+    receive_snapshot(Z(2, 7), 1);
+    cr_assert_not(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
+    fixture_settle(f);
+    restart_as_fresh_import();
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(2, 7));
+    run_to_follower_info(f);
+    cr_assert(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    cr_assert_not(
+        fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.restarted);
+    fixture_finish(f);
+}
+
+Test(zab_sync_learner, import_is_not_fresh_after_new_leader)
+{
+    begin_with_fresh_import();
+    run_to_ack_epoch(f, 5);
+    receive_snapshot(Z(2, 9), 1);
+    fixture_settle(f);
+    fixture_clear(f);
+    cr_assert(zab_is_fresh_import(f->zab));
+    leader_sends_type(f, PEER_NEW_LEADER, 5, Z(2, 9));
+    cr_assert_eq(fixture_op(f, STORE_EPOCHS)->import_stamp, 0);
+    cr_assert_not(zab_is_fresh_import(f->zab));
+    fixture_finish(f);
+}
+
 Test(zab_sync_learner, a_server_with_a_rolled_back_history_does_not_vote)
 {
     receive_snapshot_older_than_checkpoint();
