@@ -18,6 +18,7 @@ from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.fenced import SUPER_CONFIG
 from harness.kazoo_client import Kazoo
+from harness.keep_going import keep_going
 from harness.proxy import Proxy
 
 Tree = Dict[str, Tuple[bytes, int, int, int, int]]
@@ -95,6 +96,7 @@ def test_a_backup_taken_under_writes_is_consistent() -> None:
     assert before <= count <= after, (before, count, after)
     equal(max(entry[2] for entry in found.values()) <= int(facts['zxid'], 16),
           True)
+    keep_going(ENSEMBLE)
 
 
 def test_a_restore_recovers_all_persistent_znodes() -> None:
@@ -132,6 +134,7 @@ def test_a_restore_recovers_all_persistent_znodes() -> None:
     found_members, found_stat = zk.get('/zookeeper/config')
     equal((found_members, found_stat.version), (members, stat.version))
     zk.disconnect()
+    keep_going(ENSEMBLE)
 
 
 def test_a_subtree_can_be_exported_from_a_backup() -> None:
@@ -249,6 +252,7 @@ def test_a_restore_is_atomic_if_a_server_crashes() -> None:
                 zk.delete('/old%d' % i)
             zk.create('/new')
             zk.disconnect()
+    keep_going(ENSEMBLE)
 
 
 def test_restore_reports_the_true_outcome_after_a_disconnection() -> None:
@@ -314,6 +318,7 @@ def test_a_point_in_time_restore_stops_at_the_zxid_or_time() -> None:
     for at in ('0x1', '2001-01-01T00:00:00Z', '2999-01-01T00:00:00Z'):
         CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name,
             status=2 if at[0] != '2' or at[1] == '0' else 1)
+    keep_going(ENSEMBLE)
 
 
 def stamp(ms: int) -> str:
@@ -344,6 +349,7 @@ def test_a_backup_can_be_restored_into_a_new_ensemble() -> None:
         e.servers[0].start()
         e.wait_serving()
         equal(Cli(e.hosts)('exists', '/next'), 'yes\n')
+        keep_going(e)
 
 
 def script_fixture() -> Iterator[None]:

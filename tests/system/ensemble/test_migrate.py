@@ -22,6 +22,7 @@ from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.keep_going import keep_going
 from harness.migration import SESSION_S, Client, Migration, fill
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
@@ -251,6 +252,7 @@ def test_manual_migration_works_with_tls_and_sasl() -> None:
             keeps_its_tree(m.new.servers[0])
             assert zk.retry(dump, zk) == before
             zk.stop()
+            keep_going(m.new)
 
 
 def keeps_its_tree(member: Any) -> None:
@@ -332,6 +334,7 @@ def test_clients_keep_their_sessions_during_a_migration() -> None:
         print('%d clients, %d turns of the lock' % (CLIENTS, Client.turns))
         for one in [client.zk for client in clients] + [zk, after]:
             one.stop()
+        keep_going(m.new)
         leftover_lines_are_harmless(m)
 
 

@@ -13,6 +13,7 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 from harness.server_process import ServerProcess
@@ -89,6 +90,7 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         for place in (old_cursor, hex(lost)):
             three.corral('follow', '--once', '--from', place, '/',
                          status=TOO_OLD)
+        keep_going(e)
 
 
 def test_a_waiting_server_logs_its_last_zxid() -> None:
@@ -133,6 +135,7 @@ def test_a_removed_server_can_start_a_new_ensemble() -> None:
         two.start()
         three.corral('member', 'promote', '--wait', '60s', '2')
         assert two.corral('get', '/kept') == 'value'
+        keep_going(e)
 
 
 def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
@@ -339,6 +342,7 @@ def check_quarantine(e: Ensemble, witness: Member) -> None:
     shutil.rmtree(kept)
     wait_for(lambda: witness.metrics()['zk_lost_writes'] == '0', 'no alarm')
     status(e, 0)
+    keep_going(e)
 
 
 def test_lost_writes_are_quarantined_instead_of_truncated() -> None:
@@ -373,6 +377,7 @@ def test_a_server_that_missed_a_restore_reports_no_lost_writes() -> None:
         late.corral('exists', '/new')
         for server in e.servers:
             assert server.metrics()['zk_lost_writes'] == '0'
+        keep_going(e)
 
 
 def test_a_log_older_than_the_checkpoint_requires_recovery() -> None:

@@ -10,6 +10,7 @@ from typing import List
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRALD
 
@@ -78,6 +79,7 @@ def test_failover_to_the_most_recent_observer_keeps_its_writes() -> None:
         for server in four, six:
             rejoin(server.start())
         five.corral('server', 'promote', '4', '6')
+        keep_going(e)
 
         # The new ensemble has the data, and tolerates the loss of a server.
         five.kill()
@@ -117,6 +119,7 @@ def test_writes_that_the_chosen_observer_lacks_are_lost() -> None:
             conn.must('setData', path='/queue', data=b'new', version=0)
         assert write(chosen, '/queue/item-', flags=2) > lost
         equal(names(chosen, '/queue'), ['item-0000000000'])
+        keep_going(e)
 
 
 def test_the_keep_sessions_option_revives_a_session_whose_close_was_lost(
@@ -131,6 +134,7 @@ def test_the_keep_sessions_option_revives_a_session_whose_close_was_lost(
         new_ensemble(standby, '--yes', '--keep-sessions')
         standby.start().wait_serving()
         equal(names(standby), ['lock'])
+        keep_going(e)
 
 
 def test_a_primary_region_that_kept_running_loses_its_writes_on_rejoining(
@@ -157,6 +161,7 @@ def test_a_primary_region_that_kept_running_loses_its_writes_on_rejoining(
             rejoin(voter)
         for server in e.servers:
             equal(names(server), ['standby'])
+        keep_going(e)
 
 
 def test_a_replaced_sole_voter_rejoins_although_it_may_bootstrap() -> None:
@@ -171,6 +176,7 @@ def test_a_replaced_sole_voter_rejoins_although_it_may_bootstrap() -> None:
         rejoin(primary.start())
         equal(names(primary), ['standby'])
         equal(primary.log_text().count('event=replaced '), 1)
+        keep_going(e)
 
 
 def test_a_replaced_sole_voter_completes_an_interrupted_quarantine() -> None:
@@ -196,6 +202,7 @@ def test_a_replaced_sole_voter_completes_an_interrupted_quarantine() -> None:
         rejoin(primary)
         equal(names(primary), ['standby'])
         equal(primary.log_text().count('event=replaced '), 1)
+        keep_going(e)
 
 
 if __name__ == '__main__':

@@ -12,6 +12,7 @@ from unittest import mock
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import Member, NamedPorts
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
@@ -119,6 +120,7 @@ def recover(e: TwoVolumes, *paths: str) -> None:
     history = one.corral('log')
     assert '/new' in history and ('late' in paths or '/late' not in history)
     equal(list(Path(one.directory).glob('*/damaged.*')), [])
+    keep_going(e)
 
 
 def test_an_older_log_survives_restarts_and_a_declined_recovery() -> None:
@@ -231,6 +233,7 @@ def test_state_files_from_an_earlier_epoch_name_both_commands() -> None:
             corrald(member, '--quarantine')
             member.start().wait_serving()
             equal(member.corral('get', '/late'), 'kept')
+        keep_going(e)
 
 
 def test_quarantined_data_does_not_replace_a_serving_ensemble() -> None:
@@ -252,6 +255,7 @@ def test_quarantined_data_does_not_replace_a_serving_ensemble() -> None:
         assert 'start this server as usual' in said, said
         one.start().wait_serving()
         equal(one.corral('get', '/late'), 'kept')
+        keep_going(e)
 
 
 if __name__ == '__main__':
