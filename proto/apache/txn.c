@@ -269,3 +269,20 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
     }
     return err != 0 ? err : decode_digest(&d, txn);
 }
+
+bool apache_txn_get_config(struct slice bytes, struct slice *config)
+{
+    struct jute_reader reader;
+
+    jute_reader_init(&reader, bytes);
+    (void)jute_read_long(&reader); /* the session ID */
+    (void)jute_read_int(&reader);  /* the cxid */
+    (void)jute_read_long(&reader); /* the zxid */
+    (void)jute_read_long(&reader); /* the time */
+    if (jute_read_int(&reader) != ZK_OP_RECONFIG) {
+        return false;
+    }
+    (void)jute_read_bytes(&reader); /* the path */
+    *config = jute_read_bytes(&reader);
+    return reader.err == 0;
+}

@@ -48,5 +48,8 @@ static inline struct txn apache_txn_deletion(const struct apache_txn *txn,
  * *error, with an offset of 0. */
 int apache_txn_decode(struct slice bytes, struct arena *arena,
                       struct apache_txn *txn, struct apache_error *error);
+/* Returns true if the transaction is a reconfiguration, and points *config at
+ * the text of the new configuration in `bytes`. */
+bool apache_txn_get_config(struct slice bytes, struct slice *config);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/ring.h"
 #include "proto/apache/normalize.h"
 #include "proto/apache/snapshot.h"
+#include "proto/members_text.h"
 #include "replica/snapshot/builder.h"
 #include "server/migrate/source_internal.h"
 #include "server/migrate/translate.h"
@@ -38,6 +39,7 @@ struct follow {
         *copy; /* snapshot not yet passed to the loop, or NULL */
     struct arena *arena;
     struct buf bytes;
+    struct buf config; /* ZooKeeper's configuration; empty if it is unknown */
 };
 
 struct follow *follow_create(struct source *source, struct link *link,
@@ -85,6 +87,7 @@ void follow_destroy(struct follow *follow)
     ring_deinit(&follow->held);
     arena_destroy(follow->arena);
     buf_deinit(&follow->bytes);
+    buf_deinit(&follow->config);
     mem_free(follow);
 }
 
@@ -164,12 +167,32 @@ static void replay_on_copy(struct follow *follow, const struct apache_txn *txn)
     snapshot_builder_apply_txn(follow->copy, txn->zxid, &txn->txn);
 }
 
+/* Sends the configuration to the loop once the leader has a quorum. It precedes
+ * any held events, so that it is never older than the loop's data. */
+static void post_config(struct follow *follow)
+{
+    if (follow->up_to_date) {
+        source_post(follow->source,
+                    &(struct source_event){
+                        .type = SOURCE_CONFIG,
+                        .payload = blob_copy(buf_bytes(&follow->config))});
+    }
+}
+
+static void set_config(struct follow *follow, struct slice config)
+{
+    buf_clear(&follow->config);
+    buf_append(&follow->config, config);
+    post_config(follow);
+}
+
 /* Handles a committed transaction. */
 static int handle_committed_txn(struct follow *follow, struct slice bytes)
 {
     struct apache_txn txn;
     struct apache_error error;
     struct source_event event;
+    struct slice config;
 
     arena_reset(follow->arena);
     if (translate_txn(bytes, follow->arena, &txn, &error) != 0) {
@@ -183,6 +206,9 @@ static int handle_committed_txn(struct follow *follow, struct slice bytes)
                               "the leader's transaction stream has a gap");
     }
     follow->last = txn.zxid;
+    if (apache_txn_get_config(bytes, &config)) {
+        set_config(follow, config);
+    }
     if (follow->copy != NULL && !follow->up_to_date) {
         replay_on_copy(follow, &txn);
         return 0;
@@ -241,6 +267,7 @@ static int handle_up_to_date(struct follow *follow)
                               "the leader sent a second UPTODATE packet");
     }
     follow->up_to_date = true;
+    post_config(follow);
     if (follow->copy != NULL) {
         follow->copy_zxid =
             follow->last != 0 ? follow->last : follow->epoch_zxid;
@@ -253,6 +280,19 @@ static int handle_up_to_date(struct follow *follow)
                     &(struct source_event){.type = SOURCE_UP_TO_DATE});
     }
     return send_reply(follow, QUORUM_ACK, follow->epoch_zxid);
+}
+
+/* Handles NEWLEADER. Since ZooKeeper 3.5, the packet contains the latest
+ * configuration, whose version is a zxid. Ignores a configuration that is only
+ * proposed. The leader does not count an observer's ACK towards its quorum. */
+static int handle_new_leader(struct follow *follow,
+                             const struct quorum_packet *packet)
+{
+    zxid_t version = members_text_version(packet->data);
+    bool proposed = version > follow->last && version > follow->epoch_zxid;
+
+    set_config(follow, proposed ? SLICE_LITERAL("") : packet->data);
+    return send_reply(follow, QUORUM_ACK, packet->zxid);
 }
 
 static int handle_packet(struct follow *follow,
@@ -276,9 +316,8 @@ static int handle_packet(struct follow *follow,
                        : handle_inform(follow, slice_after(packet->data, 8));
         case QUORUM_PING:
             return send_reply(follow, QUORUM_PING, packet->zxid);
-        /* The leader does not count an observer's ACK towards its quorum. */
         case QUORUM_NEW_LEADER:
-            return send_reply(follow, QUORUM_ACK, packet->zxid);
+            return handle_new_leader(follow, packet);
         case QUORUM_UP_TO_DATE:
             return handle_up_to_date(follow);
         default:

@@ -277,6 +277,10 @@ static bool handle_source_event(struct migrate *migrate,
                       (unsigned long long)migrate->last);
             migrate_force_resync(migrate);
             return true;
+        case SOURCE_CONFIG:
+            blob_unref(migrate->zookeeper_config);
+            migrate->zookeeper_config = blob_ref(event->payload);
+            return true;
         case SOURCE_LOST:
             handle_leader_lost(migrate);
             return true;
@@ -342,6 +346,7 @@ void migrate_close(struct migrate *migrate)
     }
     ring_deinit(&migrate->events);
     digest_check_deinit(&migrate->check);
+    blob_unref(migrate->zookeeper_config);
     mem_free(migrate);
 }
 
@@ -472,6 +477,9 @@ bool migrate_get_status(const struct migrate *migrate,
         .zxid_checked = migrate->check.done,
         .differs = migrate->check.differs,
     };
+    if (migrate->zookeeper_config != NULL) {
+        view->config = blob_bytes(migrate->zookeeper_config);
+    }
     (void)snprintf(view->address, sizeof(view->address), "%s", state.address);
     (void)snprintf(view->why, sizeof(view->why), "%s", state.why);
     return true;

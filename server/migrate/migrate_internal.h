@@ -71,6 +71,7 @@ struct migrate {
     bool durable;      /* ACK_NEW_LEADER was received */
     bool events_ready; /* queued events may now be able to proceed */
     struct digest_check check;
+    struct blob *zookeeper_config; /* from the last SOURCE_CONFIG, or NULL */
 };
 
 /* ---- migrate.c */

@@ -31,6 +31,9 @@ enum source_event_type {
     /* The leader lacks transactions that we have, so our history must be
      * replaced. */
     SOURCE_BEHIND,
+    /* payload holds ZooKeeper's committed configuration, in the format of
+     * /zookeeper/config, or nothing if the configuration is unknown */
+    SOURCE_CONFIG,
     SOURCE_LOST, /* the leader was lost, and the thread is searching again */
 };
 
@@ -40,7 +43,8 @@ struct source_event {
     uint64_t server_id;  /* the leader's id, for SOURCE_FOUND */
     uint32_t epoch;      /* the leader's epoch, for SOURCE_FOUND */
     zxid_t zxid;         /* for SOURCE_COPY and SOURCE_TXN */
-    /* For SOURCE_CHUNK and SOURCE_TXN. The receiver owns the reference. */
+    /* For SOURCE_CHUNK, SOURCE_TXN and SOURCE_CONFIG. The receiver owns the
+     * reference. */
     struct blob *payload;
     bool last; /* marks the final SOURCE_CHUNK */
     /* For SOURCE_TXN: digest holds ZooKeeper's digest of the tree after the

@@ -11,39 +11,48 @@ import os
 import subprocess
 import threading
 import urllib.request
+from pathlib import Path
 from typing import Any, Dict, List, Optional
 
 from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, NamedPorts
 from harness.kazoo_client import Kazoo
+from harness.keep_going import keep_going
 from harness.processes import capture, next_line
 from harness.programs import CORRAL
 
 SESSION_S = 15.0
+# Makes ZooKeeper's server 1 a quorum by itself.
+WEIGHTS = 'group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n'
+
+
+def without(*ids: int) -> str:
+    """Returns a --run command that fails for the given servers."""
+    return ''.join('[ {id} != %d ] && ' % one for one in ids) + 'sh'
 
 
 class Migration:
     """old_config and new_config are added to every zoo.cfg of ZooKeeper and of
     Corral, respectively. args is passed to ZooKeeper's JVMs. If clients_move
     is true, Corral's servers have their own client ports. Otherwise, they take
-    over ZooKeeper's ports."""
+    over ZooKeeper's ports. old replaces the default ZooKeeper ensemble."""
 
     def __init__(self, old_config: str = '', new_config: str = '',
                  args: Any = (), clients_move: bool = True,
                  servers: int = 3,
-                 heap: str = '128m') -> None:
-        self.old = Ensemble(servers, kind='apache', args=args, heap=heap,
-                            config='tickTime=500\n' + old_config)
+                 heap: str = '128m', old: Optional[Ensemble] = None) -> None:
+        self.old = old or Ensemble(servers, kind='apache', args=args, heap=heap,
+                                   config='tickTime=500\n' + old_config)
         self.new = NamedPorts(servers, config='tickTime=500\n' + new_config)
         self.admin: Dict[int, int] = {}
         lines = ''.join(
             'migrateFrom.%s\n' % line
             for line in self.old.server_lines().splitlines())
-        for old, member in zip(self.old.servers, self.new.servers):
+        for theirs, member in zip(self.old.servers, self.new.servers):
             self.admin[member.id] = self.new.ports.take()
             if not clients_move:
-                member.port = old.port
+                member.port = theirs.port
             member.config += lines + 'admin.serverPort=%d\n' % \
                 self.admin[member.id]
 
@@ -110,19 +119,44 @@ class Migration:
                 '--stop', 'cat; kill $(cat %s/pid)' % place,
                 '--start', 'touch %s/wanted' % place]
 
+    def by_bare_config(self, shell: str = 'sh') -> List[str]:
+        """Like by_shell(), but --zoo-cfg sets only dataDir, as it does for
+        containers."""
+        for member in self.old.servers:
+            Path(member.directory, 'host.cfg').write_text(
+                'dataDir=%s\n' % member.data_dir)
+        return [word.replace('zoo.cfg', 'host.cfg')
+                for word in self.by_shell(shell)]
+
+    def refuses(self, options: List[str], *reasons: str) -> None:
+        """Checks that corral migrate finish fails and changes nothing."""
+        self.write_pids()
+        done = capture([CORRAL, 'migrate', 'finish', self.pages, *options], 1,
+                       merge=True, input='')
+        for reason in ('nothing was changed', *reasons):
+            assert reason in done.stdout, done.stdout
+        for member in self.old.servers:
+            assert member.mode()
+            assert 'myid.corral' not in os.listdir(member.data_dir)
+
+    def check_takeover(self) -> None:
+        wait_for(lambda: not any(member.mode() for member in self.old.servers),
+                 'ZooKeeper to stop serving')
+        keep_going(self.new)
+
     def finish(self, shell: str = 'sh') -> str:
         self.write_pids()
         done = self.corral('finish', *self.by_shell(shell))
         assert done.returncode == 0, done.stdout
         return done.stdout
 
-    def finish_by_hand(self) -> str:
+    def finish_by_hand(self, *options: str) -> str:
         """Follows the manual instructions of corral migrate finish, but omits
         one step at first."""
         process = subprocess.Popen(
             [CORRAL, 'migrate', 'finish',
              self.pages, '--copies',
-             os.path.join(self.old.directory, '{id}', 'data')],
+             os.path.join(self.old.directory, '{id}', 'data'), *options],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert process.stdin and process.stdout
         for member in self.old.servers:

@@ -58,6 +58,8 @@ SLOW = [
     'recipes-apache',
     # recipes-renew-corral injects the same faults.
     'recipes-renew-apache', 'asan-recipes-renew',
+    # It downloads ZooKeeper 3.4. ensemble-migrate_voters uses a later release.
+    'ensemble-migrate_34',
 ]
 
 # --long omits these jobs, because they repeat the scenarios of other jobs.

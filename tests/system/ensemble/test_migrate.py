@@ -23,7 +23,7 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
 from harness.keep_going import keep_going
-from harness.migration import SESSION_S, Client, Migration, fill
+from harness.migration import SESSION_S, Client, Migration, fill, without
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
@@ -50,16 +50,6 @@ def restarts(m: Migration) -> None:
     text = ours.log_text().rpartition('event=starting')[2]
     assert 'from=0x0' not in text, 'it took a copy again:\n' + text
     leader.start().wait_serving()
-
-
-def refuses_without_majority(m: Migration) -> None:
-    """Checks that nothing changes if only one ZooKeeper machine is
-    reachable."""
-    m.write_pids()
-    done = m.corral('finish', *m.by_shell('[ {id} = 1 ] && sh'))
-    assert done.returncode == 1 and 'nothing was changed' in done.stdout, \
-        done.stdout
-    assert all(member.mode() for member in m.old.servers)
 
 
 def gives_back(m: Migration, zk: Any) -> None:
@@ -299,7 +289,7 @@ def test_clients_keep_their_sessions_during_a_migration() -> None:
         before = dump(zk)
         m.follow()
         restarts(m)
-        refuses_without_majority(m)
+        m.refuses(m.by_shell(without(2, 3)))
         gives_back(m, zk)
         needs_its_lines(m.new.servers[0])
         m.wait_following()

@@ -272,6 +272,13 @@ void migration_poll_servers(struct migration *move)
     if (move->hosts == NULL) {
         move->hosts = MEM_ARRAY(struct zookeeper_host, 3);
         move->hosts_count = 3;
+        for (size_t i = 0; i < 3; i++) {
+            move->hosts[i].id = (int64_t)i + 1;
+        }
+        migration_add_config(
+            move,
+            SLICE_LITERAL("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"),
+            true);
     }
     for (size_t i = 0; i < move->servers_count; i++) {
         struct migration_server *server = &move->servers[i];
@@ -350,6 +357,16 @@ void migration_read_logs(struct migration *move)
         move->hosts[i].log.last = LAST_ZXID;
         move->hosts[i].log.epoch = 1;
     }
+}
+
+void migration_read_local_configs(struct migration *move)
+{
+    (void)move;
+}
+
+void migration_find_moved_voters(struct migration *move)
+{
+    (void)move;
 }
 
 const struct zookeeper_host *

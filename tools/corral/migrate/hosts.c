@@ -13,14 +13,21 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/portable.h"
 #include "io/blocking.h"
+#include "proto/address.h"
+#include "proto/apache/txn.h"
 #include "tools/corral/migrate/migrate.h"
 
 #define CONNECT_MS 1000
+/* The timeout for an address that may be unreachable from this machine. It is
+ * short, because no ensemble is serving clients in the meantime. */
+#define MOVED_CONNECT_MS 250
 /* How many times to check whether the election port has closed after ZooKeeper
  * was stopped. */
 #define DOWN_TRIES 100
@@ -164,26 +171,27 @@ static const char is_away[] = "is_away() {\n"
                               "    case $id in [0-9]*) return 1 ;; esac\n"
                               "}\n";
 
-/* Appends shell code that sets $D to dataDir and $L to dataLogDir. With --run,
- * they are read from the server's zoo.cfg. Otherwise, both refer to the local
- * copy. */
-static void append_directory_variables(const struct migration *migration,
-                                       const struct zookeeper_host *host,
-                                       struct buf *script)
+/* Appends shell code that sets a variable to a path. */
+static void append_path_variable(const char *name, const char *path,
+                                 const struct zookeeper_host *host,
+                                 struct buf *script)
 {
-    struct buf path = {0};
+    struct buf expanded = {0};
 
-    expand_placeholders(migration->run != NULL ? migration->config
-                                               : migration->copies,
-                        host, &path);
-    buf_append_text(script, migration->run != NULL ? "C=" : "D=");
-    append_shell_quoted(buf_bytes(&path), script);
+    expand_placeholders(path, host, &expanded);
+    buf_printf(script, "%s=", name);
+    append_shell_quoted(buf_bytes(&expanded), script);
     buf_append_text(script, "\n");
-    buf_deinit(&path);
-    if (migration->run == NULL) {
-        buf_append_text(script, "L=$D\n[ -d \"$D\" ] || exit 3\n");
-        return;
-    }
+    buf_deinit(&expanded);
+}
+
+/* Appends shell code that sets $C to the server's zoo.cfg, and defines the
+ * function key(), which prints a value from that file. */
+static void append_config_variable(const struct migration *migration,
+                                   const struct zookeeper_host *host,
+                                   struct buf *script)
+{
+    append_path_variable("C", migration->config, host, script);
     buf_append_text(
         script,
         "[ -r \"$C\" ] || { echo \"cannot read $C\" >&2; exit 3; }\n"
@@ -191,9 +199,24 @@ static void append_directory_variables(const struct migration *migration,
         "    sed -n -e 's/[[:space:]]*$//' \\\n"
         "        -e \"s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p\" \"$C\" |"
         " tail -n 1\n"
-        "}\n"
-        "D=$(key dataDir) L=$(key dataLogDir)\n"
-        "L=${L:-$D}\n");
+        "}\n");
+}
+
+/* Appends shell code that sets $D to dataDir and $L to dataLogDir. With --run,
+ * they are read from the server's zoo.cfg. Otherwise, both refer to the local
+ * copy. */
+static void append_directory_variables(const struct migration *migration,
+                                       const struct zookeeper_host *host,
+                                       struct buf *script)
+{
+    if (migration->run == NULL) {
+        append_path_variable("D", migration->copies, host, script);
+        buf_append_text(script, "L=$D\n[ -d \"$D\" ] || exit 3\n");
+        return;
+    }
+    append_config_variable(migration, host, script);
+    buf_append_text(script, "D=$(key dataDir) L=$(key dataLogDir)\n"
+                            "L=${L:-$D}\n");
 }
 
 /* Runs the script in body for a host, and frees body. output may be NULL to
@@ -219,6 +242,95 @@ static bool run_script(const struct migration *migration,
     return done;
 }
 
+/* ---- ZooKeeper's configuration files ---- */
+
+/* Prints the membership from zoo.cfg, from the dynamicConfigFile, whose name
+ * ends with its version, and from the file in which ZooKeeper stores a proposed
+ * configuration. Other keys are omitted, because they can contain passwords.
+ * Each line starts with "config", and the last line of each file says whether
+ * the configuration is committed. */
+static const char print_configs[] =
+    "members() {\n"
+    "    [ -r \"$1\" ] || return 0\n"
+    "    sed -n -e 's/^[[:space:]]*//' -e 's/^/config /' \\\n"
+    "        -e '/^config server\\./p' -e '/^config group\\./p' \\\n"
+    "        -e '/^config weight\\./p' -e '/^config version/p' \"$1\"\n"
+    "    printf '\\nconfig %s\\nconfig %s\\n' \"$3\" \"$2\"\n"
+    "}\n"
+    "F=$(key dynamicConfigFile)\n"
+    "members \"$C\" committed\n"
+    "members \"$F\" committed \"version=${F##*.}\"\n"
+    "members \"$C.dynamic.next\" proposed\n";
+
+/* Runs a script like run_script(), and keeps the host's configuration files for
+ * add_host_configs(). */
+static bool run_script_with_configs(const struct migration *migration,
+                                    struct zookeeper_host *host,
+                                    struct buf *body, struct buf *output)
+{
+    struct buf script = {0};
+    struct slice rest;
+    bool done;
+
+    buf_append_text(&script, migration->run != NULL ? print_configs : "");
+    buf_append(&script, buf_bytes(body));
+    buf_deinit(body);
+    done = run_script(migration, host, &script, output);
+    for (rest = buf_bytes(output); rest.len > 0;) {
+        struct slice line = parse_field(&rest, '\n');
+
+        if (slice_starts_with(line, SLICE_LITERAL("config "))) {
+            buf_append(&host->config_lines, line);
+            buf_append_text(&host->config_lines, "\n");
+        }
+    }
+    return done;
+}
+
+/* Records the configurations that print_configs has printed on the hosts. */
+static void add_host_configs(struct migration *migration)
+{
+    struct buf text = {0};
+
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        struct slice rest = buf_bytes(&migration->hosts[i].config_lines);
+
+        buf_clear(&text);
+        while (rest.len > 0) {
+            struct slice line = parse_field(&rest, '\n');
+            bool committed;
+
+            (void)parse_field(&line, ' '); /* Skip "config". */
+            committed = slice_equal_text(line, "committed");
+            if (committed || slice_equal_text(line, "proposed")) {
+                migration_add_config(migration, buf_bytes(&text), committed);
+                buf_clear(&text);
+            } else {
+                buf_append(&text, line);
+                buf_append_text(&text, "\n");
+            }
+        }
+        buf_clear(&migration->hosts[i].config_lines);
+    }
+    buf_deinit(&text);
+}
+
+void migration_read_local_configs(struct migration *migration)
+{
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        struct zookeeper_host *host = &migration->hosts[i];
+        struct buf script = {0};
+        char shell[] = "sh";
+
+        append_config_variable(migration, host, &script);
+        buf_append_text(&script, print_configs);
+        /* The script reports an unreadable file on standard error. */
+        (void)run_shell(host, shell, buf_bytes(&script), &host->config_lines);
+        buf_deinit(&script);
+    }
+    add_host_configs(migration);
+}
+
 /* ---- Operations on ZooKeeper hosts ---- */
 
 static void check_host(struct migration *migration, size_t index)
@@ -233,31 +345,81 @@ static void check_host(struct migration *migration, size_t index)
     }
     buf_append_text(&script, "[ -d \"$L/version-2\" ] || exit 4\n"
                              "if is_away; then echo away; fi\n");
-    host->reached = run_script(migration, host, &script, &output);
-    host->disabled = host->reached && output.len > 0;
+    host->reached = run_script_with_configs(migration, host, &script, &output);
+    host->disabled = host->reached && slice_ends_with(buf_bytes(&output),
+                                                      SLICE_LITERAL("away\n"));
     buf_deinit(&output);
 }
 
 void migration_check_hosts(struct migration *migration)
 {
     migration_run_parallel(migration, migration->hosts_count, check_host);
+    add_host_configs(migration);
 }
 
-bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
+/* Returns 0 if any address of the host accepts a connection, ECONNREFUSED if
+ * all of them refuse it, and another errno value otherwise. */
+static int probe(const char *host, uint16_t port, int timeout_ms)
 {
-    struct host_name name = {.name = (char *)(uintptr_t)host->name,
-                             .port = host->election_port};
+    struct host_name name = {.name = (char *)(uintptr_t)host, .port = port};
     struct host_address addresses[ADDRESSES_MAX];
     int error;
     size_t count =
         hosts_resolve(&name, AF_UNSPEC, addresses, ADDRESSES_MAX, &error);
-    bool refused = count > 0;
+    int result = count > 0 ? ECONNREFUSED : EHOSTUNREACH;
 
-    for (size_t i = 0; i < count && refused; i++) {
-        refused = blocking_probe(&addresses[i].addr, addresses[i].len,
-                                 timeout_ms) == ECONNREFUSED;
+    for (size_t i = 0; i < count && result == ECONNREFUSED; i++) {
+        result =
+            blocking_probe(&addresses[i].addr, addresses[i].len, timeout_ms);
     }
-    return refused;
+    return result;
+}
+
+bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
+{
+    return probe(host->name, host->election_port, timeout_ms) == ECONNREFUSED;
+}
+
+/* Returns true if the voter is running at an address other than the host's. A
+ * different spelling alone proves nothing, because ZooKeeper may use addresses
+ * that are valid only on its own machine or in a container network. */
+static bool runs_elsewhere(const struct zookeeper_voter *voter,
+                           const struct zookeeper_host *host)
+{
+    if (voter->id != host->id ||
+        (voter->election_port == host->election_port &&
+         strcmp(voter->host, host->name) == 0) ||
+        (address_host_is_local(voter->host) &&
+         !address_host_is_local(host->name))) {
+        return false;
+    }
+    return probe(voter->host, voter->election_port, MOVED_CONNECT_MS) == 0;
+}
+
+static void find_moved_voter(struct migration *migration, size_t index)
+{
+    struct zookeeper_host *host = &migration->hosts[index];
+    const struct zookeeper_config *config;
+    size_t cursor = 0;
+
+    while ((config = migration_next_config(migration, &cursor)) != NULL) {
+        for (size_t i = 0; i < config->count && host->stopped; i++) {
+            const struct zookeeper_voter *voter = &config->voters[i];
+
+            if (runs_elsewhere(voter, host)) {
+                host->stopped = false;
+                (void)snprintf(host->why, sizeof(host->why),
+                               "this server is running on %.150s:%u (correct "
+                               "its migrateFrom line)",
+                               voter->host, (unsigned)voter->election_port);
+            }
+        }
+    }
+}
+
+void migration_find_moved_voters(struct migration *migration)
+{
+    migration_run_parallel(migration, migration->hosts_count, find_moved_voter);
 }
 
 /* Appends the operator's command to the script. The command runs in a subshell
@@ -313,7 +475,7 @@ void migration_stop_zookeeper(struct migration *migration)
 static void restart_zookeeper_server(struct migration *migration, size_t index)
 {
     struct zookeeper_host *host = &migration->hosts[index];
-    struct buf script = {0};
+    struct buf script = {0}, output = {0};
 
     /* Do not restart the server if the new migration attempt has stopped it,
      * because a concurrent "corral migrate finish" then relies on the server
@@ -331,14 +493,16 @@ static void restart_zookeeper_server(struct migration *migration, size_t index)
         "if is_away; then exit 5; fi\n",
         migration->attempt);
     append_operator_command(migration->start, host, &script);
-    host->reached = run_script(migration, host, &script, NULL);
+    host->reached = run_script_with_configs(migration, host, &script, &output);
     host->disabled = host->disabled && !host->reached;
+    buf_deinit(&output);
 }
 
 void migration_restart_zookeeper(struct migration *migration)
 {
     migration_run_parallel(migration, migration->hosts_count,
                            restart_zookeeper_server);
+    add_host_configs(migration);
 }
 
 static void read_host_logs(struct migration *migration, size_t index)
@@ -347,10 +511,13 @@ static void read_host_logs(struct migration *migration, size_t index)
     struct buf script = {0}, output = {0};
     int err = 0;
 
-    while (err == 0 && (host->reached || host->stopped)) {
+    for (bool first = true; err == 0 && (host->reached || host->stopped);
+         first = false) {
         buf_clear(&output);
         migration_log_build_script(&host->log, &script);
-        host->reached = run_script(migration, host, &script, &output);
+        host->reached =
+            first ? run_script_with_configs(migration, host, &script, &output)
+                  : run_script(migration, host, &script, &output);
         err = host->reached
                   ? migration_log_parse_output(&host->log, migration->known,
                                                buf_bytes(&output), host->why)
@@ -360,7 +527,27 @@ static void read_host_logs(struct migration *migration, size_t index)
     buf_deinit(&output);
 }
 
+/* Records the reconfigurations in a log. They may not have been committed. */
+static void add_logged_configs(struct migration *migration,
+                               const struct zookeeper_log *log)
+{
+    struct slice rest = buf_bytes(&log->txns), config;
+
+    while (rest.len > 0) {
+        struct slice txn = slice_make(rest.ptr + 4, bytes_load32(rest.ptr));
+
+        if (apache_txn_get_config(txn, &config)) {
+            migration_add_config(migration, config, false);
+        }
+        rest = slice_after(rest, 4 + txn.len);
+    }
+}
+
 void migration_read_logs(struct migration *migration)
 {
     migration_run_parallel(migration, migration->hosts_count, read_host_logs);
+    add_host_configs(migration);
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        add_logged_configs(migration, &migration->hosts[i].log);
+    }
 }

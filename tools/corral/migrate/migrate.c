@@ -67,16 +67,19 @@ static bool wait_until_no_leader(struct migration *migration)
     }
 }
 
-/* Returns the log of the server that ZooKeeper would elect as its leader. */
+/* Returns the log of the stopped server that ZooKeeper would elect as its
+ * leader. */
 static const struct zookeeper_log *
 find_most_recent_log(const struct migration *migration)
 {
     const struct zookeeper_log *best = NULL;
 
     for (size_t i = 0; i < migration->hosts_count; i++) {
-        const struct zookeeper_log *log = &migration->hosts[i].log;
+        const struct zookeeper_host *host = &migration->hosts[i];
+        const struct zookeeper_log *log = &host->log;
 
-        if (migration->hosts[i].reached && !migration->hosts[i].observer &&
+        if (migration_host_meets(host, RETIRED_AND_READ) &&
+            migration_host_votes(migration, host) &&
             (best == NULL || log->epoch > best->epoch ||
              (log->epoch == best->epoch && log->last > best->last))) {
             best = log;
@@ -202,12 +205,19 @@ static int complete_migration(struct migration *migration)
     uint32_t epoch;
 
     migration_read_logs(migration);
+    migration_find_moved_voters(migration);
+    /* The logs may have revealed a reconfiguration. A running server does not
+     * count, because it can log a transaction after its log was read. */
+    if (!migration_check_quorum(migration, RETIRED)) {
+        return migration_roll_back(migration,
+                                   "the stopped servers are not a quorum of "
+                                   "ZooKeeper's current configuration");
+    }
     best = find_most_recent_log(migration);
-    if (!migration_is_host_majority(migration, REACHED) || best == NULL) {
-        migration_print_failed_hosts(migration, REACHED);
+    if (!migration_check_quorum(migration, RETIRED_AND_READ) || best == NULL) {
         return migration_roll_back(migration,
                                    "cannot read the transaction logs of a "
-                                   "majority of the ZooKeeper servers");
+                                   "quorum of the ZooKeeper servers");
     }
     if (!wait_until_no_leader(migration)) {
         return migration_roll_back(
@@ -242,9 +252,22 @@ static int complete_migration(struct migration *migration)
 
 /* ---- Commands ---- */
 
+static void warn_about_running_server(const struct migration *migration,
+                                      int64_t id, const char *host)
+{
+    migration_print(migration, CLI_YELLOW,
+                    "Could not stop and disable ZooKeeper server %" PRId64
+                    " on %s. It cannot commit writes on its own, but may serve "
+                    "stale data. Stop it, and rename its dataDir/myid to "
+                    "myid.corral.",
+                    id, host);
+}
+
 /* Reports a successful migration, and lists the servers that need attention. */
 static int print_migration_result(const struct migration *migration, int status)
 {
+    const struct zookeeper_voter *voter;
+
     if (status != CLI_OK) {
         return status;
     }
@@ -267,15 +290,13 @@ static int print_migration_result(const struct migration *migration, int status)
     for (size_t i = 0; i < migration->hosts_count; i++) {
         const struct zookeeper_host *host = &migration->hosts[i];
 
-        if (!host->disabled || !host->stopped) {
-            migration_print(
-                migration, CLI_YELLOW,
-                "Could not stop and disable ZooKeeper server %" PRId64
-                " on %s. It cannot commit writes on its own, but may serve "
-                "stale data. Stop it, and rename its dataDir/myid to "
-                "myid.corral.",
-                host->id, host->name);
+        if (!migration_host_meets(host, RETIRED)) {
+            warn_about_running_server(migration, host->id, host->name);
         }
+    }
+    for (size_t i = 0; (voter = migration_unlisted_voter(migration, i)) != NULL;
+         i++) {
+        warn_about_running_server(migration, voter->id, voter->host);
     }
     return CLI_OK;
 }
@@ -367,7 +388,7 @@ static bool can_resume_switchover(const struct migration *migration,
  * interrupted. Without --run, the state of ZooKeeper is checked later. */
 static bool was_finish_interrupted(struct migration *migration)
 {
-    size_t away = 0, synced = 0;
+    size_t synced = 0;
 
     for (size_t i = 0; i < migration->servers_count; i++) {
         synced +=
@@ -375,14 +396,10 @@ static bool was_finish_interrupted(struct migration *migration)
     }
     if (migration->run != NULL) {
         migration_check_hosts(migration);
-        for (size_t i = 0; i < migration->hosts_count; i++) {
-            away +=
-                migration->hosts[i].disabled && !migration->hosts[i].observer;
-        }
     }
     return migration_count_is_quorum(migration, synced) &&
            (migration->run == NULL ||
-            away * 2 > migration_count_voting_hosts(migration));
+            migration_is_host_quorum(migration, DISABLED));
 }
 
 /* Returns true if the server is ready to take over from ZooKeeper. */
@@ -501,9 +518,9 @@ static int abort_migration(struct migration *migration)
         return CLI_OK;
     }
     migration_restart_zookeeper(migration);
+    migration_print_failed_hosts(migration, REACHED);
     if (migration_count_hosts(migration, REACHED) <
-        migration_count_voting_hosts(migration)) {
-        migration_print_failed_hosts(migration, REACHED);
+        migration_count_hosts(migration, LISTED)) {
         return cli_error(
             migration->cli, CLI_FAILED,
             "failed to start some ZooKeeper servers; run this command again");
@@ -526,10 +543,6 @@ enum {
 #define RUN_HELP                                       \
     "command that opens a shell on a ZooKeeper host; " \
     "{host} and {id} stand for the host name and server ID"
-#define CONFIG_OPTION                                          \
-    CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE",                  \
-            .help = "path of zoo.cfg on the ZooKeeper hosts\n" \
-                    "(default: /etc/zookeeper/conf/zoo.cfg)")
 #define SERVERS_NOTE                                                  \
     "SERVERS lists the HTTP addresses of the Corral servers, "        \
     "as comma-separated HOST:PORT pairs (see 'admin.serverPort' and " \
@@ -546,7 +559,10 @@ static const struct cli_option finish_options[] = {
     {OPTION_START, "start", "COMMAND",
      .help = "command that restarts ZooKeeper if the migration fails\n"
              "(default: systemctl start zookeeper)"},
-    CONFIG_OPTION,
+    {OPTION_CONFIG, "zoo-cfg", "FILE",
+     .help = "path of zoo.cfg on the ZooKeeper hosts or, without --run, of a "
+             "local copy, which ZooKeeper 3.4 requires\n"
+             "(default with --run: /etc/zookeeper/conf/zoo.cfg)"},
     {OPTION_COPIES, "copies", "DIR",
      .help = "without --run, the local directories into which you copy the "
              "stopped ZooKeeper servers' data when prompted; {id} stands for "
@@ -557,7 +573,9 @@ static const struct cli_option abort_options[] = {
     {OPTION_START, "start", "COMMAND",
      .help = "command that starts ZooKeeper on its host\n"
              "(default: systemctl start zookeeper)"},
-    CONFIG_OPTION,
+    {OPTION_CONFIG, "zoo-cfg", "FILE",
+     .help = "path of zoo.cfg on the ZooKeeper hosts\n"
+             "(default: /etc/zookeeper/conf/zoo.cfg)"},
     {OPTION_STOP, "stop", .value = "COMMAND"},
     {OPTION_COPIES, "copies", .value = "DIR"},
     {0}};
@@ -591,7 +609,9 @@ static void free_migration(struct migration *migration)
 {
     for (size_t i = 0; i < migration->hosts_count; i++) {
         buf_deinit(&migration->hosts[i].log.txns);
+        buf_deinit(&migration->hosts[i].config_lines);
     }
+    migration_free_configs(migration);
     mem_free(migration->hosts);
     mem_free(migration->servers);
     hosts_destroy(migration->parsed);
@@ -614,6 +634,7 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
             option_or_default(args, OPTION_START, "systemctl start zookeeper"),
         .config = option_or_default(args, OPTION_CONFIG,
                                     "/etc/zookeeper/conf/zoo.cfg"),
+        .config_given = cli_opt_value(args, OPTION_CONFIG) != NULL,
         .copies = option_or_default(args, OPTION_COPIES, "./zookeeper-{id}"),
     };
     uint8_t hash[32];
@@ -672,7 +693,7 @@ const struct cli_command cli_migrate_commands[] = {
      .example = "migrate status " EXAMPLE_SERVERS, .notes = SERVERS_NOTE},
     {"migrate finish",
      "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND]\n"
-     "       [--start COMMAND] [--zoo-cfg FILE] | [--copies DIR]",
+     "       [--start COMMAND] [--zoo-cfg FILE] [--copies DIR]",
      "Stop ZooKeeper and switch over to Corral.", finish_options, 1, 1,
      run_migrate_command, CLI_OWN_SERVERS,
      .example = "migrate finish " EXAMPLE_SERVERS " --run 'ssh root@{host} sh'",

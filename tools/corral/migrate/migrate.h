@@ -53,13 +53,31 @@ struct zookeeper_host {
     int64_t id;
     char name[256];
     uint16_t quorum_port, election_port;
-    bool observer;
-    bool reached; /* The last script succeeded on this host. */
+    bool observer; /* according to the migrateFrom line */
+    bool reached;  /* The last script succeeded on this host. */
     /* Whether ZooKeeper is stopped, and whether its myid file is disabled so
      * that it cannot restart. */
     bool stopped, disabled;
     char why[256];
     struct zookeeper_log log;
+    struct buf config_lines; /* script output that has not been parsed yet */
+};
+
+struct zookeeper_voter {
+    int64_t id, group, weight;
+    char host[256];
+    uint16_t election_port;
+};
+
+/* One version of the membership of the ZooKeeper ensemble. */
+struct zookeeper_config {
+    struct buf text;
+    zxid_t version; /* 0 for a static configuration */
+    bool committed; /* false if the configuration may be only a proposal */
+    bool has_groups;
+    struct slice invalid_key; /* in text; empty if all lines are valid */
+    struct zookeeper_voter *voters;
+    size_t count, capacity;
 };
 
 struct migration {
@@ -70,7 +88,10 @@ struct migration {
     size_t servers_count;
     struct zookeeper_host *hosts;
     size_t hosts_count;
+    struct zookeeper_config *configs;
+    size_t configs_count, configs_capacity;
     const char *run, *stop, *start, *config, *copies;
+    bool config_given; /* true if --zoo-cfg was specified */
     /* this command's migration attempt (see server/migrate/cluster.h) */
     uint32_t attempt;
     zxid_t known; /* the last zxid that all Corral servers already have */
@@ -124,25 +145,58 @@ bool migration_has_taken_over(const struct migration *migration);
  * or if an ensemble has already taken over. */
 bool migration_begin_attempt(struct migration *migration);
 
+/* ---- quorum.c ---- */
+
+/* The conditions that a host can meet, which can be combined. */
+enum host_condition {
+    LISTED = 0, /* Every host has a migrateFrom line. */
+    REACHED = 1,
+    DISABLED = 2,
+    STOPPED = 4,
+    RETIRED = DISABLED | STOPPED,
+    RETIRED_AND_READ = RETIRED | REACHED, /* after migration_read_logs() */
+};
+
+/* Records a configuration, given as the lines of a zoo.cfg or of
+ * /zookeeper/config. Ignores a text that lists no voters. */
+void migration_add_config(struct migration *migration, struct slice text,
+                          bool committed);
+void migration_free_configs(struct migration *migration);
+/* Iterates over the configurations that can still be in effect. The cursor must
+ * start at 0. Returns NULL at the end. */
+const struct zookeeper_config *
+migration_next_config(const struct migration *migration, size_t *cursor);
+/* Returns true if a committed configuration is known. Until then, the following
+ * functions rely on the migrateFrom lines, which is not safe enough to stop
+ * ZooKeeper. */
+bool migration_knows_voters(const struct migration *migration);
+bool migration_host_votes(const struct migration *migration,
+                          const struct zookeeper_host *host);
+/* Returns one of the voters that have no migrateFrom line, or NULL if index is
+ * not below their number. */
+const struct zookeeper_voter *
+migration_unlisted_voter(const struct migration *migration, size_t index);
+bool migration_host_meets(const struct zookeeper_host *host,
+                          enum host_condition what);
+/* Counts the hosts that vote and meet the condition. */
+size_t migration_count_hosts(const struct migration *migration,
+                             enum host_condition what);
+/* Returns true if the hosts that meet the condition are a quorum in every
+ * configuration that can still be in effect. */
+bool migration_is_host_quorum(const struct migration *migration,
+                              enum host_condition what);
+
 /* ---- stop.c ---- */
 
 #define DOWN_MS 1000 /* how long a host may take to refuse a connection */
 
-/* REACHED: the last script succeeded. DISABLED: ZooKeeper is stopped and
- * disabled. */
-enum host_condition { REACHED, DISABLED };
-
-/* Counts the ZooKeeper voters that meet the condition. */
-size_t migration_count_hosts(const struct migration *migration,
-                             enum host_condition what);
-/* Counts all ZooKeeper voters. */
-size_t migration_count_voting_hosts(const struct migration *migration);
-/* Returns true if a majority of the ZooKeeper voters meets the condition. */
-bool migration_is_host_majority(const struct migration *migration,
-                                enum host_condition what);
 /* Prints each host that does not meet the condition, with the reason. */
 void migration_print_failed_hosts(const struct migration *migration,
                                   enum host_condition what);
+/* Returns true if the hosts that meet the condition are a quorum. Otherwise,
+ * prints the servers that are missing from it. */
+bool migration_check_quorum(const struct migration *migration,
+                            enum host_condition what);
 /* Rolls back after a failure, reports why, and returns the exit status. */
 int migration_roll_back(struct migration *migration, const char *why);
 /* Stops and disables ZooKeeper through --run. Returns the exit status. */
@@ -163,8 +217,8 @@ int migration_print_status(struct migration *migration);
 typedef void migration_task_fn(struct migration *migration, size_t index);
 void migration_run_parallel(struct migration *migration, size_t count,
                             migration_task_fn *fn);
-/* Refreshes the state of all Corral servers, and the list of ZooKeeper hosts
- * that they report. */
+/* Refreshes the state of all Corral servers, and the ZooKeeper hosts and
+ * configurations that they report. */
 void migration_poll_servers(struct migration *migration);
 /* Returns a host that is known only by a local address such as 0.0.0.0 although
  * other hosts are remote, or NULL if there is none. Commands for such a host
@@ -182,7 +236,8 @@ int64_t migration_sleep(int ms);
 /* ---- hosts.c ---- */
 
 /* The following functions run on all hosts concurrently, and record the result
- * in each struct zookeeper_host. */
+ * in each struct zookeeper_host. They also record the configurations that they
+ * find. */
 void migration_check_hosts(
     struct migration *migration); /* Checks access to the data directories. */
 /* Stops ZooKeeper and disables its myid file. */
@@ -191,6 +246,11 @@ void migration_restart_zookeeper(
     struct migration *migration); /* Restores myid and starts ZooKeeper. */
 /* Reads new transactions from the hosts that were reached or stopped. */
 void migration_read_logs(struct migration *migration);
+/* Reads the local file that --zoo-cfg names when --run is not used. */
+void migration_read_local_configs(struct migration *migration);
+/* Clears host->stopped if a voter with the host's ID is running at another
+ * address, because the migrateFrom line then names the wrong machine. */
+void migration_find_moved_voters(struct migration *migration);
 /* Returns true if the host refuses connections to ZooKeeper's election port,
  * which shows that the server is stopped. */
 bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms);

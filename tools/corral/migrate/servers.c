@@ -260,8 +260,14 @@ void migration_poll_servers(struct migration *migration)
         struct migration_server *server = &migration->servers[i];
 
         if (server->answered) {
+            const char *config = cJSON_GetStringValue(
+                cJSON_GetObjectItem(server->state, "zookeeper_config"));
+
             merge_zookeeper_hosts(
                 migration, cJSON_GetObjectItem(server->state, "zookeeper"));
+            if (config != NULL) {
+                migration_add_config(migration, slice_from_text(config), true);
+            }
         }
         cJSON_Delete(server->state);
         server->state = NULL;

@@ -6,53 +6,48 @@
 
 #include "tools/corral/migrate/migrate.h"
 
-static bool host_meets_condition(const struct zookeeper_host *host,
-                                 enum host_condition what)
-{
-    return what == REACHED ? host->reached : host->disabled && host->stopped;
-}
-
-size_t migration_count_hosts(const struct migration *migration,
-                             enum host_condition what)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        count += !migration->hosts[i].observer &&
-                 host_meets_condition(&migration->hosts[i], what);
-    }
-    return count;
-}
-
-size_t migration_count_voting_hosts(const struct migration *migration)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        count += migration->hosts[i].observer ? 0 : 1;
-    }
-    return count;
-}
-
-bool migration_is_host_majority(const struct migration *migration,
-                                enum host_condition what)
-{
-    return migration_count_hosts(migration, what) * 2 >
-           migration_count_voting_hosts(migration);
-}
-
 void migration_print_failed_hosts(const struct migration *migration,
                                   enum host_condition what)
 {
     for (size_t i = 0; i < migration->hosts_count; i++) {
         const struct zookeeper_host *host = &migration->hosts[i];
 
-        if (!host_meets_condition(host, what)) {
+        if (!migration_host_meets(host, what)) {
             migration_print(
                 migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
                 host->name, host->why[0] != '\0' ? host->why : "unreachable");
         }
     }
+}
+
+bool migration_check_quorum(const struct migration *migration,
+                            enum host_condition what)
+{
+    const struct zookeeper_config *config;
+    const struct zookeeper_voter *voter;
+    size_t cursor = 0;
+
+    if (migration_is_host_quorum(migration, what)) {
+        return true;
+    }
+    migration_print_failed_hosts(migration, what);
+    for (size_t i = 0; (voter = migration_unlisted_voter(migration, i)) != NULL;
+         i++) {
+        migration_print(migration, CLI_RED,
+                        "  server %" PRId64 " on %s: this voter has no "
+                        "migrateFrom line (add the line on every Corral "
+                        "server, and restart them)",
+                        voter->id, voter->host);
+    }
+    while ((config = migration_next_config(migration, &cursor)) != NULL) {
+        if (config->invalid_key.len > 0) {
+            migration_print(migration, CLI_RED,
+                            "  cannot parse %.*s in ZooKeeper's configuration",
+                            (int)config->invalid_key.len,
+                            (const char *)config->invalid_key.ptr);
+        }
+    }
+    return false;
 }
 
 /* Rolls back after a failure. Starts a new attempt before ZooKeeper is
@@ -74,10 +69,10 @@ int migration_roll_back(struct migration *migration, const char *why)
         migration_print_failed_hosts(migration, REACHED);
         return cli_error(
             migration->cli, CLI_FAILED,
-            migration_is_host_majority(migration, REACHED)
+            migration_is_host_quorum(migration, REACHED)
                 ? "%s; the ZooKeeper servers were restarted, and the Corral "
                   "servers continue to follow them"
-                : "%s; failed to restart a majority of the ZooKeeper servers "
+                : "%s; failed to restart a quorum of the ZooKeeper servers "
                   "(run 'corral migrate abort' to retry)",
             why);
     }
@@ -88,41 +83,61 @@ int migration_roll_back(struct migration *migration, const char *why)
         why);
 }
 
+static int report_unknown_voters(const struct migration *migration)
+{
+    return cli_error(
+        migration->cli, CLI_FAILED,
+        "cannot determine ZooKeeper's voters; nothing was changed (pass %s to "
+        "--zoo-cfg, with ZooKeeper's current server.N, group.N and weight.N "
+        "lines)",
+        migration->run != NULL ? "a file on the ZooKeeper hosts"
+                               : "a local copy of ZooKeeper's zoo.cfg");
+}
+
+static size_t count_voters(const struct migration *migration)
+{
+    size_t unlisted = 0;
+
+    while (migration_unlisted_voter(migration, unlisted) != NULL) {
+        unlisted++;
+    }
+    return migration_count_hosts(migration, LISTED) + unlisted;
+}
+
 int migration_stop_remotely(struct migration *migration)
 {
     int64_t began_ms;
 
     migration_check_hosts(migration);
-    if (!migration_is_host_majority(migration, REACHED)) {
-        migration_print_failed_hosts(migration, REACHED);
+    if (!migration_check_quorum(migration, REACHED)) {
         return cli_error(migration->cli, CLI_FAILED,
-                         "cannot reach a majority of the ZooKeeper servers "
+                         "cannot reach a quorum of the ZooKeeper servers "
                          "with --run; nothing was changed");
+    }
+    if (!migration_knows_voters(migration)) {
+        return report_unknown_voters(migration);
     }
     migration_print(
         migration, CLI_PLAIN,
         "Reading the transaction logs while ZooKeeper is running ...");
     migration_read_logs(migration);
-    if (!migration_is_host_majority(migration, REACHED)) {
-        migration_print_failed_hosts(migration, REACHED);
+    if (!migration_check_quorum(migration, REACHED)) {
         return cli_error(migration->cli, CLI_FAILED,
-                         "cannot read the transaction logs of a majority of "
+                         "cannot read the transaction logs of a quorum of "
                          "the ZooKeeper servers; nothing was changed");
     }
     migration_print(migration, CLI_PLAIN, "Stopping the ZooKeeper servers ...");
     began_ms = migration_sleep(0);
     migration_stop_zookeeper(migration);
-    if (!migration_is_host_majority(migration, DISABLED)) {
-        migration_print_failed_hosts(migration, DISABLED);
+    if (!migration_check_quorum(migration, RETIRED)) {
         return migration_roll_back(
-            migration, "failed to stop a majority of the ZooKeeper servers");
+            migration, "failed to stop a quorum of the ZooKeeper servers");
     }
     migration_print(migration, CLI_PLAIN,
                     "Stopped %zu of %zu ZooKeeper servers, and renamed myid to "
                     "myid.corral to prevent a restart (%" PRId64 " ms).",
-                    migration_count_hosts(migration, DISABLED),
-                    migration_count_voting_hosts(migration),
-                    migration_sleep(0) - began_ms);
+                    migration_count_hosts(migration, RETIRED),
+                    count_voters(migration), migration_sleep(0) - began_ms);
     return CLI_OK;
 }
 
@@ -139,7 +154,7 @@ static bool wait_for_enter(const struct migration *migration)
     return c == '\n';
 }
 
-/* Returns true if the operator has stopped, disabled and copied a majority of
+/* Returns true if the operator has stopped, disabled and copied a quorum of
  * the ZooKeeper servers. */
 static bool verify_manual_stop(struct migration *migration)
 {
@@ -156,12 +171,26 @@ static bool verify_manual_stop(struct migration *migration)
                                "on the ZooKeeper host first");
         host->disabled = host->disabled && host->stopped;
     }
-    migration_print_failed_hosts(migration, DISABLED);
-    return migration_is_host_majority(migration, DISABLED);
+    if (!migration_check_quorum(migration, RETIRED)) {
+        return false;
+    }
+    migration_print_failed_hosts(migration, RETIRED);
+    return true;
 }
 
 int migration_stop_manually(struct migration *migration)
 {
+    if (migration->config_given) {
+        migration_read_local_configs(migration);
+    }
+    if (!migration_knows_voters(migration)) {
+        return report_unknown_voters(migration);
+    }
+    if (!migration_check_quorum(migration, LISTED)) {
+        return cli_error(migration->cli, CLI_FAILED,
+                         "the migrateFrom lines do not name a quorum of the "
+                         "ZooKeeper servers; nothing was changed");
+    }
     migration_print(migration, CLI_PLAIN, "1. Stop the ZooKeeper servers:");
     for (size_t i = 0; i < migration->hosts_count; i++) {
         migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
