@@ -229,6 +229,8 @@ int load_corral_data(const struct import_location *location,
     err = store_open(&options, &reader.store, text, APACHE_TEXT_SIZE);
     if (err == 0) {
         err = load_store(&reader);
+        loaded->epoch_accepted =
+            store_durable_state(reader.store)->epoch_accepted;
     }
     store_close(reader.store);
     return err;

@@ -15,6 +15,7 @@
 #include "base/text_file.h"
 #include "proto/apache/session.h"
 #include "proto/apache/snapshot.h"
+#include "proto/recovery.h"
 #include "server/import/as_owner.h"
 #include "server/import/corral_data.h"
 #include "server/import/fences.h"
@@ -24,6 +25,9 @@
 #define WRITE_SIZE ((size_t)1024 * 1024)
 /* The largest znode that ZooKeeper accepts with the default jute.maxbuffer. */
 #define DATA_MAX 1048575
+/* Covers the elections and even the recoveries that the exported server may
+ * have missed. The epochs suffice for more than 30,000 exports. */
+#define SKIPPED_EPOCHS (16 * RECOVERY_SKIPPED_EPOCHS)
 
 struct export_state {
     const struct export_options *options;
@@ -42,6 +46,28 @@ static int report_io_error(struct export_state *state, const char *path)
     (void)snprintf(state->text, sizeof(state->text), "%s: %s", path,
                    errno_text(errno));
     return ERR_IO;
+}
+
+/* Returns the zxid for the snapshot's name, from which ZooKeeper derives its
+ * last zxid and its epochs. ZooKeeper refuses a client that has seen a later
+ * zxid, possibly on another Corral server. An acceptedEpoch file would not be
+ * enough, because a standalone server ignores that file, and a follower keeps
+ * the snapshot's zxid until the next write.
+ *
+ * Normally adds a constant, so that ZooKeeper can still tell which of the
+ * exports of two servers is newer. */
+static zxid_t snapshot_zxid(const struct loaded_data *loaded)
+{
+    uint64_t epoch = zxid_epoch(loaded->zxid);
+
+    if (loaded->epoch_accepted > epoch + SKIPPED_EPOCHS / 2) {
+        epoch = loaded->epoch_accepted;
+    }
+    /* Zxids are signed, so halve the remaining epochs at most. */
+    if (epoch < INT32_MAX) {
+        epoch += min_size(SKIPPED_EPOCHS, (INT32_MAX - epoch) / 2);
+    }
+    return zxid_make((uint32_t)epoch, zxid_counter(loaded->zxid));
 }
 
 /* Records a newly created file or directory, so that it can be removed if the
@@ -238,7 +264,8 @@ static int write_zookeeper_data_dir(struct export_state *state, const char *dir,
     char *path;
     int err = 0;
 
-    (void)snprintf(name, sizeof(name), "snapshot.%" PRIx64, state->loaded.zxid);
+    (void)snprintf(name, sizeof(name), "snapshot.%" PRIx64,
+                   snapshot_zxid(&state->loaded));
     path = text_printf("%s/%s", below, name);
     if (access(below, F_OK) == 0) {
         (void)snprintf(state->text, sizeof(state->text),
@@ -373,6 +400,8 @@ static void print_export_summary(const struct export_state *state)
                  ", to %s.\n",
                  tree_count(loaded->tree) - 1, session_count(loaded->sessions),
                  loaded->zxid, state->options->to);
+    (void)printf("ZooKeeper will continue after zxid 0x%" PRIx64 ".\n",
+                 snapshot_zxid(loaded));
     if (state->options->voters_count > 0) {
         (void)puts("Give every voter its own copy of this directory as dataDir "
                    "before you start any of them.");

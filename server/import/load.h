@@ -11,8 +11,9 @@ struct loaded_data {
     struct session_table *sessions;
     zxid_t zxid;     /* zxid of the last transaction */
     int64_t time_ms; /* time of the last transaction, or 0 if no log was read */
-    const char *snapshot; /* path of the snapshot that was loaded, or NULL */
-    uint64_t txns;        /* number of transactions replayed from the logs */
+    const char *snapshot;    /* path of the snapshot that was loaded, or NULL */
+    uint64_t txns;           /* number of transactions replayed from the logs */
+    uint32_t epoch_accepted; /* set only by load_corral_data() */
     /* zxid of the last reconfiguration in the replayed logs, or 0 */
     zxid_t reconfig_zxid;
     /* Closed sessions whose leftover ephemeral znodes were deleted. */
