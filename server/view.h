@@ -58,6 +58,8 @@ struct migrate_view {
     /* zxid at which the tree was last compared with ZooKeeper's, or 0 */
     zxid_t zxid_checked;
     bool differs; /* the comparison with ZooKeeper's tree found a mismatch */
+    /* Clients could not read some znode, which `why` then describes. */
+    bool too_large;
     /* ZooKeeper's configuration, or an empty slice if it is unknown. It is
      * valid until the end of the wake-up. */
     struct slice config;

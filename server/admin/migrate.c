@@ -75,6 +75,7 @@ static void add_replication_status(const struct migrate_view *view,
     json_int(json, "received", (int64_t)view->received);
     add_hex_field(json, "zxid_checked", view->zxid_checked);
     json_bool(json, "differs", view->differs);
+    json_bool(json, "too_large", view->too_large);
     json_slice(json, "zookeeper_config", view->config);
 }
 

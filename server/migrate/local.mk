@@ -7,6 +7,7 @@ server_migrate_sources = \
 	server/migrate/migrate.c server/migrate/migrate.h \
 	server/migrate/migrate_internal.h \
 	server/migrate/command.c \
+	server/migrate/sizes.c \
 	server/migrate/source.c server/migrate/source.h \
 	server/migrate/source_internal.h \
 	server/migrate/translate.c server/migrate/translate.h

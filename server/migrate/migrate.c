@@ -79,6 +79,7 @@ static void on_heartbeat(evutil_socket_t fd, short what, void *arg)
     (void)what;
     request_sync(migrate);
     digest_check_tick(migrate);
+    size_check_tick(migrate);
     if (migrate->linked) {
         send_as_leader(migrate, PEER_PING, 0);
     }
@@ -162,6 +163,9 @@ static void send_txn(struct migrate *migrate, const struct source_event *event)
                            .payloads_count = 1};
 
     migrate->last = event->zxid;
+    if (blob_bytes(payload).len > config_max_znode_size(migrate->config)) {
+        migrate->sizes.suspect = event->zxid;
+    }
     if (event->has_digest) {
         digest_check_record(&migrate->check, event->zxid, event->digest);
     }
@@ -214,6 +218,10 @@ static bool begin_replica_sync(struct migrate *migrate,
     }
     migrate->stage = MIGRATE_SYNC;
     migrate->chunks = 0;
+    if (copy) {
+        migrate->sizes.done = false;
+        migrate->sizes.suspect = 0;
+    }
     migrate->last = copy ? event->zxid : migrate->from;
     send_as_leader(migrate, copy ? PEER_SYNC_SNAP : PEER_SYNC_DIFF,
                    migrate->last);
@@ -346,6 +354,7 @@ void migrate_close(struct migrate *migrate)
     }
     ring_deinit(&migrate->events);
     digest_check_deinit(&migrate->check);
+    buf_deinit(&migrate->sizes.path);
     blob_unref(migrate->zookeeper_config);
     mem_free(migrate);
 }
@@ -452,7 +461,10 @@ static const char *stage_name(const struct migrate *migrate)
         case MIGRATE_SYNCED:
             return "copying";
         case MIGRATE_FOLLOWING:
-            return migrate->server_id == 0 ? "complete" : "following";
+            if (migrate->server_id == 0) {
+                return "complete";
+            }
+            return migrate->sizes.done ? "following" : "copying";
         case MIGRATE_LEAVING:
             return "looking";
     }
@@ -476,12 +488,14 @@ bool migrate_get_status(const struct migrate *migrate,
         .received = state.received,
         .zxid_checked = migrate->check.done,
         .differs = migrate->check.differs,
+        .too_large = migrate->sizes.problem[0] != '\0',
     };
     if (migrate->zookeeper_config != NULL) {
         view->config = blob_bytes(migrate->zookeeper_config);
     }
     (void)snprintf(view->address, sizeof(view->address), "%s", state.address);
-    (void)snprintf(view->why, sizeof(view->why), "%s", state.why);
+    (void)snprintf(view->why, sizeof(view->why), "%s",
+                   state.why[0] != '\0' ? state.why : migrate->sizes.problem);
     return true;
 }
 
@@ -489,7 +503,8 @@ bool migrate_has_work(const struct migrate *migrate)
 {
     return migrate != NULL &&
            (!migrate->started || migrate->connecting || migrate->asked ||
-            migrate->events_ready || migrate->check.walking);
+            migrate->events_ready || migrate->check.walking ||
+            migrate->sizes.walking);
 }
 
 void migrate_work(struct migrate *migrate)
@@ -512,6 +527,9 @@ void migrate_work(struct migrate *migrate)
     }
     if (migrate->check.walking) {
         digest_check_work(migrate);
+    }
+    if (migrate->sizes.walking) {
+        size_check_work(migrate);
     }
     if (migrate->stage == MIGRATE_LEAVING && migrate->server_id == 0) {
         drop_final_txns(migrate);

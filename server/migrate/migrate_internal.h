@@ -43,6 +43,18 @@ struct digest_check {
     uint64_t sum, expected;
 };
 
+/* The search for znodes that are too large for clients to read. */
+struct size_check {
+    bool done;      /* false until the current copy has been searched */
+    zxid_t zxid;    /* zxid of the current or most recent search */
+    zxid_t suspect; /* the last transaction that was larger than the limit */
+    int64_t due_ms, began_ms;
+    bool walking;
+    const void *cursor;
+    struct buf path;
+    char problem[192]; /* describes a znode that is too large, or is empty */
+};
+
 struct migrate {
     const struct config *config;
     struct loop *loop;
@@ -71,6 +83,7 @@ struct migrate {
     bool durable;      /* ACK_NEW_LEADER was received */
     bool events_ready; /* queued events may now be able to proceed */
     struct digest_check check;
+    struct size_check sizes;
     struct blob *zookeeper_config; /* from the last SOURCE_CONFIG, or NULL */
 };
 
@@ -94,5 +107,12 @@ void digest_check_record(struct digest_check *check, zxid_t zxid,
 void digest_check_tick(struct migrate *migrate);
 /* Runs one slice of the digest check. Call this while check.walking is true. */
 void digest_check_work(struct migrate *migrate);
+
+/* ---- sizes.c */
+
+/* Starts a search if the result may have changed. */
+void size_check_tick(struct migrate *migrate);
+/* Runs one slice of the search. Call this while sizes.walking is true. */
+void size_check_work(struct migrate *migrate);
 
 #endif

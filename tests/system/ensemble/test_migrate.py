@@ -256,6 +256,40 @@ def keeps_its_tree(member: Any) -> None:
     member.start().wait_serving()
 
 
+def test_a_znode_that_clients_could_not_read_prevents_the_switchover() -> None:
+    """The znode arrives in a snapshot, is loaded from disk, shrinks, and grows
+    again in a transaction."""
+    def report(expected: bool) -> None:
+        wait_for(lambda: m.state(ours).get('too_large') == expected, 'a search')
+        assert ('znode /big has' in m.corral('status').stdout) == expected
+
+    apache_server.require()
+    big, alone = b'x' * (15 << 20 | 1), 'standaloneEnabled=false\n'
+    with Migration(alone, alone, ['-Djute.maxbuffer=16777216'], servers=1,
+                   heap='512m') as m:
+        ours = m.new.servers[0]
+        m.old.start().wait_serving()
+        zk = Kazoo(m.hosts, timeout=SESSION_S)
+        zk.create('/big', big)
+        for _ in range(2):
+            m.follow()
+            m.refuses(m.by_shell(), 'znode /big has %d bytes' % len(big))
+            assert ours.stop() == 0
+        assert 'event=migrate_too_large path=' in ours.log_text()
+        m.follow()
+        zk.set('/big', b'')
+        report(False)
+        zk.set('/big', big)
+        report(True)
+        assert ours.stop() == 0
+        ours.config += 'jute.maxbuffer=16777216\n'
+        m.follow()
+        m.finish()
+        assert zk.retry(zk.get, '/big')[0] == big
+        zk.stop()
+        m.check_takeover()
+
+
 def test_migrate_sends_localhost_as_the_host_header() -> None:
     """An HTTP listener rejects unknown host names in order to protect
     browsers."""

@@ -436,6 +436,32 @@ static int restart_attempt(struct migration *migration)
     return CLI_OK;
 }
 
+/* Returns CLI_OK unless a server's copy of the data is unfit for clients. */
+static int check_copied_data(const struct migration *migration)
+{
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
+
+        if (server->answered && server->differs) {
+            return cli_error(migration->cli, CLI_FAILED,
+                             "the data on %s differs from ZooKeeper's (see the "
+                             "server's log); nothing was changed",
+                             server->address);
+        }
+        if (server->answered && server->too_large) {
+            return cli_error(
+                migration->cli, CLI_FAILED,
+                "%s: %s; nothing was changed (set jute.maxbuffer in Corral's "
+                "zoo.cfg to the value that ZooKeeper uses, and restart the "
+                "Corral servers)",
+                server->address,
+                server->leader != 0 ? server->reason
+                                    : "a znode is too large for clients");
+        }
+    }
+    return CLI_OK;
+}
+
 static int finish_migration(struct migration *migration)
 {
     const struct migration_server *joined =
@@ -469,16 +495,14 @@ static int finish_migration(struct migration *migration)
             "changed (run this command again when 'corral migrate status' "
             "shows a majority of the voters in the stage 'following')");
     }
+    status = check_copied_data(migration);
+    if (status != CLI_OK) {
+        return status;
+    }
     migration->known = UINT64_MAX;
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
-        if (server->answered && server->differs) {
-            return cli_error(migration->cli, CLI_FAILED,
-                             "the data on %s differs from ZooKeeper's (see the "
-                             "server's log); nothing was changed",
-                             server->address);
-        }
         if (server->answered && server->zxid != 0 &&
             server->zxid < migration->known) {
             migration->known = server->zxid;

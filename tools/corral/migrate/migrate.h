@@ -21,7 +21,7 @@ struct migration_server {
     const struct host_name *name;
     char address[300];
     char why[256]; /* the error of the last request; empty on success */
-    bool answered, serving, differs, observer;
+    bool answered, serving, differs, too_large, observer;
     bool accepted;       /* The server accepted the last command. */
     struct cJSON *state; /* the parsed reply, valid only during
                             migration_poll_servers() */

@@ -213,6 +213,7 @@ static void parse_server_state(struct migration_server *server,
     server->zxid_checked = get_json_zxid(state, "zxid_checked");
     server->serving = cJSON_IsTrue(cJSON_GetObjectItem(state, "serving"));
     server->differs = cJSON_IsTrue(cJSON_GetObjectItem(state, "differs"));
+    server->too_large = cJSON_IsTrue(cJSON_GetObjectItem(state, "too_large"));
     server->answered = server->stage[0] != '\0';
     if (!server->answered) {
         const char *message =

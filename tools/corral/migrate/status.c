@@ -10,7 +10,7 @@ static void print_server_row(const struct migration *migration,
                              const struct migration_server *server)
 {
     char zxid[32] = "-", checked[32] = "-", line[1024];
-    bool bad = !server->answered || server->differs ||
+    bool bad = !server->answered || server->differs || server->too_large ||
                strcmp(server->stage, "looking") == 0 ||
                strcmp(server->stage, "other") == 0;
 
