@@ -42,8 +42,9 @@ class Migration:
                  args: Any = (), clients_move: bool = True,
                  servers: int = 3,
                  heap: str = '128m', old: Optional[Ensemble] = None) -> None:
-        self.old = old or Ensemble(servers, kind='apache', args=args, heap=heap,
-                                   config='tickTime=500\n' + old_config)
+        self.old = old or Ensemble(
+            servers, kind='apache', args=args, heap=heap,
+            config='tickTime=500\n' + old_config)
         self.new = NamedPorts(servers, config='tickTime=500\n' + new_config)
         self.admin: Dict[int, int] = {}
         lines = ''.join(

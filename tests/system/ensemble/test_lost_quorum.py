@@ -16,6 +16,7 @@ from harness import named_tests
 from harness.checks import wait_for
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member, NamedPorts
 from harness.kazoo_client import Kazoo
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRALD
 
@@ -142,6 +143,7 @@ def test_one_survivor_can_rebuild_the_ensemble_after_quorum_loss() -> None:
         late = lose(e)
         come_back(e)
         restore_lost(e, late)
+        keep_going(e)
 
 
 if __name__ == '__main__':

@@ -260,7 +260,7 @@ def test_a_znode_that_clients_could_not_read_prevents_the_switchover() -> None:
     """The znode arrives in a snapshot, is loaded from disk, shrinks, and grows
     again in a transaction."""
     def report(expected: bool) -> None:
-        wait_for(lambda: m.state(ours).get('too_large') == expected, 'a search')
+        wait_for(lambda: m.state(ours).get('too_large') == expected, 'a check')
         assert ('znode /big has' in m.corral('status').stdout) == expected
 
     apache_server.require()

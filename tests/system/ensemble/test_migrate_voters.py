@@ -69,9 +69,9 @@ def test_reconfigurations_before_and_during_the_switchover_count() -> None:
         m.refuses(m.by_shell(without(first.id, second.id)))
 
         # The migrateFrom line still describes this server as an observer.
-        subprocess.run(reconfig(m, 'server.4=127.0.0.1:%d:%d:participant;%s' % (
-            fourth.quorum_port, fourth.election_port, fourth.hosts)),
-            check=True, timeout=60)
+        line = 'server.4=127.0.0.1:%d:%d:participant;%s' % (
+            fourth.quorum_port, fourth.election_port, fourth.hosts)
+        subprocess.run(reconfig(m, line), check=True, timeout=60)
         fourth.wait_until(lambda: fourth.mode() == 'follower', 'its vote', 60)
         m.wait_following()
         m.refuses(m.by_bare_config(without(second.id, 4)), 'server 4 on')

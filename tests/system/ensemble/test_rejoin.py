@@ -16,6 +16,7 @@ from typing import Any, List
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member, NamedPorts
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
@@ -154,6 +155,7 @@ def test_promotion_works_after_a_restart_under_a_fixed_zoo_cfg() -> None:
             server.start()
         one.wait_serving()
         one.corral('server', 'promote', '2', '3')
+        keep_going(e)
         one.kill()
         e.leader()
 
