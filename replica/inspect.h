@@ -26,6 +26,9 @@ struct inspect_traffic {
     uint64_t connections_dropped; /* Connections lost without a closeSession. */
     uint64_t resumes;             /* Client requests to resume a session. */
     uint64_t learner_resumes;     /* Resume requests forwarded by learners. */
+    uint64_t throttled;           /* Pauses for globalOutstandingLimit. */
+    uint64_t stale_dropped;       /* Waiting frames of closed connections. */
+    uint64_t wrong_ensemble;      /* Failures of the "ensemble" scheme. */
 };
 
 /* The stages of a write, as seen by the server to which its client is
@@ -84,6 +87,7 @@ struct inspect_server {
     uint64_t received, sent; /* The numbers of client packets. */
     uint64_t connections; /* Client connections, with or without a session. */
     uint64_t outstanding; /* requests received and not yet answered */
+    uint64_t waiting;     /* connections that have such requests */
     uint64_t latency_ms_min, latency_ms_max;
     double latency_ms_avg;
     uint64_t requests; /* The number of replies included in latency_ms_avg. */

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/ring.h"
 #include "io/thread.h"
+#include "server/process/crash_record.h"
 #include "store/store_fs.h"
 
 enum {
@@ -121,6 +122,7 @@ static bool sync_deletion(struct deleted_file *file)
         (void)store_fs_report_errno(&fs, "sync", file->dir);
         log_single_field(LOG_ERROR, "disk_failed", "reason", fs.failure);
         log_flush();
+        crash_record_count(COUNTER_FATAL_ERRORS);
         _exit(EXIT_FAILURE);
     }
     (void)close(fd); /* Nothing was written, so ignore errors. */

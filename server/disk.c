@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "io/thread.h"
+#include "server/process/crash_record.h"
 
 /* The longest time for which the disk thread postpones a background operation
  * in order to run log operations first. */
@@ -182,6 +183,7 @@ static void exit_if_failed(const struct disk *disk, bool failed)
     if (failed) {
         log_failure(disk);
         log_flush();
+        crash_record_count(COUNTER_FATAL_ERRORS);
         _exit(EXIT_FAILURE);
     }
 }

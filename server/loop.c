@@ -93,6 +93,9 @@ void loop_destroy(struct loop *loop)
     migrate_close(loop->migrate);
     sasl_stop(loop->sasl);
     history_thread_stop(loop->history);
+    if (loop->failure != 0 && !loop->replaced) {
+        crash_record_count(COUNTER_FATAL_ERRORS);
+    }
     crash_record_close();
     save_restart_state(loop);
     disk_stop(loop->disk);

@@ -1,4 +1,6 @@
 /* Runs the replica's effects at the end of a wake-up of the event loop. */
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
@@ -106,6 +108,9 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             set_serving(loop, e->serving);
             break;
         case REPLICA_LOG:
+            if (strcmp(e->log.event, "diverged") == 0) {
+                loop_count_digest_mismatch();
+            }
             event_log_write_effect(e);
             break;
         case REPLICA_AUDIT:

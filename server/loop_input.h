@@ -21,6 +21,8 @@ void loop_run_effects(struct loop *loop);
 /* Makes loop_run() return the given ERR_* value. The caller must have logged
  * the reason. */
 void loop_fail(struct loop *loop, int err);
+/* Counts a difference between this server's data and its leader's. */
+void loop_count_digest_mismatch(void);
 
 /* Closes a client connection on the server's initiative, leaving its session
  * open. why is a static string for the log. An unknown conn_id is ignored. */

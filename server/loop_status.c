@@ -14,6 +14,7 @@
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
+#include "server/process/crash_record.h"
 #include "server/web.h"
 
 /* Adds the certificates of a listener, which may be NULL, to the view. */
@@ -61,6 +62,8 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .disk_slow = disk_slow_batches(loop->disk),
         .disk_sync_ms = disk_sync_ms(loop->disk),
         .slow_steps = loop->steps.slow,
+        .fatal_errors = crash_record_counter(COUNTER_FATAL_ERRORS),
+        .digest_mismatches = crash_record_counter(COUNTER_DIGEST_MISMATCHES),
         .audit_lost = audit_lost_count(),
         .quorum_certificate_expired =
             net_peer_certificate_has_expired(loop->peers),
@@ -72,6 +75,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
     view_certificates(web_certificates(loop->web), view);
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_get_memory_usage(loop->clients, &view->client_memory);
+    net_client_get_counts(loop->clients, &view->client_counts);
     view->disconnects = net_client_disconnects(loop->clients);
     history_thread_status(loop->history, &view->history);
     store_stats(disk_store(loop->disk), &view->store);
@@ -134,6 +138,11 @@ void loop_join_cluster(struct loop *loop, const uint8_t *id)
     memcpy(loop->cluster_id, id, sizeof(loop->cluster_id));
     loop->joins = true;
     loop->shutdown.stopping = true;
+}
+
+void loop_count_digest_mismatch(void)
+{
+    crash_record_count(COUNTER_DIGEST_MISMATCHES);
 }
 
 struct admin_state *loop_admin_state(struct loop *loop)

@@ -23,6 +23,12 @@ struct net_memory {
     uint64_t connections; /* the fixed memory of the opened connections */
 };
 
+/* What the client sockets have counted since startup. */
+struct net_counts {
+    uint64_t tls_pending; /* the TLS handshakes that are in progress now */
+    uint64_t tls_failed, handshake_timeouts, oversized_requests;
+};
+
 /* The number of client connections that were closed for each reason. */
 struct net_disconnects {
     struct net_disconnect {
@@ -72,6 +78,7 @@ struct loop_view {
     size_t clients;    /* number of client connections */
     bool clients_full; /* the client ports refuse new connections */
     struct net_memory client_memory;
+    struct net_counts client_counts;
     struct memory_monitor memory;
     const struct net_disconnects *disconnects;
     struct store_stats store;
@@ -88,6 +95,7 @@ struct loop_view {
      * time */
     uint64_t slow_steps;
     uint64_t audit_lost; /* audit records that could not be written */
+    uint64_t fatal_errors, digest_mismatches; /* including earlier runs */
     /* How long the server has been without a leader while some voter is
      * unreachable. */
     int64_t voters_missing_ms;

@@ -125,6 +125,8 @@ void auth_handle_auth_request(struct replica *r, struct conn *conn,
     send_reply_without_zxid(r, conn, &reply);
     if (reply.code != ZK_OK) {
         r->counts.auth_failed++;
+        r->counts.traffic.wrong_ensemble +=
+            slice_equal_text(request->auth.scheme, "ensemble");
         conn_close(r, conn, "authentication failed");
     }
 }

@@ -74,6 +74,7 @@ void conn_dec_outstanding(struct replica *r, struct conn *conn)
     CHECK(conn->outstanding > 0);
     conn->outstanding--;
     r->conns.outstanding--;
+    r->conns.waiting -= conn->outstanding == 0;
     /* Resume a connection that has received all its replies, because another
      * identity can keep the total above the threshold indefinitely. */
     if (conn->outstanding == 0 && (conn->pauses & PAUSE_OUTSTANDING) != 0 &&
@@ -238,11 +239,13 @@ void conn_wake(struct replica *r, struct conn *conn)
 void conn_inc_outstanding(struct replica *r, struct conn *conn)
 {
     conn->pipelines |= conn->outstanding > 0;
+    r->conns.waiting += conn->outstanding == 0;
     conn->outstanding++;
     r->conns.outstanding++;
     if (r->conns.outstanding >= r->config.outstanding_max &&
         (conn->pauses & PAUSE_OUTSTANDING) == 0 &&
         (conn->outstanding > 1 || !fair_queue_active(r))) {
+        r->counts.traffic.throttled++;
         conn_pause(r, conn, PAUSE_OUTSTANDING);
         list_push_back(&r->conns.paused, &conn->in_paused);
     }

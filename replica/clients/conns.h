@@ -359,6 +359,7 @@ struct conns {
     /* The IDs of closed connections whose watches have not been removed yet. */
     struct ring unwatched;
     uint64_t outstanding; /* requests received and not yet answered */
+    uint64_t waiting;     /* connections that have such requests */
     /* The total bytes used by the inboxes, queued replies and credentials of
      * all connections. */
     size_t held;

@@ -78,6 +78,8 @@ void inbox_drop_all_frames(struct replica *r, struct conn *conn)
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
 
+        /* An abandoned handshake is not a request. */
+        r->counts.traffic.stale_dropped += conn->session_id != 0;
         list_remove(&held->link);
         inbox_free_frame(r, conn, held);
     }

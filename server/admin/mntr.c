@@ -117,6 +117,24 @@ static void add_traffic_metrics(const struct inspect_server *server,
     }
 }
 
+static void add_error_metrics(const struct loop_view *view,
+                              const struct inspect_traffic *traffic,
+                              struct metrics *to)
+{
+    const struct net_counts *sockets = &view->client_counts;
+
+    metric(to, METRIC_digest_mismatches_count, view->digest_mismatches);
+    metric(to, METRIC_unrecoverable_error_count, view->fatal_errors);
+    metric(to, METRIC_request_throttle_wait_count, traffic->throttled);
+    metric(to, METRIC_large_requests_rejected, sockets->oversized_requests);
+    metric(to, METRIC_stale_requests_dropped, traffic->stale_dropped);
+    metric(to, METRIC_sessionless_connections_expired,
+           sockets->handshake_timeouts);
+    metric(to, METRIC_ensemble_auth_fail, traffic->wrong_ensemble);
+    metric(to, METRIC_outstanding_tls_handshake, sockets->tls_pending);
+    metric(to, METRIC_unsuccessful_handshake, sockets->tls_failed);
+}
+
 static void add_memory_metrics(const struct memory_monitor *memory,
                                struct metrics *to)
 {
@@ -263,6 +281,7 @@ void mntr_write_metrics(struct admin_job *job,
         mntr_write_quotas(job, to);
     }
     add_traffic_metrics(server, to);
+    add_error_metrics(&job->view, &server->traffic, to);
     add_resource_metrics(job, server, to);
     mntr_write_history(&job->view.history, to);
     add_request_counts(server, to);

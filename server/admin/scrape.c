@@ -98,6 +98,8 @@ bool admin_scrape(struct admin_job *job, struct buf *out)
 
     admin_inspect_server(job, &server);
     mntr_write_metrics(job, &server, &to);
+    /* ZooKeeper's mntr has only statistics of this value, under other names. */
+    metric(&to, METRIC_pending_session_queue_size, server.waiting);
     add_corral_metrics(&server, &to);
     add_disconnects(job->view.disconnects, &to);
     add_process_metrics(&server, &to);

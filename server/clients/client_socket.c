@@ -71,6 +71,7 @@ static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
             list_push_back(&sockets->silent, &sock->timed);
             continue;
         }
+        sockets->total->handshake_timeouts++;
         client_socket_refuse(sock, "timed out waiting for the handshake");
     }
 }

@@ -43,7 +43,7 @@ struct net_address {
     uint32_t count;
 };
 
-/* Memory usage of all clients in bytes, shared by all threads. */
+/* Memory usage of all clients in bytes, and counters, shared by all threads. */
 struct net_total {
     atomic_size_t held;   /* memory held for clients (see memory.c) */
     atomic_size_t unsent; /* output that has not been sent yet */
@@ -57,6 +57,9 @@ struct net_total {
     /* Time at which the connection limit last caused a client to be refused, or
      * 0 if it never has. */
     atomic_int_least64_t full_ms;
+    /* See struct net_counts. */
+    atomic_uint_least64_t tls_pending, tls_failed, handshake_timeouts,
+        oversized_requests;
 };
 
 static inline bool client_memory_exceeded(const struct net_total *total)

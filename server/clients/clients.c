@@ -130,6 +130,16 @@ net_client_disconnects(const struct net_client *net)
     return &net->disconnects;
 }
 
+void net_client_get_counts(const struct net_client *net,
+                           struct net_counts *counts)
+{
+    *counts = (struct net_counts){
+        .tls_pending = net->total.tls_pending,
+        .tls_failed = net->total.tls_failed,
+        .handshake_timeouts = net->total.handshake_timeouts,
+        .oversized_requests = net->total.oversized_requests};
+}
+
 void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory)
 {

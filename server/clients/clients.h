@@ -112,6 +112,8 @@ void net_client_set_memory_limits(struct net_client *net, size_t held_max,
                                   size_t connections_max);
 void net_client_get_memory_usage(const struct net_client *net,
                                  struct net_memory *memory);
+void net_client_get_counts(const struct net_client *net,
+                           struct net_counts *counts);
 const struct net_disconnects *
 net_client_disconnects(const struct net_client *net);
 const struct certificates *

@@ -143,6 +143,9 @@ static void close_for_bad_length(struct client_socket *sock, uint32_t len)
         client_socket_refuse(sock, who);
         return;
     }
+    if (sock->established && len <= INT32_MAX) {
+        sock->sockets->total->oversized_requests++;
+    }
     net_log_too_big(
         "client_refused", &sock->from,
         &(struct net_size){why, (int32_t)len, max,
@@ -187,6 +190,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
         close_for_bad_length(sock, len);
         return 0;
     }
+    sock->sockets->total->oversized_requests++;
     net_log_too_big("request_refused", &sock->from, &excess);
     memcpy(head, bytes.ptr, sizeof(head));
     bytes_store32(head, HEAD_SIZE - LENGTH_SIZE);

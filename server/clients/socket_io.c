@@ -49,6 +49,7 @@ static int detect_protocol(struct client_socket *sock)
         who = got < (ssize_t)sizeof(first)
                   ? NULL
                   : client_socket_wrong_protocol(bytes_load32(first));
+        sock->sockets->total->tls_failed++;
         client_socket_refuse(
             sock, who != NULL
                       ? who
@@ -65,11 +66,13 @@ void client_socket_end_handshake(struct client_socket *sock)
     if (!list_empty(&sock->unfinished)) {
         list_remove(&sock->unfinished);
         sock->sockets->unfinished_count--;
+        sock->sockets->total->tls_pending--;
     }
 }
 
 static int fail_handshake(struct client_socket *sock, const char *reason)
 {
+    sock->sockets->total->tls_failed++;
     net_log_tls_refused(&sock->from, reason);
     client_socket_close(sock, "the TLS handshake failed");
     return ERR_CLOSED;
@@ -90,6 +93,7 @@ static void begin_tls_handshake(struct client_socket *sock)
     }
     list_push_back(&sockets->unfinished, &sock->unfinished);
     sockets->unfinished_count++;
+    sockets->total->tls_pending++;
     sock->stream.tls = tls_stream_create(sock->context, sock->stream.fd, NULL);
 }
 

@@ -105,6 +105,7 @@ static void finish_check(struct migrate *migrate)
               (unsigned long long)check->zxid, (unsigned long long)check->sum,
               (unsigned long long)check->expected);
     if (check->differs) {
+        loop_count_digest_mismatch();
         migrate_force_resync(migrate);
     }
 }

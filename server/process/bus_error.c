@@ -136,6 +136,7 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     append_text(text, &len, mapping.path);
     append_text(text, &len, ": I/O error, or the file was truncated\"\n");
     log_writer_flush(text, len);
+    crash_record_count(COUNTER_FATAL_ERRORS);
     _exit(EXIT_FAILURE);
 }
 

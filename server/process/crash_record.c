@@ -46,6 +46,8 @@ enum {
     AT_MARKER = HEADER_SIZE,
     AT_CRASH = 96, /* a zxid, followed by a cause */
     CRASH_SIZE = 9,
+    AT_COUNTERS = 108, /* indexed by enum crash_counter */
+    COUNTER_SIZE = 4,
     RECORD_SIZE = 128,
 };
 
@@ -85,6 +87,8 @@ static struct {
     struct header header;
     bool caught_up;
     atomic_bool crash_written; /* only the first cause is recorded */
+    _Atomic uint32_t counters[CRASH_COUNTERS];
+    atomic_bool fatal_error_counted;
     struct sigaction previous[ARRAY_SIZE(fatal_signals)];
 } record = {.fd = -1};
 
@@ -125,6 +129,32 @@ static void write_crash(zxid_t zxid, enum crash_cause cause)
     (void)!pwrite(record.fd, bytes, sizeof(bytes), AT_CRASH);
 }
 
+static size_t counter_offset(size_t counter)
+{
+    return AT_COUNTERS + counter * COUNTER_SIZE;
+}
+
+void crash_record_count(enum crash_counter counter)
+{
+    uint8_t bytes[COUNTER_SIZE];
+    int fd = record.fd;
+
+    if (counter == COUNTER_FATAL_ERRORS &&
+        atomic_exchange(&record.fatal_error_counted, true)) {
+        return;
+    }
+    bytes_store32(bytes, atomic_fetch_add(&record.counters[counter], 1) + 1);
+    if (fd >= 0) {
+        /* Ignore errors, because the failure may be that of the disk. */
+        (void)!pwrite(fd, bytes, sizeof(bytes), (off_t)counter_offset(counter));
+    }
+}
+
+uint32_t crash_record_counter(enum crash_counter counter)
+{
+    return record.counters[counter];
+}
+
 /* Returns the transaction that is being applied, or 0. */
 static zxid_t read_marker(void)
 {
@@ -163,6 +193,7 @@ void crash_record_note_signal(int signal_number)
 
     note_crash(is_loop ? read_marker() : 0,
                signal_number == SIGABRT ? CRASH_ABORT : CRASH_FAULT);
+    crash_record_count(COUNTER_FATAL_ERRORS);
 }
 
 /* Records the crash and passes the signal on to its previous action, which is
@@ -240,13 +271,16 @@ static bool decode_header(const uint8_t *from, struct header *header)
 }
 
 /* Writes the header. If size is RECORD_SIZE, also clears the marker and the
- * crash. Returns false and sets errno on failure. */
+ * crash, and writes the counters. Returns false and sets errno on failure. */
 static bool write_header(int fd, enum phase phase, size_t size)
 {
     uint8_t bytes[RECORD_SIZE] = {0};
 
     record.header.phase = phase;
     encode_header(&record.header, bytes);
+    for (size_t i = 0; i < CRASH_COUNTERS; i++) {
+        bytes_store32(bytes + counter_offset(i), record.counters[i]);
+    }
     errno = ENOSPC; /* the cause of a short write */
     return pwrite(fd, bytes, size, 0) == (ssize_t)size;
 }
@@ -395,6 +429,18 @@ static void log_crash_loop(const struct crash_series *series)
 
 /* ---- opening and closing ---- */
 
+/* Continues the counters of the previous run, even if its data was replaced. */
+static void load_counters(const uint8_t *bytes)
+{
+    struct header previous;
+
+    if (decode_header(bytes, &previous)) {
+        for (size_t i = 0; i < CRASH_COUNTERS; i++) {
+            record.counters[i] = bytes_load32(bytes + counter_offset(i));
+        }
+    }
+}
+
 /* Evaluates the record of the previous run and replaces it with a new one.
  * Returns NULL, or the reason why the file cannot be used. */
 static const char *replace_record(int fd, const char *path,
@@ -410,6 +456,7 @@ static const char *replace_record(int fd, const char *path,
         return "the file was not written by Corral";
     }
     owner_inherit_from_parent(path);
+    load_counters(bytes);
     record.header = (struct header){.data_id = durable->data_id};
     read_kernel_state(&record.header);
     record.header.series = evaluate_record(bytes, durable);

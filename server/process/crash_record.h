@@ -11,6 +11,9 @@
  * with ordinary memory, because a store to a mapped file can wait for the disk,
  * which the event loop must not do while it serves clients.
  *
+ * The file also keeps the counters of errors that can end the process before a
+ * monitoring system has read them.
+ *
  * The record is only a diagnostic aid. It is never synced, and the server runs
  * without it if the file cannot be written. docs/internals/disk-format.md
  * describes the format. */
@@ -31,6 +34,12 @@ enum crash_cause {
     CRASH_OUT_OF_MEMORY,
 };
 
+enum crash_counter {
+    COUNTER_FATAL_ERRORS,
+    COUNTER_DIGEST_MISMATCHES,
+    CRASH_COUNTERS,
+};
+
 /* Determines how the previous run ended, logs event=crash_loop if necessary,
  * and begins the record of this run. Call this function on the event loop
  * thread while the data directory is locked. Returns the marker for
@@ -45,6 +54,11 @@ void crash_record_close(void);
 
 /* The following functions are async-signal-safe. */
 
+/* Increments a counter, and writes it to the file. A fatal error is counted at
+ * most once in each process. Any thread may call this function. */
+void crash_record_count(enum crash_counter counter);
+/* Returns the value of a counter, which includes earlier runs. */
+uint32_t crash_record_counter(enum crash_counter counter);
 /* Records whether the event loop is hung. Any thread may call this function. */
 void crash_record_set_hung(bool hung);
 /* Records that the calling thread has received a fatal signal. */
