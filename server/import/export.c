@@ -27,7 +27,7 @@
 #define DATA_MAX 1048575
 /* Covers the elections and even the recoveries that the exported server may
  * have missed. The epochs suffice for more than 30,000 exports. */
-#define SKIPPED_EPOCHS (16 * RECOVERY_SKIPPED_EPOCHS)
+#define SKIPPED_EPOCHS ((size_t)16 * RECOVERY_SKIPPED_EPOCHS)
 
 struct export_state {
     const struct export_options *options;
