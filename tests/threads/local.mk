@@ -4,8 +4,8 @@ TESTS += tests/threads-disk
 tests_threads_disk_SOURCES = tests/threads/test_disk.c
 tests_threads_disk_CFLAGS = $(corral_code_cflags) -Wall -Wextra \
 	$(CORRAL_WERROR) $(EVENT_CFLAGS)
-tests_threads_disk_LDADD = server/libserver.a $(threads_libs) $(EVENT_LIBS) \
-	-lpthread
+tests_threads_disk_LDADD = server/libserver.a $(store_libs) $(threads_libs) \
+	$(EVENT_LIBS) -lpthread
 
 check_PROGRAMS += tests/threads-watchdog
 TESTS += tests/threads-watchdog

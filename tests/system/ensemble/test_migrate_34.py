@@ -22,7 +22,7 @@ def test_the_voters_are_read_from_the_configuration_files() -> None:
         m.old.start().wait_serving()
         m.follow()
         m.refuses(m.by_shell(without(1)), 'server 1 on')
-        for options in [m.by_bare_config(), []]:
+        for options in m.by_bare_config(), ['--copies', 'none']:
             m.refuses(options, "cannot determine ZooKeeper's voters")
         m.finish_by_hand('--zoo-cfg', m.old.servers[0].config_path)
         m.check_takeover()

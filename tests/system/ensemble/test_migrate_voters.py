@@ -47,7 +47,7 @@ def test_voters_without_a_migrate_from_line_count() -> None:
         drop_line(m, first)
         drop_line(m, second)
         m.follow()
-        for options in [m.by_shell(), m.by_bare_config(), []]:
+        for options in m.by_shell(), m.by_bare_config(), ['--copies', 'none']:
             m.refuses(options, 'server %d on 127.0.0.1: this voter' % first,
                       'server %d on 127.0.0.1: this voter' % second)
 
