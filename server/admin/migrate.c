@@ -79,6 +79,17 @@ static void add_replication_status(const struct migrate_view *view,
     json_slice(json, "zookeeper_config", view->config);
 }
 
+/* Adds a digest of the tree and the sessions, unless they are being changed. */
+static void add_digest(const struct admin_job *job, struct json *json)
+{
+    struct inspect_point point;
+
+    inspect_point(job->replica, &point);
+    if (point.whole) {
+        add_hex_field(json, "digest", point.tree_digest ^ point.session_digest);
+    }
+}
+
 bool admin_migrate(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -114,6 +125,7 @@ bool admin_migrate(struct admin_job *job, struct buf *out)
     add_zookeeper_servers(config, json);
     if (follows) {
         add_replication_status(&view, json);
+        add_digest(job, json);
     }
     return true;
 }

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import List
 
-from harness import apache_server, named_tests
+from harness import apache_server, named_tests, zkwire
 from harness.ensemble import NamedPorts
 from harness.migration import WEIGHTS, Migration, without
 
@@ -50,6 +50,30 @@ def test_voters_without_a_migrate_from_line_count() -> None:
         for options in m.by_shell(), m.by_bare_config(), ['--copies', 'none']:
             m.refuses(options, 'server %d on 127.0.0.1: this voter' % first,
                       'server %d on 127.0.0.1: this voter' % second)
+
+
+def test_copies_that_differ_cancel_the_switchover() -> None:
+    """One server copies another history with the same zxids."""
+    apache_server.require()
+    with Migration(args=['-Dzookeeper.digest.enabled=false']) as m:
+        for members in m.new.servers[:1], m.new.servers:
+            for member in m.new.servers + m.old.servers:
+                member.kill()
+            for member in m.old.servers:
+                member.wipe()
+                member.start()
+            m.old.wait_serving()
+            with zkwire.open_session(m.old.leader().address) as conn:
+                conn.must('create', path='/a', data=b'%d' % len(members))
+                conn.must('closeSession')
+            for member in members:
+                member.start()
+            m.wait_following(members)
+        m.write_pids()
+        done = m.corral('finish', *m.by_shell())
+        assert done.returncode == 1 and 'different copies' in done.stdout and \
+            'ZooKeeper servers were restarted' in done.stdout, done.stdout
+        assert not any(member.mode() for member in m.new.servers)
 
 
 def reconfig(m: Migration, joining: str = '', leaving: str = '') -> List[str]:

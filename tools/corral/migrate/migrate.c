@@ -196,6 +196,32 @@ static void derive_cluster_id(const struct migration *migration, zxid_t last,
     buf_deinit(&text);
 }
 
+/* Returns true if all complete copies are equal, and otherwise prints their
+ * digests. Before 3.6, ZooKeeper has no digest that would reveal a wrong copy,
+ * and does not log enough to replay every fuzzy snapshot exactly. */
+static bool check_copies_are_equal(const struct migration *migration,
+                                   zxid_t last)
+{
+    uint64_t digest = 0;
+    bool equal = true;
+
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
+
+        if (server->answered && server->digest != 0 &&
+            has_all_transactions(server, last)) {
+            equal &= digest == 0 || digest == server->digest;
+            digest = server->digest;
+        }
+    }
+    for (size_t i = 0; i < migration->servers_count && !equal; i++) {
+        migration_print(migration, CLI_RED, "  %s: digest %016" PRIx64,
+                        migration->servers[i].address,
+                        migration->servers[i].digest);
+    }
+    return equal;
+}
+
 /* Transfers the last transactions from the stopped ZooKeeper servers, and
  * switches over to Corral. */
 static int complete_migration(struct migration *migration)
@@ -241,6 +267,12 @@ static int complete_migration(struct migration *migration)
         return migration_roll_back(
             migration, "could not transfer all ZooKeeper transactions to a "
                        "quorum of the Corral servers");
+    }
+    if (!check_copies_are_equal(migration, best->last)) {
+        return migration_roll_back(
+            migration, "the Corral servers have different copies of the data "
+                       "(stop the servers whose digest is in the minority, "
+                       "empty their dataDir except for myid, and start them)");
     }
     migration_print(migration, CLI_PLAIN,
                     "The Corral servers have all transactions up to 0x%" PRIx64

@@ -34,6 +34,7 @@ struct migration_server {
     /* the server's migration attempt (see server/migrate/cluster.h) */
     uint32_t attempt;
     zxid_t zxid, zxid_checked;
+    uint64_t digest; /* of the data at zxid, or 0 if it is unknown */
 };
 
 /* The progress of reading one ZooKeeper server's transaction log. */

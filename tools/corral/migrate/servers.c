@@ -211,6 +211,7 @@ static void parse_server_state(struct migration_server *server,
     server->observer = cJSON_IsTrue(cJSON_GetObjectItem(state, "observer"));
     server->zxid = get_json_zxid(state, "zxid");
     server->zxid_checked = get_json_zxid(state, "zxid_checked");
+    server->digest = get_json_zxid(state, "digest");
     server->serving = cJSON_IsTrue(cJSON_GetObjectItem(state, "serving"));
     server->differs = cJSON_IsTrue(cJSON_GetObjectItem(state, "differs"));
     server->too_large = cJSON_IsTrue(cJSON_GetObjectItem(state, "too_large"));
