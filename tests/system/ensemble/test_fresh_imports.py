@@ -3,12 +3,13 @@
 directories are exports of a standalone server, so no JVM is needed."""
 
 import contextlib
-import glob
 import os
+import re
 import shutil
 import socket
 import struct
 import time
+import zlib
 from pathlib import Path
 from typing import Iterator, List, Sequence
 
@@ -47,12 +48,14 @@ def give(source: CorralServer, *members: Member) -> None:
         member.write_files()
         files = os.path.join(member.data_dir, 'version-2')
         out = os.path.join(member.directory, 'export')
-        capture([CORRALD, '--export', out,
-                 os.path.join(source.directory, 'zoo.cfg')], 0)
+        said = capture([CORRALD, '--export', out,
+                        os.path.join(source.directory, 'zoo.cfg')], 0).stdout
         shutil.rmtree(files, ignore_errors=True)
         os.rename(os.path.join(out, 'version-2'), files)
-        snapshot, = glob.glob(files + '/snapshot.*')
-        zxid = int(snapshot.rsplit('.', 1)[1], 16)
+        # Undo the epochs that an export skips.
+        zxid = int(re.findall('zxid 0x([0-9a-f]+)', said)[0], 16)
+        snapshot, = Path(files).glob('snapshot.*')
+        snapshot.rename(Path(files, 'snapshot.%x' % zxid))
         Path(files, 'log.%x' % (zxid + 1)).write_bytes(
             struct.pack('>4siq', b'ZKLG', 2, 0))
     source.start()
@@ -89,6 +92,23 @@ def test_imports_without_a_common_znode_form_one_ensemble() -> None:
         for member in early, middle, observer:
             equal(top_znodes(member), ['b'])
             assert 'peer_refused' not in member.log_text(), member
+        keep_going(servers)
+
+
+def test_imports_that_differ_at_the_same_zxid_do_not_diverge() -> None:
+    """ZooKeeper's own servers can differ without noticing it."""
+    with history() as source, ensemble() as servers:
+        change(source, create=['/app'])
+        change(source, create=['/app/child'])
+        give(source, *servers.servers)
+        for member in servers.servers:
+            snapshot, = Path(member.data_dir).glob('version-2/snapshot.*')
+            whole = snapshot.read_bytes()
+            # The file ends with a checksum and the string "/".
+            body = whole[:-13].replace(b'child', b'chil%d' % member.id)
+            snapshot.write_bytes(
+                body + struct.pack('>q', zlib.adler32(body)) + whole[-5:])
+        serve(*servers.servers)
         keep_going(servers)
 
 

@@ -25,6 +25,7 @@ import time
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
+from harness.crc import crc32c
 from harness.ensemble import Ensemble
 
 GAP_CPU_S_MAX = 0.2
@@ -88,15 +89,6 @@ class Writer:
 
 
 # ---- hellos by hand
-
-def crc32c(data):
-    crc = 0xffffffff
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
-
 
 def varint(n):
     out = b''

@@ -16,6 +16,7 @@ from harness.certificates import Authority
 from harness.checks import equal, wait_for
 from harness.corral_server import ADMIN, CorralServer
 from harness.corral_web import ask
+from harness.crc import crc32c
 from harness.ensemble import NO_RESTART_WAIT, Ensemble
 from harness.processes import capture
 from harness.programs import CORRALD, SHIM
@@ -30,6 +31,13 @@ def scrape(server: ServerProcess, name: str) -> int:
 
 def reaches(server: ServerProcess, name: str, value: int) -> None:
     wait_for(lambda: scrape(server, name) == value, '%s=%d' % (name, value))
+
+
+def forget_that_import_is_fresh(data_dir: str) -> None:
+    """Writes the state files of release 0.6.0, which takes no snapshot."""
+    for path in Path(data_dir).glob('state.[01]'):
+        body = path.read_bytes()[:112] + bytes(12)
+        path.write_bytes(body + struct.pack('>I', crc32c(body)))
 
 
 def import_with_value(e: Ensemble, values: list[bytes]) -> None:
@@ -50,6 +58,7 @@ def import_with_value(e: Ensemble, values: list[bytes]) -> None:
             member.write_files()
             capture([CORRALD, '--import', out, '--import-log', 'none',
                      member.config_path], 0)
+            forget_that_import_is_fresh(member.data_dir)
 
 
 def test_a_digest_mismatch_stays_counted_after_a_restart() -> None:

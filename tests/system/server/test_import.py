@@ -22,6 +22,7 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 from harness import SOURCE, apache_server, ensemble, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRALD
 
@@ -429,6 +430,8 @@ def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
         emptied.start()
         emptied.wait_serving()
         same(before, tree_of(emptied.address, **session))
+        keep_going(servers)
+        before = tree_of(member.address, **session)
         Caller(member.address)
         for member in servers.servers:
             assert member.stop() == 0
@@ -483,6 +486,7 @@ def test_ensemble_migrates_to_zookeeper_and_back() -> None:
         third.start().wait_serving()
         for member in third.servers:
             same(tree, tree_of(member.address, **session))
+        keep_going(third)
 
 
 def damage(wrote: str) -> None:
