@@ -31,6 +31,7 @@ base_libbase_a_SOURCES = \
 	base/slice.h \
 	base/text.h \
 	base/text_file.c base/text_file.h \
-	base/utf8.c base/utf8.h
+	base/utf8.c base/utf8.h \
+	base/zookeeper_version.h
 base_libs = base/libbase.a
 EXTRA_DIST += base/README

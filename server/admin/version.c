@@ -1,11 +1,8 @@
 /* Reports the server's version to clients and monitoring tools. */
 #include <config.h>
 
+#include "base/zookeeper_version.h"
 #include "server/admin/admin_internal.h"
-
-/* The ZooKeeper version that Corral is compatible with. It comes first in the
- * version string, because clients compare the text before the first dash. */
-#define ZOOKEEPER_VERSION "3.10.0"
 
 /* BUILD_TIME is normally defined by server/local.mk. */
 #ifndef BUILD_TIME
@@ -17,8 +14,7 @@ const char admin_version_labels[] =
 
 void admin_version(struct buf *out)
 {
-    buf_append_text(out, ZOOKEEPER_VERSION "-corral-" PACKAGE_VERSION
-                                           ", built on " BUILD_TIME);
+    buf_append_text(out, ZOOKEEPER_FULL_VERSION ", built on " BUILD_TIME);
 }
 
 bool admin_version_page(struct admin_job *job, struct buf *out)
