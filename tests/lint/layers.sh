@@ -126,7 +126,7 @@ check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools/proxy 'base io io/tls proto client-lib tools/proxy' '*'
 check tools 'base client-lib tools' '*'
 check tools/bench 'base io io/tls proto client-lib tools' '*'
-for topic in '' /backup /ensemble /history /migrate /nodes /recipes; do
+for topic in '' /backup /ensemble /history /migrate /nodes /recipes /zkcli; do
     check tools/corral$topic 'znode base io proto proto/apache client-lib
 client-lib/admin http tools/guard tools/proxy tools' '*'
 done
@@ -158,9 +158,9 @@ if grep -Hn '#include "io/tls/' io/*.[ch] | grep -v '^io/stream\.[ch]:'; then
     echo 'io/: only stream.c and stream.h may include io/tls/'
     failed=1
 fi
-# tools/container/ may include only the server's configuration header.
-if grep -Hn '#include "server/' tools/container/*.[ch] | grep -v 'config/config.h"'; then
-    echo 'tools/container/: of server/ only config/config.h'
+# tools/container/ may include only the server's configuration parsers.
+if grep -Hn '#include "server/' tools/container/*.[ch] | grep -vE 'config/(config|jaas).h"'; then
+    echo 'tools/container/: of server/ only config/config.h and config/jaas.h'
     failed=1
 fi
 # Prevent new dependencies on the storage format of old releases.

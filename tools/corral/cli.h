@@ -118,6 +118,9 @@ struct cli {
     char *error_prefix;   /* Owned "FILE:LINE: " for error messages, or NULL. */
     uint64_t expirations; /* the expirations of client that were reported */
     bool read_only, no_early_moves, renew_session, json, quiet;
+    /* True to stop connecting once every server has failed, instead of waiting
+     * for the timeout. */
+    bool fails_fast;
     /* --json is on the command line but may not have been parsed yet. */
     bool json_ahead;
     bool color;    /* True if stdout is colored. */
@@ -199,6 +202,8 @@ struct corral_result **cli_reset_result_slot(struct cli *cli);
  * none. */
 const char *cli_get_chroot(const struct cli *cli);
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert);
+/* Erases all stored credentials except the first kept entries. */
+void cli_drop_auths(struct cli *cli, size_t kept);
 /* Closes the session. The next call to cli_get_client() opens a new one. */
 void cli_close_session(struct cli *cli);
 /* Closes the session and erases the stored credentials. */
@@ -448,7 +453,27 @@ void cli_help(const struct cli *cli, const struct cli_command *command);
 void cli_print_usage(const struct cli *cli, const struct cli_command *command,
                      FILE *file);
 void cli_print_version(const struct cli *cli);
-int cli_shell(struct cli *cli);
+/* Rejects a misspelling of CORRAL_SERVERS in the environment, such as
+ * CORRAL_SERVER. Otherwise, commands would silently go to the default servers.
+ * Returns the exit status. */
+int cli_check_hosts_variable(const struct cli *cli);
+
+/* Replaces the command language of the shell. */
+struct cli_dialect {
+    /* Runs a line, and returns the shell's exit status so far. */
+    int (*run_line)(void *arg, const char *line);
+    void (*format_prompt)(void *arg, char *text, size_t size);
+    void *arg;
+};
+/* Applies the connection settings for a shell. Returns the exit status. */
+int cli_shell_prepare(struct cli *cli);
+/* Runs the lines of standard input after cli_shell_prepare(), and returns the
+ * exit status. dialect is NULL for corral's own commands. */
+int cli_shell_loop(struct cli *cli, const struct cli_dialect *dialect);
+/* These functions run one command of corral, whose global options apply only to
+ * that command. They return the exit status. */
+int cli_shell_run_line(struct cli *cli, const char *line);
+int cli_shell_run_words(struct cli *cli, char **words, int count);
 
 /* Parses and validates the words that follow the name of a command. Options and
  * arguments may appear in any order up to "--". Reorders words. Returns

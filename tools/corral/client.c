@@ -172,10 +172,14 @@ enum outage { OUTAGE_TRANSIENT, OUTAGE_REFUSED, OUTAGE_PERMANENT };
 
 /* Classifies the failed connection attempts after each server has been tried
  * once. */
-static enum outage classify_outage(const struct cli_failures *failures)
+static enum outage classify_outage(const struct cli *cli,
+                                   const struct cli_failures *failures)
 {
     if (failures->scope != FAILED_ROUND || failures->attempts == 0) {
         return OUTAGE_TRANSIENT;
+    }
+    if (cli->fails_fast) {
+        return OUTAGE_PERMANENT;
     }
     return failures->refused == failures->attempts     ? OUTAGE_REFUSED
            : failures->permanent == failures->attempts ? OUTAGE_PERMANENT
@@ -200,7 +204,7 @@ static void print_waiting_notice(struct cli *cli,
          * error to be the only JSON value on stderr. */
         return;
     }
-    if (classify_outage(failures) == OUTAGE_REFUSED) {
+    if (classify_outage(cli, failures) == OUTAGE_REFUSED) {
         cli_notice(cli,
                    "no server is listening at %.300s; retrying for up to %g s",
                    cli->hosts, cli->timeout_ms / 1000.0);
@@ -216,6 +220,8 @@ static int wait_connected(struct cli *cli, struct corral *client)
 {
     int64_t now = clock_monotonic_ms();
     int64_t notice = now + NOTICE_AFTER_MS, end = now + cli->timeout_ms;
+    /* The recorded failures may be those of an earlier outage. */
+    int64_t earliest = cli->fails_fast ? notice : now;
     struct cli_failures failures;
     enum outage outage;
 
@@ -232,9 +238,9 @@ static int wait_connected(struct cli *cli, struct corral *client)
         }
         now = clock_monotonic_ms();
         failures = copy_failures(cli);
-        outage = classify_outage(&failures);
+        outage = classify_outage(cli, &failures);
         if (should_stop_waiting(cli, outage) &&
-            (outage == OUTAGE_PERMANENT || now >= notice)) {
+            now >= (outage == OUTAGE_PERMANENT ? earliest : notice)) {
             return code;
         }
         if (now >= notice) {
@@ -272,7 +278,7 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         *status = cli_fail(cli, code, what, cli->hosts);
         return NULL;
     }
-    switch (classify_outage(&failures)) {
+    switch (classify_outage(cli, &failures)) {
         case OUTAGE_REFUSED:
             *status = cli_error(
                 cli, CLI_UNREACHABLE,
@@ -422,17 +428,24 @@ void cli_close_session(struct cli *cli)
     }
 }
 
+void cli_drop_auths(struct cli *cli, size_t kept)
+{
+    while (cli->auths_count > kept) {
+        struct cli_auth *auth = &cli->auths[--cli->auths_count];
+
+        explicit_bzero(auth->cert, strlen(auth->cert));
+        mem_free(auth->scheme);
+        mem_free(auth->cert);
+    }
+}
+
 void cli_client_close(struct cli *cli)
 {
     cli_close_session(cli);
-    for (size_t i = 0; i < cli->auths_count; i++) {
-        explicit_bzero(cli->auths[i].cert, strlen(cli->auths[i].cert));
-        mem_free(cli->auths[i].scheme);
-        mem_free(cli->auths[i].cert);
-    }
+    cli_drop_auths(cli, 0);
     mem_free(cli->auths);
     cli->auths = NULL;
-    cli->auths_count = cli->auths_capacity = 0;
+    cli->auths_capacity = 0;
 }
 
 int cli_fail_needs_admin_with(struct cli *cli, const char *what,

@@ -7,10 +7,12 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
+#include "tools/corral/names.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -107,6 +109,27 @@ bool cli_hosts_are_subset(const char *hosts, const char *all)
     }
     hosts_destroy(inner);
     return found;
+}
+
+int cli_check_hosts_variable(const struct cli *cli)
+{
+    static const char wanted[] = "CORRAL_SERVERS";
+
+    for (char **at = environ; !cli->hosts_given && *at != NULL; at++) {
+        char name[sizeof(wanted) + 1] = "";
+        size_t len = strcspn(*at, "=");
+
+        if (len < sizeof(name)) {
+            memcpy(name, *at, len);
+        }
+        if (strcmp(name, wanted) != 0 && cli_edit_distance(name, wanted) < 2) {
+            return cli_error(
+                cli, CLI_USAGE,
+                "unknown environment variable %s (did you mean %s?)", name,
+                wanted);
+        }
+    }
+    return CLI_OK;
 }
 
 static int select_servers(struct cli *cli, const char *hosts)

@@ -102,6 +102,13 @@ corral_SOURCES = \
 	tools/corral/nodes/walk.c \
 	tools/corral/nodes/watch.c \
 	tools/corral/ensemble/web.c tools/corral/ensemble/web.h \
+	tools/corral/zkcli/nodes.c \
+	tools/corral/zkcli/quota.c \
+	tools/corral/zkcli/results.c \
+	tools/corral/zkcli/session.c \
+	tools/corral/zkcli/shell.c tools/corral/zkcli/shell.h \
+	tools/corral/zkcli/syntax.c tools/corral/zkcli/syntax.h \
+	tools/corral/zkcli/zkcli.h \
 	tools/corral/atomic_file.c tools/corral/atomic_file.h
 corral_CFLAGS = $(AM_CFLAGS) $(EDIT_CFLAGS) $(CJSON_CFLAGS)
 corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(proto_libs) \
@@ -114,4 +121,5 @@ EXTRA_DIST += \
 	tools/corral/cert/README \
 	tools/corral/ensemble/README \
 	tools/corral/history/README \
-	tools/corral/nodes/README
+	tools/corral/nodes/README \
+	tools/corral/zkcli/README

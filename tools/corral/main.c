@@ -10,10 +10,10 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/guard/helper.h"
-#include "tools/corral/names.h"
 #include "tools/corral/operator.h"
 #include "tools/corral/output.h"
 #include "tools/corral/settings.h"
+#include "tools/corral/zkcli/shell.h"
 #include "tools/guard/helper_main.h"
 #include "tools/guard/reaper.h"
 #include "tools/guard/service_manager.h"
@@ -79,30 +79,6 @@ static int init_cli(struct cli *cli)
     return status;
 }
 
-/* Rejects a misspelling of CORRAL_SERVERS in the environment, such as
- * CORRAL_SERVER. Otherwise, commands would silently go to the default servers.
- */
-static int check_misspelled_hosts_env(const struct cli *cli)
-{
-    static const char wanted[] = "CORRAL_SERVERS";
-
-    for (char **at = environ; !cli->hosts_given && *at != NULL; at++) {
-        char name[sizeof(wanted) + 1] = "";
-        size_t len = strcspn(*at, "=");
-
-        if (len < sizeof(name)) {
-            memcpy(name, *at, len);
-        }
-        if (strcmp(name, wanted) != 0 && cli_edit_distance(name, wanted) < 2) {
-            return cli_error(
-                cli, CLI_USAGE,
-                "unknown environment variable %s (did you mean %s?)", name,
-                wanted);
-        }
-    }
-    return CLI_OK;
-}
-
 static int shut_down_cli(struct cli *cli, int status)
 {
     cli_operator_end(cli);
@@ -163,6 +139,25 @@ static void reraise_signal_for_systemd(int number)
     }
 }
 
+static int run_arguments(struct cli *cli, char **words, int count)
+{
+    int used = 0;
+    int status = cli_globals_parse(cli, words, count, &used);
+
+    if (status == CLI_OK) {
+        status = cli_check_hosts_variable(cli);
+    }
+    if (status != CLI_OK) {
+        return status;
+    }
+    cli->color = cli->color && !cli->json;
+    if (used < count) {
+        return cli_run_command(cli, words + used, count - used);
+    }
+    status = cli_shell_prepare(cli);
+    return status == CLI_OK ? cli_shell_loop(cli, NULL) : status;
+}
+
 static int run_cli(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
@@ -170,20 +165,12 @@ static int run_cli(int argc, char **argv)
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};
-    int used = 0;
     int status = init_cli(&cli);
 
     if (status == CLI_OK) {
-        status = cli_globals_parse(&cli, argv + 1, argc - 1, &used);
-    }
-    if (status == CLI_OK) {
-        status = check_misspelled_hosts_env(&cli);
-    }
-    if (status == CLI_OK) {
-        cli.color = cli.color && !cli.json;
-        status = 1 + used == argc
-                     ? cli_shell(&cli)
-                     : cli_run_command(&cli, argv + 1 + used, argc - 1 - used);
+        status = argc > 1 && strcmp(argv[1], ZKCLI_SUBCOMMAND) == 0
+                     ? zkcli_main(&cli, argv + 2, argc - 2)
+                     : run_arguments(&cli, argv + 1, argc - 1);
     }
     status = shut_down_cli(&cli, status == CLI_HANDLED ? CLI_OK : status);
     if (cli.interrupted && status == 128 + SIGINT) {

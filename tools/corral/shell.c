@@ -25,6 +25,7 @@
 
 struct shell {
     struct cli *cli;
+    const struct cli_dialect *dialect; /* may be NULL */
     EditLine *edit;
     History *history;
     HistEvent event;
@@ -35,7 +36,7 @@ struct shell {
     mbstate_t decoding;
 };
 
-static int run_line(struct cli *cli, const char *line)
+int cli_shell_run_words(struct cli *cli, char **words, int count)
 {
     /* Save the global options, because options on a line apply only to that
      * command. */
@@ -44,17 +45,8 @@ static int run_line(struct cli *cli, const char *line)
     const bool no_early_moves = cli->no_early_moves;
     const char *const hosts = cli->hosts;
     const int timeout_ms = cli->timeout_ms;
-    struct cli_words words;
-    const char *reason;
-    int status = CLI_OK;
+    int status = cli_run_command(cli, words, count);
 
-    if (cli_words_split(line, &words, &reason) != 0) {
-        return cli_error(cli, CLI_USAGE, "%s", reason);
-    }
-    if (words.count > 0) {
-        status = cli_run_command(cli, words.items, words.count);
-    }
-    cli_words_deinit(&words);
     cli->json = json;
     cli->quiet = quiet;
     cli->color = color;
@@ -65,9 +57,32 @@ static int run_line(struct cli *cli, const char *line)
     return status;
 }
 
+int cli_shell_run_line(struct cli *cli, const char *line)
+{
+    struct cli_words words;
+    const char *reason;
+    int status = CLI_OK;
+
+    if (cli_words_split(line, &words, &reason) != 0) {
+        return cli_error(cli, CLI_USAGE, "%s", reason);
+    }
+    if (words.count > 0) {
+        status = cli_shell_run_words(cli, words.items, words.count);
+    }
+    cli_words_deinit(&words);
+    return status;
+}
+
+static int run_line(struct cli *cli, const struct cli_dialect *dialect,
+                    const char *line)
+{
+    return dialect != NULL ? dialect->run_line(dialect->arg, line)
+                           : cli_shell_run_line(cli, line);
+}
+
 /* Runs one command per line of stdin. Continues after a failure, and returns
- * the exit status of the first failure. */
-static int run_script(struct cli *cli)
+ * the exit status of the first failure, unless the dialect chooses another. */
+static int run_script(struct cli *cli, const struct cli_dialect *dialect)
 {
     struct cli_lines lines;
     const char *line;
@@ -79,9 +94,9 @@ static int run_script(struct cli *cli)
     while (!cli->leaving && !cli_is_interrupted(cli) &&
            (line = cli_lines_next(&lines, &len)) != NULL) {
         cli->line = lines.number;
-        one = run_line(cli, line);
+        one = run_line(cli, dialect, line);
         (void)fflush(stdout);
-        status = status == CLI_OK ? one : status;
+        status = status == CLI_OK || dialect != NULL ? one : status;
     }
     cli->line = 0;
     one = cli_lines_close_and_report(cli, "standard input", &lines);
@@ -96,6 +111,11 @@ static char *format_prompt(EditLine *edit)
     const struct corral *client;
 
     (void)el_get(edit, EL_CLIENTDATA, &shell);
+    if (shell->dialect != NULL) {
+        shell->dialect->format_prompt(shell->dialect->arg, shell->prompt,
+                                      sizeof(shell->prompt));
+        return shell->prompt;
+    }
     client = shell->cli->client;
     if (client != NULL) {
         corral_server(client, server, sizeof(server));
@@ -308,9 +328,9 @@ static void add_to_history(struct shell *shell, const char *line)
     }
 }
 
-static int run_interactive(struct cli *cli)
+static int run_interactive(struct cli *cli, const struct cli_dialect *dialect)
 {
-    struct shell shell = {.cli = cli};
+    struct shell shell = {.cli = cli, .dialect = dialect};
     int status = CLI_OK;
 
     cli_signals_intercept(cli);
@@ -334,7 +354,7 @@ static int run_interactive(struct cli *cli)
         if (line != NULL && count > 0) {
             add_to_history(&shell, line);
             cli->interrupted = cli->ctrl_c = false;
-            status = run_line(cli, line);
+            status = run_line(cli, dialect, line);
             shell.ended = cli->signal != 0 && cli->signal != SIGINT;
             if (cli->interrupted || cli->ctrl_c) {
                 /* Start a new line after the terminal's ^C. */
@@ -353,25 +373,26 @@ static int run_interactive(struct cli *cli)
     return status;
 }
 
-int cli_shell(struct cli *cli)
+int cli_shell_prepare(struct cli *cli)
 {
     int status = cli_settings_apply(cli, CLI_SETTINGS_ALL);
 
-    if (status == CLI_OK) {
-        status = cli_operator_begin(cli, 0, 0);
-    }
-    if (status != CLI_OK) {
-        return status;
-    }
+    return status == CLI_OK ? cli_operator_begin(cli, 0, 0) : status;
+}
+
+int cli_shell_loop(struct cli *cli, const struct cli_dialect *dialect)
+{
+    int status;
+
     cli->shell = true;
     cli->prompt = isatty(STDIN_FILENO) == 1 && cli->terminal;
     if (cli->prompt) {
-        status = run_interactive(cli);
+        status = run_interactive(cli, dialect);
         /* Clear the flag so that corral does not re-raise SIGINT on exit.
          * Ctrl-C interrupted only a command, not the shell. */
         cli->interrupted = false;
     } else {
-        status = run_script(cli);
+        status = run_script(cli, dialect);
     }
     cli_barriers_leave_all(cli);
     return status;
