@@ -40,7 +40,7 @@ install-data-local:
 		$$install "$(srcdir)/$$file" "$(DESTDIR)$(docdir)/$$file" || exit; \
 	done
 
-uninstall-local:
+uninstall-local: uninstall-zookeeper-scripts
 	@for file in $$($(manual_files)) $$($(doc_companions)); do \
 		rm -f "$(DESTDIR)$(docdir)/$$file"; \
 	done

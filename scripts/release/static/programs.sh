@@ -54,12 +54,14 @@ install_programs() {
     make -j"$jobs" DESTDIR=/build/stage \
         install-binPROGRAMS install-man1 install-man8 \
         install-dist_bashcompletionDATA install-dist_pkglibexecSCRIPTS \
+        install-pkglibexecPROGRAMS install-exec-local \
         install-systemdsystemunitDATA install-sysusersDATA install-data-local \
         contrib/systemd/zoo.cfg
     make DESTDIR=/build/stage install-data-hook
     # Automake installs libcorral together with the programs.
     rm /build/stage/usr/local/lib/libcorral.*
-    "$host-strip" --strip-debug /build/stage/usr/local/bin/*
+    "$host-strip" --strip-debug /build/stage/usr/local/bin/* \
+        /build/stage/usr/local/libexec/corral/corral-scripts
 }
 
 # The linker does not always report a name that is defined twice. A library may
