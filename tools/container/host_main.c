@@ -123,8 +123,7 @@ static int run_script(const char *name, const char *bin_dir,
         choose_config_dir(bin_dir, NULL);
         return zkcli_run(args);
     }
-    if (strcmp(name, "zookeeper-shell") == 0 ||
-        strcmp(name, "zookeeper-shell.sh") == 0) {
+    if (strcmp(name, "zookeeper-shell") == 0) {
         return zkcli_run_kafka_shell(args);
     }
     (void)fputs("corral-scripts: run this program through a link named "

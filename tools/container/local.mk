@@ -35,7 +35,7 @@ corral_scripts_LDADD = $(corral_container_LDADD)
 corral_scripts_LDFLAGS = $(corral_container_LDFLAGS)
 
 # ZooKeeper's scripts stay outside PATH, where they could hide the originals.
-zookeeper_scripts = zkServer.sh zkCli.sh zookeeper-shell zookeeper-shell.sh
+zookeeper_scripts = zkServer.sh zkCli.sh zookeeper-shell
 zookeeper_bindir = $(DESTDIR)$(pkglibexecdir)/zookeeper/bin
 if SERVER
 install-exec-local:

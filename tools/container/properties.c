@@ -2,6 +2,7 @@
  */
 #include "tools/container/properties.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -50,8 +51,8 @@ bool properties_read_file(struct properties *properties, const char *path)
     const char *why;
 
     if (text_file_read(path, FILE_MAX, &text, &why) != 0) {
-        (void)fprintf(stderr, "corral-container: cannot read %s: %s\n", path,
-                      why);
+        (void)fprintf(stderr, "%s: cannot read %s: %s\n",
+                      program_invocation_short_name, path, why);
         buf_wipe(&text);
         return false;
     }

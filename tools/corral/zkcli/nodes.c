@@ -355,6 +355,8 @@ static int create_node(struct zkcli *shell, const char *path, const char *data,
                                   RESULT(shell));
     }
     if (code == CORRAL_OK) {
+        shell->leaves_session |= options->kind == CORRAL_EPHEMERAL ||
+                                 options->kind == CORRAL_EPHEMERAL_SEQUENTIAL;
         zkcli_print(stderr, "Created %s", shell->cli->answer->path);
     } else if (code == CORRAL_INVALID_ACL) {
         char *text = zkcli_exception_text(code, has_acl ? path : "");
@@ -568,7 +570,7 @@ static int change_acl(struct zkcli *shell, const struct zkcli_args *args,
     int code, status;
 
     if (change->acl.list.count == 0) {
-        return zkcli_report(CORRAL_INVALID_ACL, path);
+        return zkcli_report(CORRAL_INVALID_ACL, "null");
     }
     if (!has(args, "R")) {
         code = corral_set_acl_wait(change->client, path, &change->acl.list,

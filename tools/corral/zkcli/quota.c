@@ -222,14 +222,32 @@ static void warn_if_exceeded(const char *what, int64_t soft, int64_t hard,
     }
 }
 
+/* Creates job->dir and its ancestors without data. Returns a result code. */
+static int create_directories(const struct job *job)
+{
+    const char *end = job->dir + strlen(QUOTA_ROOT);
+    int code = CORRAL_OK;
+
+    while (code == CORRAL_OK && *end != '\0') {
+        char *path;
+
+        end += 1 + strcspn(end + 1, "/");
+        path = text_copy(slice_make(job->dir, (size_t)(end - job->dir)));
+        code = corral_create_wait(job->client, path, NULL, 0, NULL, NULL);
+        code = code == CORRAL_NODE_EXISTS ? CORRAL_OK : code;
+        mem_free(path);
+    }
+    return code;
+}
+
 /* Creates or changes the quota's znodes. Returns the exit status. */
 static int store_limit(const struct job *job, char letter, int64_t value)
 {
     struct record limits = {{-1, -1, -1, -1}, true, true}, stats = {0};
     int code = read_record(job, job->limits, &limits);
     bool is_new = code == CORRAL_NO_NODE;
-    int status = zkcli_report(
-        is_new ? corral_make_path_wait(job->client, job->dir) : code, job->dir);
+    int status =
+        zkcli_report(is_new ? create_directories(job) : code, job->dir);
 
     assign_limit(&limits, letter, value);
     if (status == CLI_OK) {

@@ -116,6 +116,7 @@ static int run_close(struct zkcli *shell, const struct zkcli_args *args)
     cli_close_session(shell->cli);
     cli_drop_auths(shell->cli, shell->initial_auths);
     shell->closed = true;
+    shell->leaves_session = false;
     return CLI_OK;
 }
 

@@ -186,6 +186,7 @@ static int run_command(struct shell *shell, char **words, int count,
     }
     if (strcmp(words[0], "quit") == 0) {
         cli->leaving = true;
+        shell->shared.leaves_session = false;
         return shell->status;
     }
     if (strcmp(words[0], "history") == 0) {
@@ -356,6 +357,10 @@ int zkcli_main(struct cli *cli, char **words, int count)
         status = count > 0 && is_foreign_command(cli, words, count)
                      ? run_command(&shell, words, count, NULL)
                      : run_session(&shell, words, count);
+    }
+    if (shell.shared.leaves_session && cli->client != NULL) {
+        corral_leave(cli->client);
+        cli->client = NULL;
     }
     if (shell.shared.hosts != NULL) {
         cli_close_session(cli);

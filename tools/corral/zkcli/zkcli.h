@@ -13,6 +13,9 @@ struct zkcli {
     bool closed;               /* true from "close" until "connect" */
     char *hosts;               /* the argument of "connect", or NULL; owned */
     size_t initial_auths;      /* the credentials that "connect" keeps */
+    /* ZooKeeper's shell closes its session only for "close" and "quit", so its
+     * ephemeral znodes outlive it. This is true if there may be such znodes. */
+    bool leaves_session;
 };
 
 struct zkcli_command {
