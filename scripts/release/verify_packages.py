@@ -152,6 +152,9 @@ def check_rpm_contents(machine: Machine, release: Release,
         if '/usr/bin/%s %s\n' % (
                 name, hashlib.sha256(program).hexdigest()) not in rows:
             raise Failure('the RPMs lack the %s of %s' % (name, tarball.name))
+    for name in 'corral-scripts', 'zookeeper/bin/zkServer.sh':
+        if '/usr/libexec/corral/%s ' % name not in rows:
+            raise Failure('the RPMs lack ' + name)
 
 
 def check_rpm_notices(machine: Machine, release: Release) -> None:

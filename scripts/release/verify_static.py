@@ -159,6 +159,9 @@ def check_files(root: Root, version: str) -> None:
         expect('the version of ' + name, re.findall(
             r'\d+\.\d+\.\d+', root.run(name, '--version'))[:1], [version])
     root.run('corrald', '--check-config', '/etc/corral/zoo.cfg')
+    expect('the version of zkCli.sh', root.run(
+        '/libexec/corral/zookeeper/bin/zkCli.sh', 'version',
+        PATH='/missing').split('-corral-')[-1].strip(), version)
 
 
 def start_ensemble(root: Root) -> List['subprocess.Popen[bytes]']:

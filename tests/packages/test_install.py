@@ -183,6 +183,19 @@ def test_cmake_checks_the_version_and_the_components() -> None:
         assert '%s: %d' % (request, expected) in lines, (request, lines)
 
 
+def test_the_scripts_of_zookeeper_find_the_installed_programs() -> None:
+    scripts = installed('libexec', 'corral', 'zookeeper', 'bin')
+    assert sorted(os.listdir(scripts)) == ['zkCli.sh', 'zkServer.sh',
+                                           'zookeeper-shell']
+    assert not glob.glob(installed('bin', 'z*'))
+    env = dict(user_env(), PATH=scripts)
+    command = run(['zkServer.sh', 'print-cmd', '/zoo.cfg'], env)
+    assert os.path.samefile(command.split('"')[1], installed('bin', 'corrald'))
+    with CorralServer() as server:
+        assert run(['zookeeper-shell', server.hosts, 'ls', '/'],
+                   env) == '[zookeeper]\n'
+
+
 def test_the_installed_manual_has_no_dead_links():
     manual = installed('share', 'doc', 'corral')
     targets = set()

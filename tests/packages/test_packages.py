@@ -203,6 +203,7 @@ def serves_and_is_upgraded(tree: Debian, before: str, after: str) -> None:
 
 
 def is_removed_and_purged(tree: Debian) -> None:
+    tree.run('/usr/libexec/corral/zookeeper/bin/zkCli.sh', 'version')
     tree.apt('remove', 'corral-server')
     assert status(tree, 'corral-server') == 'config-files'
     assert os.listdir(tree.root + DATA)

@@ -532,7 +532,7 @@ def test_standalone_compose_services_support_the_zookeeper_scripts() -> None:
             assert found.returncode == 0, (name, found)
         shell = servers['kafkas'].exec('zookeeper-shell', 'localhost:2181',
                                        'ls', '/')
-        assert shell.stdout == 'zookeeper\n', shell
+        assert shell.stdout == '[zookeeper]\n', shell
         cli = servers['users'].exec('zkCli.sh', 'create', '/a', 'b')
         assert cli.returncode == 0, cli
         cli = servers['users'].exec('corral', 'ls', '/')

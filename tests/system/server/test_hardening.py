@@ -12,7 +12,8 @@ from harness.processes import capture
 from harness.programs import BUILD, CORRALD
 
 OTHER_FILES = ['corral', 'corral-bench', 'corral-dump', 'corral-container',
-               '.libs/libcorral.so', '.libs/libzookeeper_mt.so']
+               'corral-scripts', '.libs/libcorral.so',
+               '.libs/libzookeeper_mt.so']
 
 
 def make_variable(name: str) -> str:

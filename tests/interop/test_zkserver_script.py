@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""zkServer.sh behaves like ZooKeeper's script, and the health checks behave
+like those of ZooKeeper's images."""
+
+import os
+import re
+from typing import Any, Dict, List, Tuple
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.ensemble import Ensemble
+from harness.processes import capture, lives
+from harness.programs import BUILD
+from harness.zookeeper_scripts import Installation, installed
+
+
+def server(home: Installation, *words: str, status: int = 0,
+           **env: str) -> str:
+    done = home.run('zkServer.sh', *words, env=env)
+    equal(done.returncode, status, done)
+    return str(done.stdout)
+
+
+def life_cycle(home: Installation) -> List[Tuple[Any, ...]]:
+    """Returns the results of a series of commands."""
+    results: List[Tuple[Any, ...]] = []
+
+    def run(*words: str) -> None:
+        done = home.run('zkServer.sh', *words)
+        text = re.sub(r'process \d+|version .*', 'N', done.stdout)
+        results.append((
+            words[:1], done.returncode, 'Usage: ' in done.stderr,
+            text.replace(str(home.home), '').replace(str(home.port), 'PORT')))
+
+    for words in ['stop'], ['status'], ['version'], ['bogus'], [], ['start']:
+        run(*words)
+    home.wait_serving()
+    first = int(home.pid_file.read_text())
+    for words in ['start'], ['status', 'zoo.cfg'], ['restart']:
+        run(*words)
+    home.wait_serving()
+    second = int(home.pid_file.read_text())
+    assert lives(second) and not lives(first)
+    run('status', str(home.config))
+    run('stop', 'conf/zoo.cfg')
+    wait_for(lambda: not lives(second), 'the exit')
+    assert not home.pid_file.exists()
+    home.pid_file.write_text(str(second))  # as after a crash
+    run('stop')
+    run('status', 'missing.cfg')
+    results[-1] = results[-1][:2]  # ZooKeeper lists the places it has searched
+    home.configure('tickTime=never\n')
+    run('start-foreground')
+    results[-1] = results[-1][:1] + (results[-1][1] != 0,)
+    return results + [tuple(os.listdir(home.home / 'logs'))]
+
+
+def test_the_commands_give_the_results_of_zookeeper() -> None:
+    with installed('zookeeper') as theirs, installed('packages') as ours:
+        for expected, result in zip(life_cycle(theirs), life_cycle(ours)):
+            equal(result, expected)
+
+
+def test_restart_replaces_a_running_zookeeper_and_imports_its_data() -> None:
+    with installed('zookeeper') as home:
+        server(home, 'start')
+        home.wait_serving()
+        Cli(home.hosts)('create', '/kept', 'value')
+        before = sorted(os.listdir(home.home / 'conf'))
+        home.link('packages')
+        assert 'already running' in server(home, 'start', status=1)
+        for _ in 'the import', 'an ordinary start':
+            equal(server(home, 'restart'), 'Stopping zookeeper ... STOPPED\n'
+                  'Starting zookeeper ... STARTED\n')
+            home.wait_serving()
+            assert 'corral' in Cli(home.hosts)('4lw', 'srvr')
+            equal(Cli(home.hosts)('get', '/kept'), 'value')
+        equal(sorted(os.listdir(home.home / 'conf')), before)
+
+
+def test_the_configuration_is_found_from_another_directory() -> None:
+    with installed('packages') as home:
+        other = home.home / 'old/conf'
+        other.parent.mkdir()
+        (home.home / 'conf').rename(other)
+        (other / 'java.env').write_text(
+            'ZOOPIDFILE=%s/run/zk.pid\nZOO_LOG_DIR=%s/out\n'
+            'SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=ruok\n'
+            % (home.home, home.home))
+        server(home, 'start', str(other / 'zoo.cfg'), PATH='/usr/bin:/bin')
+        home.wait_serving()
+        equal(Cli(home.hosts)('4lw', 'ruok').strip(), 'imok')
+        pid = int((home.home / 'run/zk.pid').read_text())
+        equal(len(os.listdir(home.home / 'out')), 1)
+        assert 'Mode: standalone' in server(home, 'status',
+                                            ZOOCFGDIR=str(other))
+        (other / 'zoo.cfg').rename(other / 'renamed.cfg')
+        server(home, '--config', str(other), 'stop', 'renamed.cfg')
+        assert not lives(pid)
+
+
+def test_a_failed_start_is_reported_and_leaves_no_pid_file() -> None:
+    with installed('packages') as home:
+        server(home, 'start', status=1, ZOO_DATADIR_AUTOCREATE_DISABLE='1')
+        assert 'FAILED TO WRITE PID' in server(
+            home, 'start', status=1, ZOOPIDFILE=str(home.config / 'pid'))
+        assert 'FAILED TO START' in server(home, 'start', 'missing.cfg',
+                                           status=1)
+        equal(os.listdir(home.home / 'data'), [])
+        home.configure('tickTime=never\n')
+        done = home.run('zkServer.sh', 'start')
+        if done.returncode == 0:  # The machine was stalled for a second.
+            server(home, 'stop')
+        else:
+            equal(done.stdout, 'Starting zookeeper ... FAILED TO START\n')
+        assert not home.pid_file.exists()
+        log, = (home.home / 'logs').iterdir()
+        assert 'tickTime' in log.read_text()
+
+
+def test_stop_works_with_an_invalid_configuration_and_with_crlf() -> None:
+    with installed('packages') as home:
+        home.pid_file.write_text('0')  # must not signal the process group
+        server(home, 'stop')
+        server(home, 'start')
+        pid = int(home.pid_file.read_text())
+        home.config.write_bytes(b'\xef\xbb\xbfdataDir = %s/data \r\n'
+                                b'tickTime=never\r\n' % bytes(home.home))
+        server(home, 'stop')
+        assert not lives(pid)
+
+
+def test_only_the_bitnami_health_check_passes_without_a_quorum() -> None:
+    with installed('image') as home, Ensemble().running() as e:
+        member = e.servers[0]
+        directory = os.path.dirname(member.config_path)
+        env: Dict[str, str] = {'PATH': BUILD, 'ZOO_CONF_DIR': directory,
+                               'ZOO_HC_TIMEOUT': '20'}
+
+        def statuses(seconds: str) -> List[int]:
+            return [home.run(*words, env=env).returncode for words in (
+                ['healthcheck.sh'], ['zkServer.sh', 'status'],
+                ['cub', 'zk-ready', member.hosts, seconds])]
+
+        equal(statuses('20'), [0, 0, 0])
+        for other in e.servers[1:]:
+            other.kill()
+        wait_for(lambda: not member.mode(), 'the loss of the quorum')
+        equal(statuses('1'), [0, 1, 1])
+        member.kill()
+        equal(statuses('1'), [1, 1, 1])
+
+
+def test_print_cmd_prints_a_command_that_starts_the_server() -> None:
+    with installed('packages') as home:
+        home.configure('tickTime=never\n')
+        done = capture(['/bin/sh', '-c', server(home, 'print-cmd')], 1)
+        assert 'tickTime' in done.stderr, done
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
