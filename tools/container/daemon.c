@@ -127,6 +127,7 @@ static pid_t spawn_detached(const char *const *words, int log_fd)
 static int finish(const char *result, int status)
 {
     (void)puts(result);
+    (void)fflush(stdout);
     return status;
 }
 

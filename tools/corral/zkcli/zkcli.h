@@ -18,6 +18,8 @@ struct zkcli {
     bool leaves_session;
 };
 
+/* The fields are ordered so that a row can omit the names of the first ones. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct zkcli_command {
     const char *name, *usage;
     int operands; /* the minimum number; any further operands are ignored */
