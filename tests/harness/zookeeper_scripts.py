@@ -54,10 +54,11 @@ class Installation:
             for name in 'zkServer.sh', 'zkCli.sh':
                 (self.home / 'bin' / name).symlink_to(DEBIAN / name)
             return
-        program = {'packages': 'corral-scripts', 'image': 'corral-container'}
+        program = {'packages': 'corral-scripts',
+                   'image': 'corral-container'}[scripts]
         for name in ('zkServer.sh', 'zkCli.sh', 'zookeeper-shell', 'cub',
                      'healthcheck.sh'):
-            (self.home / 'bin' / name).symlink_to(Path(BUILD, program[scripts]))
+            (self.home / 'bin' / name).symlink_to(Path(BUILD, program))
 
     def options(self, env: Optional[Dict[str, str]] = None) -> Dict[str, Any]:
         kept = {name: value for name, value in os.environ.items()

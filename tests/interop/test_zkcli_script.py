@@ -343,7 +343,8 @@ def both() -> List[Installation]:
     return [server('zookeeper'), server('packages')]
 
 
-def results(home: Installation, *words: str, lines: str = '') -> Dict[str, Any]:
+def results(home: Installation, *words: str,
+            lines: str = '') -> Dict[str, Any]:
     """Runs zkCli.sh, and removes what differs between two runs."""
     done = home.run('zkCli.sh', '-server', home.hosts, *words,
                     lines=lines.replace('HOSTS', home.hosts))

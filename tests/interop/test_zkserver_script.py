@@ -33,8 +33,9 @@ def life_cycle(home: Installation) -> List[Tuple[Any, ...]]:
             words[:1], done.returncode, 'Usage: ' in done.stderr,
             text.replace(str(home.home), '').replace(str(home.port), 'PORT')))
 
-    for words in ['stop'], ['status'], ['version'], ['bogus'], [], ['start']:
-        run(*words)
+    run()
+    for command in 'stop', 'status', 'version', 'bogus', 'start':
+        run(command)
     home.wait_serving()
     first = int(home.pid_file.read_text())
     for words in ['start'], ['status', 'zoo.cfg'], ['restart']:
