@@ -160,11 +160,13 @@ class Migration:
              os.path.join(self.old.directory, '{id}', 'data'), *options],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert process.stdin and process.stdout
+        said = ''
+        while 'press Enter' not in said:
+            said += next_line(process, 'the prompt')
         for member in self.old.servers:
             member.stop()
         process.stdin.write('\n')
         process.stdin.flush()
-        said = ''
         while 'still contains myid' not in said:
             said += next_line(process, 'what to do by hand')
         for member in self.old.servers:

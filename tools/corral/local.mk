@@ -61,6 +61,7 @@ corral_SOURCES = \
 	tools/corral/migrate/attempt.c \
 	tools/corral/migrate/hosts.c \
 	tools/corral/migrate/log.c \
+	tools/corral/migrate/probe.c \
 	tools/corral/migrate/quorum.c \
 	tools/corral/migrate/servers.c \
 	tools/corral/migrate/status.c \

@@ -10,8 +10,11 @@ from pathlib import Path
 from typing import List
 
 from harness import apache_server, named_tests, zkwire
+from harness.checks import wait_for
 from harness.ensemble import NamedPorts
 from harness.migration import WEIGHTS, Migration, without
+from harness.processes import capture
+from harness.programs import CORRAL
 
 RECONFIG = """import sys
 from kazoo.client import KazooClient
@@ -143,6 +146,48 @@ def test_a_line_with_the_wrong_address_does_not_count() -> None:
         assert 'is running on 127.0.0.1:%d' % moved.election_port in \
             done.stdout, done.stdout
         assert not any(m.state(one).get('serving') for one in m.new.servers)
+
+
+def test_an_outdated_machine_does_not_count_for_an_unreachable_voter() -> None:
+    """A voter has moved. Its line names the old machine, and its new address
+    does not accept connections."""
+    apache_server.require()
+    with Migration() as m:
+        m.old.start().wait_serving()
+        moved, unreachable = m.old.followers()
+        moved.kill()
+        with zkwire.open_session(m.old.leader().address) as conn:
+            conn.must('create', path='/later')
+        for member in m.new.servers:
+            member.config = member.config.replace(
+                ':%d:' % moved.election_port, ':%d:' % m.new.ports.take())
+        m.follow()
+        for member in m.old.leader(), unreachable:
+            Path(member.directory, 'pid').write_text(str(member.pid))
+        options = m.by_shell(without(unreachable.id))
+        stop = options.index('--stop') + 1
+        options[stop] = '[ {id} = %d ] || { %s; }' % (moved.id, options[stop])
+        done = m.corral('finish', *options)
+        assert done.returncode == 1 and 'data is outdated' in done.stdout, \
+            done.stdout
+        assert not any(m.state(one).get('serving') for one in m.new.servers)
+
+
+def test_voters_from_a_lost_leader_are_not_trusted() -> None:
+    """ZooKeeper could have added voters since Corral lost its leader."""
+    apache_server.require()
+    with Migration() as m:
+        m.old.start().wait_serving()
+        m.follow()
+        for member in m.old.servers:
+            member.kill()
+        wait_for(lambda: all(m.state(one)['stage'] == 'looking'
+                             for one in m.new.servers), 'the loss')
+        done = capture([CORRAL, 'migrate', 'finish', m.pages], 1, merge=True,
+                       input='')
+        assert "cannot determine ZooKeeper's voters" in done.stdout, done.stdout
+        m.finish_by_hand('--zoo-cfg', m.old.directory + '/{id}/zoo.cfg')
+        m.check_takeover()
 
 
 if __name__ == '__main__':

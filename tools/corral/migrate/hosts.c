@@ -9,7 +9,6 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,19 +18,13 @@
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/portable.h"
-#include "io/blocking.h"
-#include "proto/address.h"
 #include "proto/apache/txn.h"
 #include "tools/corral/migrate/migrate.h"
 
 #define CONNECT_MS 1000
-/* The timeout for an address that may be unreachable from this machine. It is
- * short, because no ensemble is serving clients in the meantime. */
-#define MOVED_CONNECT_MS 250
 /* How many times to check whether the election port has closed after ZooKeeper
  * was stopped. */
 #define DOWN_TRIES 100
-#define ADDRESSES_MAX 8
 
 /* ---- Running scripts ---- */
 
@@ -355,71 +348,6 @@ void migration_check_hosts(struct migration *migration)
 {
     migration_run_parallel(migration, migration->hosts_count, check_host);
     add_host_configs(migration);
-}
-
-/* Returns 0 if any address of the host accepts a connection, ECONNREFUSED if
- * all of them refuse it, and another errno value otherwise. */
-static int probe(const char *host, uint16_t port, int timeout_ms)
-{
-    struct host_name name = {.name = (char *)(uintptr_t)host, .port = port};
-    struct host_address addresses[ADDRESSES_MAX];
-    int error;
-    size_t count =
-        hosts_resolve(&name, AF_UNSPEC, addresses, ADDRESSES_MAX, &error);
-    int result = count > 0 ? ECONNREFUSED : EHOSTUNREACH;
-
-    for (size_t i = 0; i < count && result == ECONNREFUSED; i++) {
-        result =
-            blocking_probe(&addresses[i].addr, addresses[i].len, timeout_ms);
-    }
-    return result;
-}
-
-bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
-{
-    return probe(host->name, host->election_port, timeout_ms) == ECONNREFUSED;
-}
-
-/* Returns true if the voter is running at an address other than the host's. A
- * different spelling alone proves nothing, because ZooKeeper may use addresses
- * that are valid only on its own machine or in a container network. */
-static bool runs_elsewhere(const struct zookeeper_voter *voter,
-                           const struct zookeeper_host *host)
-{
-    if (voter->id != host->id ||
-        (voter->election_port == host->election_port &&
-         strcmp(voter->host, host->name) == 0) ||
-        (address_host_is_local(voter->host) &&
-         !address_host_is_local(host->name))) {
-        return false;
-    }
-    return probe(voter->host, voter->election_port, MOVED_CONNECT_MS) == 0;
-}
-
-static void find_moved_voter(struct migration *migration, size_t index)
-{
-    struct zookeeper_host *host = &migration->hosts[index];
-    const struct zookeeper_config *config;
-    size_t cursor = 0;
-
-    while ((config = migration_next_config(migration, &cursor)) != NULL) {
-        for (size_t i = 0; i < config->count && host->stopped; i++) {
-            const struct zookeeper_voter *voter = &config->voters[i];
-
-            if (runs_elsewhere(voter, host)) {
-                host->stopped = false;
-                (void)snprintf(host->why, sizeof(host->why),
-                               "this server is running on %.150s:%u (correct "
-                               "its migrateFrom line)",
-                               voter->host, (unsigned)voter->election_port);
-            }
-        }
-    }
-}
-
-void migration_find_moved_voters(struct migration *migration)
-{
-    migration_run_parallel(migration, migration->hosts_count, find_moved_voter);
 }
 
 /* Appends the operator's command to the script. The command runs in a subshell

@@ -196,6 +196,12 @@ static void derive_cluster_id(const struct migration *migration, zxid_t last,
     buf_deinit(&text);
 }
 
+static bool has_final_digest(const struct migration_server *server, zxid_t last)
+{
+    return server->answered && server->digest != 0 &&
+           has_all_transactions(server, last);
+}
+
 /* Returns true if all complete copies are equal, and otherwise prints their
  * digests. Before 3.6, ZooKeeper has no digest that would reveal a wrong copy,
  * and does not log enough to replay every fuzzy snapshot exactly. */
@@ -208,16 +214,18 @@ static bool check_copies_are_equal(const struct migration *migration,
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
-        if (server->answered && server->digest != 0 &&
-            has_all_transactions(server, last)) {
+        if (has_final_digest(server, last)) {
             equal &= digest == 0 || digest == server->digest;
             digest = server->digest;
         }
     }
     for (size_t i = 0; i < migration->servers_count && !equal; i++) {
-        migration_print(migration, CLI_RED, "  %s: digest %016" PRIx64,
-                        migration->servers[i].address,
-                        migration->servers[i].digest);
+        const struct migration_server *server = &migration->servers[i];
+
+        if (has_final_digest(server, last)) {
+            migration_print(migration, CLI_RED, "  %s: digest %016" PRIx64,
+                            server->address, server->digest);
+        }
     }
     return equal;
 }
@@ -271,8 +279,13 @@ static int complete_migration(struct migration *migration)
     if (!check_copies_are_equal(migration, best->last)) {
         return migration_roll_back(
             migration, "the Corral servers have different copies of the data "
-                       "(stop the servers whose digest is in the minority, "
+                       "(stop the servers whose digest is not in the majority, "
                        "empty their dataDir except for myid, and start them)");
+    }
+    if (migration_find_unfit_server(migration) != NULL) {
+        return migration_roll_back(
+            migration, "the last transactions made Corral's copy unfit for "
+                       "clients (see 'corral migrate status')");
     }
     migration_print(migration, CLI_PLAIN,
                     "The Corral servers have all transactions up to 0x%" PRIx64
@@ -471,27 +484,23 @@ static int restart_attempt(struct migration *migration)
 /* Returns CLI_OK unless a server's copy of the data is unfit for clients. */
 static int check_copied_data(const struct migration *migration)
 {
-    for (size_t i = 0; i < migration->servers_count; i++) {
-        const struct migration_server *server = &migration->servers[i];
+    const struct migration_server *server =
+        migration_find_unfit_server(migration);
 
-        if (server->answered && server->differs) {
-            return cli_error(migration->cli, CLI_FAILED,
-                             "the data on %s differs from ZooKeeper's (see the "
-                             "server's log); nothing was changed",
-                             server->address);
-        }
-        if (server->answered && server->too_large) {
-            return cli_error(
-                migration->cli, CLI_FAILED,
-                "%s: %s; nothing was changed (set jute.maxbuffer in Corral's "
-                "zoo.cfg to the value that ZooKeeper uses, and restart the "
-                "Corral servers)",
-                server->address,
-                server->leader != 0 ? server->reason
-                                    : "a znode is too large for clients");
-        }
+    if (server == NULL) {
+        return CLI_OK;
     }
-    return CLI_OK;
+    if (server->differs) {
+        return cli_error(migration->cli, CLI_FAILED,
+                         "the data on %s differs from ZooKeeper's (see the "
+                         "server's log); nothing was changed",
+                         server->address);
+    }
+    return cli_error(migration->cli, CLI_FAILED,
+                     "%s: %s; nothing was changed (" TOO_LARGE_REMEDY ")",
+                     server->address,
+                     server->leader != 0 ? server->reason
+                                         : "a znode is too large for clients");
 }
 
 static int finish_migration(struct migration *migration)

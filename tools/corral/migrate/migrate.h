@@ -49,6 +49,8 @@ struct zookeeper_log {
     struct buf txns;
 };
 
+#define HOST_ADDRESSES_MAX 8
+
 /* The machine on which a ZooKeeper server runs. */
 struct zookeeper_host {
     int64_t id;
@@ -62,6 +64,13 @@ struct zookeeper_host {
     char why[256];
     struct zookeeper_log log;
     struct buf config_lines; /* script output that has not been parsed yet */
+    /* The address in ZooKeeper's configuration. The text is empty if the
+     * address is the same as in the migrateFrom line. */
+    struct {
+        char text[128];
+        struct host_address addresses[HOST_ADDRESSES_MAX];
+        size_t count;
+    } other;
 };
 
 struct zookeeper_voter {
@@ -207,6 +216,14 @@ int migration_stop_manually(struct migration *migration);
 
 /* ---- status.c ---- */
 
+#define TOO_LARGE_REMEDY                                                  \
+    "set jute.maxbuffer in Corral's zoo.cfg to the value that ZooKeeper " \
+    "uses, and restart the Corral servers"
+
+/* Returns a server whose copy differs from ZooKeeper's data or has a znode that
+ * is too large for clients, or NULL if there is none. */
+const struct migration_server *
+migration_find_unfit_server(const struct migration *migration);
 /* Prints the state of each server and the next step. Returns the exit
  * status. */
 int migration_print_status(struct migration *migration);
@@ -249,8 +266,15 @@ void migration_restart_zookeeper(
 void migration_read_logs(struct migration *migration);
 /* Reads the local file that --zoo-cfg names when --run is not used. */
 void migration_read_local_configs(struct migration *migration);
-/* Clears host->stopped if a voter with the host's ID is running at another
- * address, because the migrateFrom line then names the wrong machine. */
+
+/* ---- probe.c ---- */
+
+/* Sets host->other. Call this while ZooKeeper is still serving, because a name
+ * lookup can take many seconds. */
+void migration_resolve_other_addresses(struct migration *migration);
+/* Clears host->stopped if the migrateFrom line may name the wrong machine: the
+ * voter has another address, and either runs there or has outdated data on the
+ * host. Call this after migration_read_logs(). */
 void migration_find_moved_voters(struct migration *migration);
 /* Returns true if the host refuses connections to ZooKeeper's election port,
  * which shows that the server is stopped. */

@@ -267,8 +267,14 @@ void migration_poll_servers(struct migration *migration)
 
             merge_zookeeper_hosts(
                 migration, cJSON_GetObjectItem(server->state, "zookeeper"));
+            /* A server that has lost ZooKeeper's leader may have missed a
+             * change. With --run, "finish" then continues only if an earlier
+             * run has already disabled ZooKeeper. */
             if (config != NULL) {
-                migration_add_config(migration, slice_from_text(config), true);
+                migration_add_config(migration, slice_from_text(config),
+                                     migration->run != NULL ||
+                                         strcmp(server->stage, "following") ==
+                                             0);
             }
         }
         cJSON_Delete(server->state);

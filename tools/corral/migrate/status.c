@@ -48,6 +48,7 @@ static void print_status_json(const struct migration *migration)
         json_hex(&json, "zxid", (int64_t)server->zxid);
         json_hex(&json, "checked", (int64_t)server->zxid_checked);
         json_bool(&json, "differs", server->differs);
+        json_bool(&json, "too_large", server->too_large);
         json_text(&json, "reason",
                   server->answered ? server->reason : server->why);
         json_close(&json, '}');
@@ -84,10 +85,25 @@ static bool is_following(const struct migration_server *server, uint64_t wanted)
     return strcmp(server->stage, "following") == 0;
 }
 
+const struct migration_server *
+migration_find_unfit_server(const struct migration *migration)
+{
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
+
+        if (server->answered && (server->differs || server->too_large)) {
+            return server;
+        }
+    }
+    return NULL;
+}
+
 int migration_print_status(struct migration *migration)
 {
     const struct migration_server *joined =
         migration_find_joined_server(migration);
+    const struct migration_server *unfit =
+        migration_find_unfit_server(migration);
 
     if (migration->cli->json) {
         print_status_json(migration);
@@ -120,8 +136,11 @@ int migration_print_status(struct migration *migration)
         migration_print(
             migration, CLI_PLAIN,
             "The Corral servers are following ZooKeeper, which still serves "
-            "all clients. Next: run 'corral migrate finish'. To cancel, stop "
-            "the Corral servers; ZooKeeper is not affected.");
+            "all clients. Next: %s. To cancel, stop "
+            "the Corral servers; ZooKeeper is not affected.",
+            unfit == NULL    ? "run 'corral migrate finish'"
+            : unfit->differs ? "read the log of the server whose data differs"
+                             : TOO_LARGE_REMEDY);
         return CLI_OK;
     }
     migration_print(migration, CLI_PLAIN,

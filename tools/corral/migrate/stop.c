@@ -126,6 +126,7 @@ int migration_stop_remotely(struct migration *migration)
                          "cannot read the transaction logs of a quorum of "
                          "the ZooKeeper servers; nothing was changed");
     }
+    migration_resolve_other_addresses(migration);
     migration_print(migration, CLI_PLAIN, "Stopping the ZooKeeper servers ...");
     began_ms = migration_sleep(0);
     migration_stop_zookeeper(migration);
@@ -191,6 +192,7 @@ int migration_stop_manually(struct migration *migration)
                          "the migrateFrom lines do not name a quorum of the "
                          "ZooKeeper servers; nothing was changed");
     }
+    migration_resolve_other_addresses(migration);
     migration_print(migration, CLI_PLAIN, "1. Stop the ZooKeeper servers:");
     for (size_t i = 0; i < migration->hosts_count; i++) {
         migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
