@@ -3,13 +3,16 @@
 
 #include "base/bytes.h"
 
+enum { FLAG_LOADED = 1, FLAG_FRESH = 2 };
+
 struct slice lineage_encode(const struct lineage *lineage,
                             uint8_t to[LINEAGE_SIZE_MAX])
 {
     size_t size = LINEAGE_HEAD_SIZE;
 
-    to[0] = lineage->loaded;
-    bytes_store32(to + 1, lineage->import_epoch);
+    to[0] = (uint8_t)((lineage->loaded ? FLAG_LOADED : 0) |
+                      (lineage->fresh ? FLAG_FRESH : 0));
+    bytes_store32(to + 1, lineage->epoch);
     bytes_store32(to + 5, lineage->first_epoch);
     bytes_store64(to + 9, lineage->zxid);
     bytes_store32(to + 17, lineage->deleted);
@@ -30,8 +33,9 @@ struct lineage lineage_decode(struct slice bytes)
         return lineage;
     }
     lineage.known = true;
-    lineage.loaded = bytes.ptr[0] != 0;
-    lineage.import_epoch = bytes_load32(bytes.ptr + 1);
+    lineage.loaded = (bytes.ptr[0] & FLAG_LOADED) != 0;
+    lineage.fresh = (bytes.ptr[0] & FLAG_FRESH) != 0;
+    lineage.epoch = bytes_load32(bytes.ptr + 1);
     lineage.first_epoch = bytes_load32(bytes.ptr + 5);
     lineage.zxid = bytes_load64(bytes.ptr + 9);
     lineage.deleted = bytes_load32(bytes.ptr + 17);

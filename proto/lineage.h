@@ -25,13 +25,13 @@ struct lineage_znode {
 };
 
 struct lineage {
-    bool known;  /* false if the server did not send its lineage */
-    bool loaded; /* false while only the import is described */
-    /* For a fresh import, ZooKeeper's current epoch. Otherwise 0. */
-    uint32_t import_epoch;
+    bool known;     /* false if the server did not send its lineage */
+    bool loaded;    /* false while only `fresh`, `epoch` and `zxid` are valid */
+    bool fresh;     /* true for a fresh import */
+    uint32_t epoch; /* the current epoch, which is ZooKeeper's while fresh */
     /* The oldest epoch in the server's epoch table, or 0 if it is empty. */
     uint32_t first_epoch;
-    zxid_t zxid; /* the last zxid of a fresh import */
+    zxid_t zxid; /* the last logged zxid */
     /* How many children of the root have ever been deleted, or UINT32_MAX if
      * `znodes` may lack the oldest child. */
     uint32_t deleted;
@@ -43,6 +43,8 @@ struct lineage {
 enum lineage_relation {
     LINEAGE_RELATED,
     LINEAGE_UNRELATED,
+    /* A fresh import would lose transactions to the other server. */
+    LINEAGE_IMPORT_AHEAD,
     LINEAGE_UNDECIDED, /* A server is still loading its data. */
 };
 

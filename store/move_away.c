@@ -78,6 +78,13 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
     if (err == 0 && store->dirs_count == 2) {
         err = store_move_files(store, fs->log_dir, log);
     }
+    if (err == 0 && number == NULL) {
+        char spare[STORE_PATH_SIZE];
+
+        /* The preallocated segment would count as a store's data. */
+        store_fs_join_path(spare, fs->log_dir, "log.next");
+        (void)unlink(spare); /* The file need not exist. */
+    }
     /* Move the state files last. If the process crashes before this point, the
      * next start finds state files without data, and quarantines them as
      * corrupt. */

@@ -4,14 +4,14 @@
 /* Every ZooKeeper server overwrites /zookeeper/config after each election,
  * without a transaction and with the time of its own clock. The znode's data
  * can be dropped, because Corral's leader writes its own membership there. */
-static bool is_config_znode(struct slice path)
+bool apache_is_config_znode(struct slice path)
 {
     return slice_equal(path, SLICE_LITERAL("/zookeeper/config"));
 }
 
 void apache_normalize_znode(struct znode_record *node)
 {
-    if (is_config_znode(node->path)) {
+    if (apache_is_config_znode(node->path)) {
         node->data = SLICE_LITERAL("");
         node->mzxid = 0;
         node->mtime_ms = 0;
@@ -27,7 +27,7 @@ void apache_normalize_znode(struct znode_record *node)
 bool apache_normalize_txn(struct apache_txn *txn)
 {
     if (txn->txn.op != ZK_OP_SET_DATA ||
-        !is_config_znode(txn->txn.set_data.path)) {
+        !apache_is_config_znode(txn->txn.set_data.path)) {
         return false;
     }
     txn->txn.op = ZK_OP_MULTI;

@@ -7,6 +7,8 @@
 #include "proto/apache/txn.h"
 #include "proto/record.h"
 
+/* Returns true for the path /zookeeper/config. */
+bool apache_is_config_znode(struct slice path);
 /* Normalizes a znode of a snapshot. */
 void apache_normalize_znode(struct znode_record *node);
 /* Turns a write to /zookeeper/config into a transaction that changes nothing.

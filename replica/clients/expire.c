@@ -62,6 +62,16 @@ void expire_sessions(struct replica *r)
             session_touch(r->sessions, session, r->now_ms);
             continue;
         }
+        /* The client of an imported session may be connected to a ZooKeeper
+         * leader that has not noticed the loss of its quorum, and would then
+         * keep using its locks. */
+        if (session_created_at_zxid(session) == 0 &&
+            r->config.import_grace_ms != 0 &&
+            r->now_ms <
+                r->import_grace_until_ms + session_timeout_ms(session)) {
+            session_touch(r->sessions, session, r->import_grace_until_ms);
+            continue;
+        }
         r->counts.sessions_expired++;
         replica_log(r, REPLICA_INFO, "session_expired",
                     "session=0x%llx timeout_ms=%d", (unsigned long long)ids[i],

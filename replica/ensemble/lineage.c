@@ -53,16 +53,15 @@ static void keep_if_old(struct lineage *lineage, struct lineage_znode znode)
 struct lineage inspect_lineage(const struct replica *r)
 {
     struct lineage lineage = {.known = true,
+                              .fresh = zab_is_fresh_import(r->zab),
+                              .epoch = zab_epoch(r->zab),
+                              .zxid = zab_last_logged_zxid(r->zab),
                               .loaded = zab_has_tree(r->zab) &&
                                         !r->load.active &&
                                         r->zxid_delivered != 0};
     const struct znode *root, *node;
     struct lineage_znode znode;
 
-    if (zab_is_fresh_import(r->zab)) {
-        lineage.import_epoch = zab_epoch(r->zab);
-        lineage.zxid = zab_last_logged_zxid(r->zab);
-    }
     if (!lineage.loaded) {
         return lineage;
     }
@@ -111,8 +110,25 @@ static bool can_lead_to(const struct replica *r, zxid_t zxid,
 static bool epochs_overlap(const struct lineage *import,
                            const struct lineage *other)
 {
-    return other->first_epoch != 0 &&
-           other->first_epoch <= import->import_epoch;
+    return import->fresh && other->first_epoch != 0 &&
+           other->first_epoch <= import->epoch;
+}
+
+/* Returns true if the other server would win an election although it lacks the
+ * import's last transactions. That server has raised its epoch in a switchover
+ * that failed, and ZooKeeper may have acknowledged them after an undo. */
+static bool is_ahead(const struct lineage *import, const struct lineage *other)
+{
+    return import->fresh && !other->fresh && other->epoch > import->epoch &&
+           other->zxid != 0 && other->zxid < import->zxid;
+}
+
+/* Returns true if the import's data would be replaced with the other's. */
+static bool gives_way(const struct lineage *import, const struct lineage *other)
+{
+    return import->fresh &&
+           (!other->fresh || import->epoch < other->epoch ||
+            (import->epoch == other->epoch && import->zxid <= other->zxid));
 }
 
 enum lineage_relation inspect_relation(const struct replica *r,
@@ -120,16 +136,17 @@ enum lineage_relation inspect_relation(const struct replica *r,
                                        bool same_cluster_id)
 {
     const struct lineage ours = inspect_lineage(r);
-    bool is_earlier = ours.import_epoch != 0 &&
-                      (theirs->import_epoch == 0 || ours.zxid <= theirs->zxid);
 
     if (epochs_overlap(&ours, theirs) || epochs_overlap(theirs, &ours)) {
         return LINEAGE_UNRELATED;
     }
+    if (is_ahead(&ours, theirs) || is_ahead(theirs, &ours)) {
+        return LINEAGE_IMPORT_AHEAD;
+    }
     if (same_cluster_id) {
         return LINEAGE_RELATED;
     }
-    if (!theirs->known || (ours.import_epoch | theirs->import_epoch) == 0) {
+    if (!theirs->known || (!ours.fresh && !theirs->fresh)) {
         return LINEAGE_UNRELATED;
     }
     if (!ours.loaded || !theirs->loaded) {
@@ -137,6 +154,7 @@ enum lineage_relation inspect_relation(const struct replica *r,
     }
     /* Only the earlier server can find a contradiction. It then refuses the
      * link, whichever server has opened it. */
-    return is_earlier && !can_lead_to(r, ours.zxid, theirs) ? LINEAGE_UNRELATED
-                                                            : LINEAGE_RELATED;
+    return gives_way(&ours, theirs) && !can_lead_to(r, ours.zxid, theirs)
+               ? LINEAGE_UNRELATED
+               : LINEAGE_RELATED;
 }

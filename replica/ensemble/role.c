@@ -67,21 +67,6 @@ static void close_clients(struct replica *r)
     }
 }
 
-/* Postpones the expiry of ZooKeeper's sessions. Their clients may still be
- * connected to a ZooKeeper leader that has not noticed the loss of its quorum,
- * and would then keep using their locks. */
-static void extend_imported_sessions(struct replica *r)
-{
-    struct session *session = NULL;
-
-    while (r->now_ms < r->import_grace_until_ms &&
-           (session = session_next(r->sessions, session)) != NULL) {
-        if (session_created_at_zxid(session) == 0) {
-            session_touch(r->sessions, session, r->import_grace_until_ms);
-        }
-    }
-}
-
 static void start_leading(struct replica *r)
 {
     r->role.leading = true;
@@ -97,7 +82,6 @@ static void start_leading(struct replica *r)
     /* Give every session its full timeout, because a new leader does not know
      * which clients are alive. */
     session_touch_all(r->sessions, r->now_ms);
-    extend_imported_sessions(r);
     replica_log(r, REPLICA_INFO, "leading", "epoch=%u zxid=0x%llx sessions=%zu",
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
                 session_count(r->sessions));

@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/portable.h"
+#include "proto/members_text.h"
 #include "server/import/as_owner.h"
 #include "server/import/load.h"
 #include "server/import/save.h"
@@ -174,6 +175,24 @@ static bool has_user_data(const struct loaded_data *loaded)
            session_count(loaded->sessions) > 0;
 }
 
+/* Returns true if a reconfiguration has replaced the voters in zoo.cfg, which a
+ * container may generate again at each start. A version with the counter 0 only
+ * repeats the zoo.cfg of an earlier start. */
+static bool has_outdated_voters(const struct import_options *options,
+                                struct slice config)
+{
+    zxid_t version = members_text_version(config);
+    struct arena *arena = arena_create(4096);
+    struct member_list list;
+    bool outdated = options->voters_hash != 0 && zxid_counter(version) != 0 &&
+                    version > options->members_zxid &&
+                    members_text_parse(config, arena, &list) == NULL &&
+                    members_hash_voters(&list) != options->voters_hash;
+
+    arena_destroy(arena);
+    return outdated;
+}
+
 /* Fails if the server cannot safely continue in ZooKeeper's place. */
 static int check_in_place(const struct import_options *options,
                           const struct apache_directory *directory,
@@ -194,6 +213,18 @@ static int check_in_place(const struct import_options *options,
             "version %" PRIx64 ". Run ZooKeeper on this server until it has "
             "rejoined its ensemble, and then replace the server again",
             loaded->reconfig_zxid, options->members_zxid);
+        return ERR_INVALID;
+    }
+    if (has_outdated_voters(options, buf_bytes(&loaded->config))) {
+        (void)printf("ZooKeeper's configuration:\n%.*s\n",
+                     (int)loaded->config.len,
+                     (const char *)loaded->config.data);
+        (void)snprintf(
+            text, APACHE_TEXT_SIZE, "%s",
+            "ZooKeeper was reconfigured, and zoo.cfg lists other voters. Use "
+            "the server, group and weight lines of ZooKeeper's configuration. "
+            "If ZooKeeper no longer uses that configuration, run 'corrald "
+            "--import' instead");
         return ERR_INVALID;
     }
     return 0;

@@ -26,6 +26,8 @@ struct import_options {
     bool in_place;
     /* For in_place, the version of the dynamic configuration file, or 0. */
     uint64_t members_zxid;
+    /* For in_place, members_hash_voters() of zoo.cfg, or 0 if standalone. */
+    uint64_t voters_hash;
     /* If nonzero, the import replaces a fresh import that has accepted this
      * epoch. */
     uint32_t replaced_epoch;

@@ -31,6 +31,15 @@ static void reset_for_load(struct loaded_data *loaded)
     session_load_begin(loaded->sessions);
 }
 
+static void keep_config(struct loaded_data *loaded, struct slice path,
+                        struct slice data)
+{
+    if (apache_is_config_znode(path)) {
+        buf_clear(&loaded->config);
+        buf_append(&loaded->config, data);
+    }
+}
+
 static int load_snapshot_item(struct load_state *state,
                               const struct apache_item *item)
 {
@@ -42,6 +51,7 @@ static int load_snapshot_item(struct load_state *state,
         case APACHE_ITEM_NODE: {
             struct znode_record node = item->node;
 
+            keep_config(loaded, node.path, node.data);
             apache_normalize_znode(&node);
             return tree_load(loaded->tree, &node);
         }
@@ -172,6 +182,9 @@ static int replay_logs(struct load_state *state,
 
     while ((err = apache_history_next(history, &txn, text)) == 0) {
         arena_reset(state->arena);
+        if (txn.txn.op == ZK_OP_SET_DATA) {
+            keep_config(loaded, txn.txn.set_data.path, txn.txn.set_data.data);
+        }
         if (apache_normalize_txn(&txn)) {
             loaded->reconfig_zxid = txn.zxid;
         }
@@ -326,5 +339,6 @@ void loaded_data_deinit(struct loaded_data *loaded)
     tree_destroy(loaded->tree);
     session_table_destroy(loaded->sessions);
     buf_deinit(&loaded->notes);
+    buf_deinit(&loaded->config);
     *loaded = (struct loaded_data){0};
 }

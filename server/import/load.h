@@ -16,6 +16,7 @@ struct loaded_data {
     uint32_t epoch_accepted; /* set only by load_corral_data() */
     /* zxid of the last reconfiguration in the replayed logs, or 0 */
     zxid_t reconfig_zxid;
+    struct buf config; /* the data that /zookeeper/config had in ZooKeeper */
     /* Closed sessions whose leftover ephemeral znodes were deleted. */
     uint64_t dead_sessions;
     /* Whether ZooKeeper recorded a digest of the tree, and whether it

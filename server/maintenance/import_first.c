@@ -2,6 +2,7 @@
 #include "server/maintenance/import_first.h"
 
 #include "base/buf.h"
+#include "proto/members_text.h"
 #include "server/config/config.h"
 #include "server/import/files/directory.h"
 #include "server/import/import.h"
@@ -32,6 +33,23 @@ decide_for_fresh_import(const struct config *config, bool enabled,
     return config->ensemble ? IMPORT_FIRST_REFUSE : IMPORT_FIRST_SKIP;
 }
 
+static uint64_t hash_voters(const struct config *config)
+{
+    struct arena *arena = arena_create(4096);
+    struct buf text = {0};
+    struct member_list list;
+    uint64_t hash = 0;
+
+    config_format_members(config, &text);
+    if (config->ensemble &&
+        members_text_parse(buf_bytes(&text), arena, &list) == NULL) {
+        hash = members_hash_voters(&list);
+    }
+    buf_deinit(&text);
+    arena_destroy(arena);
+    return hash;
+}
+
 enum import_first_action import_first_decide(const struct config *config,
                                              bool enabled,
                                              struct import_options *import,
@@ -46,6 +64,7 @@ enum import_first_action import_first_decide(const struct config *config,
     import->from = config->data_dir;
     import->in_place = true;
     import->members_zxid = config->members_zxid;
+    import->voters_hash = hash_voters(config);
     if (stamp != 0) {
         import->replaced_epoch = accepted;
         return decide_for_fresh_import(config, enabled, stamp, why);

@@ -168,7 +168,7 @@ bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir)
 {
     char *ours = text_printf("%s/" OPERATOR_FILE, data_dir);
     struct buf what = {0};
-    bool new = (access(ours, F_OK) != 0 || import_was_interrupted(data_dir)) &&
+    bool new = access(ours, F_OK) != 0 &&
                zookeeper_data_find(data_dir, log_dir, &what);
 
     buf_deinit(&what);

@@ -130,6 +130,9 @@ static const char *check_same_ensemble(const struct peer_conn *conn,
                                  sizeof(ours->cluster_id)) == 0)) {
         case LINEAGE_UNRELATED:
             return other_ensemble;
+        case LINEAGE_IMPORT_AHEAD:
+            return "an import has transactions that the other server lacks "
+                   "(replace the remaining ZooKeeper servers)";
         case LINEAGE_UNDECIDED:
             return still_loading;
         case LINEAGE_RELATED:
@@ -410,6 +413,17 @@ static const char *hello_read_error_text(const struct peer_conn *conn)
     return peer_secure_error_text(conn);
 }
 
+static const char *invalid_length_reason(const struct peer_conn *conn,
+                                         uint32_t len)
+{
+    if (conn->input[0] == PEER_TLS_FIRST_BYTE && conn->stream.tls == NULL) {
+        return "the peer uses TLS, but sslQuorum is disabled on this server";
+    }
+    /* ZooKeeper's election protocol begins with a negative version. */
+    return len == UINT32_MAX ? "the peer runs ZooKeeper"
+                             : "no valid handshake received";
+}
+
 /* Reads only up to the end of the hello, because the frames that follow it are
  * processed separately. */
 void peer_hello_read(struct peer_conn *conn)
@@ -432,12 +446,7 @@ void peer_hello_read(struct peer_conn *conn)
             uint32_t len = bytes_load32(conn->input);
 
             if (len < HELLO_SIZE_MIN || len > HELLO_SIZE_MAX) {
-                peer_log_refused(conn, 0,
-                                 conn->input[0] == PEER_TLS_FIRST_BYTE &&
-                                         conn->stream.tls == NULL
-                                     ? "the peer uses TLS, but sslQuorum is "
-                                       "disabled on this server"
-                                     : "no valid handshake received",
+                peer_log_refused(conn, 0, invalid_length_reason(conn, len),
                                  slice_make(conn->input, conn->end));
                 peer_link_fail(conn, "no valid handshake received");
                 return;

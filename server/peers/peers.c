@@ -224,7 +224,7 @@ void net_peer_serve(struct net_peer *net)
     CHECK(event_add(&net->sweep, &every) == 0);
     peer_start_accepting(net);
     net->serving = true;
-    net->replaces_zookeeper = loop_lineage(net->loop).import_epoch != 0;
+    net->replaces_zookeeper = loop_lineage(net->loop).fresh;
     for (size_t i = 0; i < net->members_count; i++) {
         /* A peer that was replaced earlier has backed off from our address. */
         if (peer_should_dial(net, i) ||

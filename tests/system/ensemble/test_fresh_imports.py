@@ -16,6 +16,7 @@ from typing import Iterator, List, Sequence
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
+from harness.crc import crc32c
 from harness.ensemble import Ensemble, Member
 from harness.keep_going import keep_going
 from harness.processes import capture
@@ -177,6 +178,46 @@ def test_import_is_refused_if_zookeeper_continued_after_the_switch() -> None:
         equal([first.mode(), third.mode()], [None, None])
 
 
+def test_empty_import_with_a_later_epoch_is_refused() -> None:
+    """The server has lost its dataLogDir, and would win an election."""
+    with history() as source, ensemble() as servers:
+        empty, intact, _ = servers.servers
+        give(source, empty)
+        change(source, create=['/app'])
+        give(source, intact)
+        Path(empty.data_dir, 'version-2/currentEpoch').write_text('9')
+        empty.start()
+        intact.start().wait_log(FOREIGN)
+        equal([empty.mode(), intact.mode()], [None, None])
+
+
+def test_leader_of_a_failed_switchover_does_not_erase_later_writes() -> None:
+    """The first leader raised its epoch, but could not synchronize its
+    follower. ZooKeeper then continued with the other two servers."""
+    with history() as source, ensemble() as servers:
+        undone, other, failed = servers.servers
+        change(source, create=['/app'])
+        give(source, failed)
+        failed.start().wait_log('event=waiting')
+        failed.stop()
+        for path in Path(failed.data_dir).glob('state.[01]'):
+            state = bytearray(path.read_bytes())
+            state[24:32] = struct.pack('>II', 3, 3)  # the epochs
+            state[112:120] = bytes(8)  # The import is no longer fresh.
+            state[-4:] = struct.pack('>I', crc32c(state[:-4]))
+            path.write_bytes(state)
+        failed.start()
+        change(source, create=['/acknowledged'])
+        give(source, undone, other)
+        undone.start().wait_log('transactions that the other server lacks')
+        equal(failed.mode(), None)
+        serve(other)
+        for member in servers.servers:
+            member.wait_serving()
+            equal(top_znodes(member), ['acknowledged', 'app'])
+        keep_going(servers)
+
+
 def test_import_is_repeated_only_while_it_is_fresh() -> None:
     with history() as source, ensemble() as servers:
         first, second, _ = servers.servers
@@ -213,6 +254,22 @@ def test_import_is_repeated_only_while_it_is_fresh() -> None:
         assert 'ZooKeeper has run here more recently' in first.log_text()
 
 
+def test_repetition_is_retried_after_a_write_error() -> None:
+    with history() as source, ensemble() as servers:
+        first, second, _ = servers.servers
+        give(source, first, second)
+        first.start().wait_log('event=waiting')
+        first.kill()
+        with zkwire.open_session(source.address) as conn:
+            conn.must('create', path='/large', data=os.urandom(500000))
+        give(source, first)
+        first.prefix = ['prlimit', '--fsize=300000']
+        equal(first.start().wait_exit(), 1)
+        first.prefix = []
+        serve(first, second)
+        equal(top_znodes(second), ['large'])
+
+
 def test_restart_wait_applies_once_the_import_has_served() -> None:
     with history() as source, ensemble() as servers:
         members = servers.servers[:2]
@@ -234,6 +291,10 @@ def test_imported_sessions_get_extra_time_before_they_expire() -> None:
         give(source, *servers.servers)
         serve(*servers.servers)
         leader = servers.leader()
+        # One contact with Corral does not cancel the extra time.
+        zkwire.open_session(leader.address, timeout=3000,
+                            session=imported.session,
+                            password=imported.password).close()
         with zkwire.open_session(leader.address, timeout=3000) as conn:
             conn.must('create', path='/own', flags=1)
         wait_for(lambda: 'own' not in top_znodes(leader), 'the first expiry')

@@ -341,6 +341,11 @@ def check_stale_dynamic_file_is_refused(member: Member) -> None:
                       'dynamicConfigFile=%s\n' % (copy, files[0]))
     said = capture([CORRALD, '--import-first', str(config)], 1).stderr
     assert 'stopped during a reconfiguration' in said, said
+    # A container can generate the original list again.
+    config.write_text('dataDir=%s\ninitLimit=10\nsyncLimit=5\n%s' % (
+        copy, member.ensemble.server_lines()))
+    said = capture([CORRALD, '--import-first', str(config)], 1).stderr
+    assert 'zoo.cfg lists other voters' in said, said
 
 
 if __name__ == '__main__':

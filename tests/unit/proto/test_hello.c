@@ -156,7 +156,8 @@ Test(proto_peer_handshake, lineage_round_trips)
 
     in.lineage = (struct lineage){.known = true,
                                   .loaded = true,
-                                  .import_epoch = 3,
+                                  .fresh = true,
+                                  .epoch = 3,
                                   .first_epoch = 4,
                                   .zxid = 5,
                                   .deleted = 6,
