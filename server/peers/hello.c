@@ -131,8 +131,8 @@ static const char *check_same_ensemble(const struct peer_conn *conn,
         case LINEAGE_UNRELATED:
             return other_ensemble;
         case LINEAGE_IMPORT_AHEAD:
-            return "an import has transactions that the other server lacks "
-                   "(replace the remaining ZooKeeper servers)";
+            return "the import is ahead of the other server (replace the next "
+                   "ZooKeeper server)";
         case LINEAGE_UNDECIDED:
             return still_loading;
         case LINEAGE_RELATED:
