@@ -4,13 +4,15 @@ like those of ZooKeeper's images."""
 
 import os
 import re
+import shutil
+import subprocess
 from typing import Any, Dict, List, Tuple
 
 from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
-from harness.processes import capture, lives
+from harness.processes import capture, end_hard, lives
 from harness.programs import BUILD
 from harness.zookeeper_scripts import Installation, installed
 
@@ -20,6 +22,20 @@ def server(home: Installation, *words: str, status: int = 0,
     done = home.run('zkServer.sh', *words, env=env)
     equal(done.returncode, status, done)
     return str(done.stdout)
+
+
+def as_other_user(home: Installation, command: str, status: int) -> str:
+    if os.geteuid() != 0:
+        raise named_tests.Skip('only root can switch users')
+    home.home.chmod(0o755)
+    copies = home.home / 'copies'  # The build directory may be private.
+    copies.mkdir(exist_ok=True)
+    shutil.copy(os.path.join(BUILD, 'corral'), copies)
+    shutil.copy(os.path.join(BUILD, 'corral-scripts'), copies / 'zkServer.sh')
+    return str(capture(
+        ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups',
+         copies / 'zkServer.sh', command], status,
+        **home.options({'PATH': '%s:/usr/bin:/bin' % copies})).stdout)
 
 
 def life_cycle(home: Installation) -> List[Tuple[Any, ...]]:
@@ -158,6 +174,29 @@ def test_print_cmd_prints_a_command_that_starts_the_server() -> None:
         home.configure('tickTime=never\n')
         done = capture(['/bin/sh', '-c', server(home, 'print-cmd')], 1)
         assert 'tickTime' in done.stderr, done
+
+
+def test_a_pid_file_that_names_another_program_is_stale() -> None:
+    other = subprocess.Popen(['cat'], stdin=subprocess.PIPE)
+    try:
+        with installed('packages') as home:
+            for command in 'stop', 'start':
+                home.pid_file.write_text(str(other.pid))
+                server(home, command)
+                equal(other.poll(), None)
+    finally:
+        end_hard(other)
+
+
+def test_stop_fails_if_the_server_belongs_to_another_user() -> None:
+    with installed('packages') as home:
+        server(home, 'start')
+        (home.home / 'data').chmod(0o777)
+        assert 'already running' in as_other_user(home, 'start', 1)
+        for mode in 0o777, 0o700:
+            (home.home / 'data').chmod(mode)
+            assert 'FAILED TO STOP' in as_other_user(home, 'stop', 1)
+            assert lives(int(home.pid_file.read_text()))
 
 
 if __name__ == '__main__':

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
@@ -26,7 +27,8 @@ enum {
     START_MS = 1000,
     STOP_MS = 60000,
     POLL_MS = 10,
-    SMALL_FILE_MAX = 8192
+    SMALL_FILE_MAX = 8192,
+    COMMAND_LINE_MAX = 4 * 1024 * 1024
 };
 
 static void report_errno(const char *action, const char *path)
@@ -56,7 +58,27 @@ static int create_file(const char *path, int flags)
     return fd;
 }
 
-/* Returns the process ID in a PID file, or 0 if the file contains none. */
+/* Returns true if a process is known to be neither Corral nor ZooKeeper. A PID
+ * file outlives a crash or a reboot, after which another program may get the
+ * same ID. */
+static bool is_other_program(pid_t pid)
+{
+    static const char *const marks[] = {"--import-first", "-Dzookeeper.log.dir",
+                                        "org.apache.zookeeper.server."};
+    char *path = text_printf("/proc/%d/cmdline", (int)pid);
+    struct buf words = {0};
+    bool other = text_file_read_raw(path, COMMAND_LINE_MAX, &words) == 0;
+
+    for (size_t i = 0; other && words.len > 0 && i < ARRAY_SIZE(marks); i++) {
+        other =
+            memmem(words.data, words.len, marks[i], strlen(marks[i])) == NULL;
+    }
+    buf_deinit(&words);
+    mem_free(path);
+    return other;
+}
+
+/* Returns the process ID in a PID file, or 0 if it cannot be a server's ID. */
 static pid_t read_pid(const char *pid_file)
 {
     struct buf text = {0};
@@ -67,8 +89,7 @@ static pid_t read_pid(const char *pid_file)
         (void)parse_uint(slice_trim(buf_bytes(&text)), 10, INT_MAX, &pid);
     }
     buf_deinit(&text);
-    /* A restarted container may give this script the ID of the old server. */
-    return (pid_t)pid == getpid() ? 0 : (pid_t)pid;
+    return is_other_program((pid_t)pid) ? 0 : (pid_t)pid;
 }
 
 /* Returns true if all threads of a process have exited. Such a process remains
@@ -88,7 +109,7 @@ static bool is_zombie(pid_t pid)
 
 static bool is_running(pid_t pid)
 {
-    return pid > 0 && kill(pid, 0) == 0 && !is_zombie(pid);
+    return pid > 0 && (kill(pid, 0) == 0 || errno == EPERM) && !is_zombie(pid);
 }
 
 /* Returns true as soon as the process has exited, or false after timeout_ms. */
@@ -195,15 +216,21 @@ int daemon_stop(const char *pid_file)
 
     (void)fputs("Stopping zookeeper ... ", stdout);
     (void)fflush(stdout);
+    if (access(pid_file, R_OK) != 0 && errno == EACCES) {
+        report_errno("read", pid_file);
+        return finish("FAILED TO STOP", EXIT_FAILURE);
+    }
     if (access(pid_file, F_OK) != 0) {
         (void)printf("no zookeeper to stop (could not find file %s)\n",
                      pid_file);
         return EXIT_SUCCESS;
     }
-    if (pid == 0 || kill(pid, SIGTERM) != 0) {
-        (void)fprintf(stderr,
-                      "zkServer.sh: cannot stop the process in %s: %s\n",
-                      pid_file, errno_text(pid == 0 ? ESRCH : errno));
+    if (!is_running(pid)) {
+        (void)fprintf(stderr, "zkServer.sh: %s names no running server\n",
+                      pid_file);
+    } else if (kill(pid, SIGTERM) != 0 && errno != ESRCH) {
+        report_errno("stop the process in", pid_file);
+        return finish("FAILED TO STOP", EXIT_FAILURE);
     } else if (!wait_for_exit(pid, STOP_MS)) {
         (void)fprintf(stderr,
                       "zkServer.sh: process %d is still running after %d s\n",
