@@ -641,6 +641,27 @@ int config_read(struct config *config, const char *file, const char *data_dir)
     return read_config_file(config, file, data_dir, false);
 }
 
+int config_read_listeners(struct config *config, const char *file)
+{
+    struct config_parser parser = {.config = config,
+                                   .name = file,
+                                   .report = discard_report,
+                                   .files = true};
+    struct buf bytes = {0};
+    bool found = false;
+
+    if (text_file_read_raw(file, CONFIG_FILE_MAX, &bytes) == 0) {
+        parse_config_text(&parser, buf_bytes(&bytes));
+        if (config->ensemble) {
+            config_identify_own_server(&parser);
+        }
+        found = config->client_port_given || config->secure_port != 0;
+    }
+    buf_wipe(&bytes);
+    parser_deinit(&parser);
+    return found ? 0 : config_read(config, file, NULL);
+}
+
 int config_read_without_members_file(struct config *config, const char *file,
                                      const char *data_dir)
 {

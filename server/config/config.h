@@ -130,6 +130,10 @@ uint64_t config_max_znode_size(const struct config *config);
  * are logged. Returns ERR_INVALID if there were errors, or ERR_IO if the file
  * cannot be read. */
 int config_read(struct config *config, const char *file, const char *data_dir);
+/* Works like config_read(), but succeeds silently if the file defines a client
+ * port, whatever else is wrong. A probe needs only the listeners, and its user
+ * may have no access to the server's secrets. */
+int config_read_listeners(struct config *config, const char *file);
 /* Works like config_read(), but ignores CONFIG_MEMBERS_FILE. */
 int config_read_without_members_file(struct config *config, const char *file,
                                      const char *data_dir);

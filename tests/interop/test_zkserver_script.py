@@ -199,5 +199,20 @@ def test_stop_fails_if_the_server_belongs_to_another_user() -> None:
             assert lives(int(home.pid_file.read_text()))
 
 
+def test_status_needs_only_the_client_port() -> None:
+    with installed('packages') as home:
+        secret = home.home / 'conf/secret'
+        secret.write_text('x' * 32)
+        secret.chmod(0o600)
+        home.configure('quorumSecretFile=%s\n' % secret)
+        server(home, 'start')
+        home.wait_serving()
+        home.configure('quorumSecretFile=%s\ntickTime=never\nserver.1=?\n'
+                       'server.2=127.0.0.1:1:2\n' % secret)
+        assert 'Mode: standalone' in server(home, 'status')
+        home.configure('quorumSecretFile=%s\n' % secret)
+        assert 'Mode: standalone' in as_other_user(home, 'status', 0)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

@@ -135,7 +135,7 @@ static bool probe_server(const struct config *config, struct probe *probe)
 static bool read_config(struct config *config, const char *file)
 {
     log_set_level(LOG_ERROR);
-    return config_read(config, file, NULL) == 0;
+    return config_read_listeners(config, file) == 0;
 }
 
 /* Prints the line "Mode: ROLE" of a reply, or the whole reply of the admin
