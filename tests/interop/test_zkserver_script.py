@@ -214,5 +214,19 @@ def test_status_needs_only_the_client_port() -> None:
         assert 'Mode: standalone' in as_other_user(home, 'status', 0)
 
 
+def test_java_env_sees_the_script_and_the_command() -> None:
+    with installed('packages') as home:
+        (home.home / 'conf/java.env').write_text(
+            'case $0:$1 in */zkServer.sh:start)\n'
+            '  JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=ruok;;\n'
+            '*/zkCli.sh:-server)\n'
+            '  JVMFLAGS=-Djava.security.auth.login.config=absent\nesac\n')
+        server(home, 'restart')
+        home.wait_serving()
+        equal(Cli(home.hosts)('4lw', 'ruok').strip(), 'imok')
+        assert 'absent' in home.run('zkCli.sh', '-server', home.hosts,
+                                    'version').stderr
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

@@ -67,6 +67,15 @@ static const char program[] =
     "done\n"
     "printf '\\0' >&9\n";
 
+static const char *caller_script = "zkServer.sh";
+static const char *caller_command = "start-foreground";
+
+void env_files_set_caller(const char *script, const char *command)
+{
+    caller_script = script;
+    caller_command = command;
+}
+
 static bool has_script(const char *dir, const struct script *script)
 {
     char *path = text_printf("%s/%s", dir, script->name);
@@ -149,6 +158,7 @@ static void pass_text_if_needed(const char *path, int fd, const char *variable)
 
 static _Noreturn void exec_shell(const char *dir, struct user user)
 {
+    const char *bin_dir = getenv("ZOOBINDIR");
     char *paths[ARRAY_SIZE(scripts)] = {NULL};
     int fds[ARRAY_SIZE(scripts)], null = open("/dev/null", O_RDWR);
 
@@ -175,8 +185,10 @@ static _Noreturn void exec_shell(const char *dir, struct user user)
     (void)setenv("ZOOCFGDIR", dir, 1);
     (void)dup2(null, STDIN_FILENO);
     (void)dup2(null, STDERR_FILENO);
-    (void)execlp("bash", "bash", "--norc", "-c", program, "zkEnv.sh",
-                 (char *)NULL);
+    (void)execlp("bash", "bash", "--norc", "-c", program,
+                 text_printf("%s/%s", bin_dir != NULL ? bin_dir : "/usr/bin",
+                             caller_script),
+                 caller_command, (char *)NULL);
     exit_with("cannot execute bash", errno_text(errno));
 }
 

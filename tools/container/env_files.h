@@ -22,5 +22,9 @@ bool env_files_exist(const char *dir);
  * is root. The variables of settings replace those of the environment. */
 void env_files_run(struct env_files *files, const char *dir, struct user user,
                    const struct settings *settings);
+/* Sets $0 and $1 for the files, which may choose properties by script or by
+ * command. The default is "zkServer.sh start-foreground". command may be NULL.
+ * Both strings must remain valid. */
+void env_files_set_caller(const char *script, const char *command);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "server/config/jaas.h"
+#include "tools/container/env_files.h"
 #include "tools/container/prepare.h"
 #include "tools/container/program.h"
 #include "tools/container/properties.h"
@@ -191,6 +192,7 @@ static int exec_shell(const char *const *variables, const char *option,
     const char **words;
     int status;
 
+    env_files_set_caller("zkCli.sh", args[0]);
     if (!apply_settings(variables, args)) {
         return EXIT_INVALID_INVOCATION;
     }

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/zookeeper_version.h"
 #include "tools/container/daemon.h"
+#include "tools/container/env_files.h"
 #include "tools/container/health.h"
 #include "tools/container/layout.h"
 #include "tools/container/prepare.h"
@@ -261,6 +262,12 @@ int zkserver_run(struct zkserver_arguments arguments)
 
     if (arguments.dir != NULL) {
         (void)setenv("ZOOCFGDIR", arguments.dir, 1);
+    }
+    /* All commands need the settings with which the server starts. */
+    if (strcmp(arguments.command, "start-foreground") != 0 &&
+        (getenv(PREPARE_HOST_VARIABLE) != NULL ||
+         strstr(arguments.command, "start") != NULL)) {
+        env_files_set_caller("zkServer.sh", "start");
     }
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         if (strcmp(arguments.command, commands[i].name) == 0) {
