@@ -228,5 +228,14 @@ def test_java_env_sees_the_script_and_the_command() -> None:
                                     'version').stderr
 
 
+def test_java_env_applies_after_a_change_of_directory() -> None:
+    with installed('packages') as home:
+        (home.home / 'conf/zookeeper-env.sh').write_text('cd /\n')
+        (home.home / 'conf/java.env').write_text('JVMFLAGS=@options\n')
+        home.home.chmod(0o755)
+        done = capture(['bin/zkServer.sh', 'start'], 1, **home.options())
+        assert '@options' in done.stderr, done
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

@@ -27,6 +27,21 @@ static char *parent_of(const char *path)
                                                           (slash == path)));
 }
 
+/* Returns an absolute path, which stays valid if java.env changes the working
+ * directory. Takes ownership of path. The caller must free the result. */
+static char *make_absolute(char *path)
+{
+    char current[PATH_MAX], *absolute;
+
+    if (path[0] == '/' || getcwd(current, sizeof(current)) == NULL) {
+        return path;
+    }
+    absolute = strcmp(path, ".") == 0 ? mem_copy_text(current)
+                                      : text_printf("%s/%s", current, path);
+    mem_free(path);
+    return absolute;
+}
+
 static bool has_file(const char *dir, const char *name)
 {
     char *path = text_printf("%s/%s", dir, name);
@@ -97,7 +112,7 @@ static void choose_config_dir(const char *bin_dir, const char *file)
     if (has_file(bin_dir, "../conf")) {
         dir = text_printf("%s/../conf", bin_dir);
     } else if (strchr(file, '/') != NULL) {
-        dir = parent_of(file);
+        dir = make_absolute(parent_of(file));
     } else {
         usual = find_usual_config_dir(file);
         dir = usual != NULL ? mem_copy_text(usual)
@@ -138,7 +153,7 @@ int main(int argc, char **argv)
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the interface of getauxval */
     const char *path = (const char *)getauxval(AT_EXECFN);
     const char *slash = strrchr(argv[0], '/');
-    char *bin_dir = parent_of(path != NULL ? path : argv[0]);
+    char *bin_dir = make_absolute(parent_of(path != NULL ? path : argv[0]));
     int status;
 
     (void)argc;
