@@ -174,6 +174,13 @@ def test_print_cmd_prints_a_command_that_starts_the_server() -> None:
         home.configure('tickTime=never\n')
         done = capture(['/bin/sh', '-c', server(home, 'print-cmd')], 1)
         assert 'tickTime' in done.stderr, done
+        home.configure()
+        command = server(home, 'print-cmd', JVMFLAGS='-Dzookeeper.maxCnxns=9 '
+                         "-Djava.security.auth.login.config=/it's/$absent")
+        done = capture(['/bin/sh', '-c', command.replace(
+            '--import-first', '--check-config')], 1)
+        assert "/it's/$absent: No such file" in done.stderr, done
+        server(home, 'print-cmd', status=1, JVMFLAGS='@options')
 
 
 def test_a_pid_file_that_names_another_program_is_stale() -> None:

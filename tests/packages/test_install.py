@@ -189,8 +189,8 @@ def test_the_scripts_of_zookeeper_find_the_installed_programs() -> None:
                                            'zookeeper-shell']
     assert not glob.glob(installed('bin', 'z*'))
     env = dict(user_env(), PATH=scripts)
-    command = run(['zkServer.sh', 'print-cmd', '/zoo.cfg'], env)
-    assert os.path.samefile(command.split('"')[1], installed('bin', 'corrald'))
+    program = run(['zkServer.sh', 'print-cmd', '/zoo.cfg'], env).split("'")[-4]
+    assert os.path.samefile(program, installed('bin', 'corrald'))
     with CorralServer() as server:
         assert run(['zookeeper-shell', server.hosts, 'ls', '/'],
                    env) == '[zookeeper]\n'

@@ -10,9 +10,12 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "base/zookeeper_version.h"
+#include "server/config/config.h"
 #include "tools/container/daemon.h"
 #include "tools/container/env_files.h"
+#include "tools/container/environment.h"
 #include "tools/container/health.h"
 #include "tools/container/layout.h"
 #include "tools/container/prepare.h"
@@ -215,12 +218,54 @@ static int run_status(const struct zkserver_arguments *arguments)
     return status;
 }
 
+/* Prints a space and a word that a shell reads literally. */
+static void print_quoted(struct slice word)
+{
+    (void)fputs(" '", stdout);
+    for (size_t i = 0; i < word.len; i++) {
+        if (word.ptr[i] == '\'') {
+            (void)fputs("'\\'", stdout);
+        }
+        (void)putchar(word.ptr[i]);
+    }
+    (void)putchar('\'');
+}
+
+/* Prints the start of a command that passes on the Java properties. */
+static void print_properties(void)
+{
+    const char *text = getenv(CONFIG_PROPERTIES_VARIABLE);
+    const char *krb5_conf = getenv("KRB5_CONFIG");
+    struct slice rest = slice_from_text(text != NULL ? text : ""), line;
+
+    (void)fputs("env " CONFIG_PROPERTIES_VARIABLE "=\"$(printf '%s\\n'",
+                stdout);
+    while (text_next_line(&rest, &line)) {
+        print_quoted(line);
+    }
+    (void)fputs(")\"", stdout);
+    if (krb5_conf != NULL) {
+        char *assignment = text_printf("KRB5_CONFIG=%s", krb5_conf);
+
+        print_quoted(slice_from_text(assignment));
+        mem_free(assignment);
+    }
+}
+
 static int run_print_cmd(const struct zkserver_arguments *arguments)
 {
-    char *config = find_config(arguments);
-    char *program = program_find("corrald");
+    char *config, *program;
 
-    (void)printf("\"%s\" --import-first \"%s\"\n", program, config);
+    if (!environment_export_properties(ENVIRONMENT_ERRORS)) {
+        return EXIT_FAILURE;
+    }
+    config = find_config(arguments);
+    program = program_find("corrald");
+    print_properties();
+    print_quoted(slice_from_text(program));
+    (void)fputs(" --import-first", stdout);
+    print_quoted(slice_from_text(config));
+    (void)putchar('\n');
     mem_free(program);
     mem_free(config);
     return EXIT_SUCCESS;
