@@ -244,5 +244,15 @@ def test_java_env_applies_after_a_change_of_directory() -> None:
         assert '@options' in done.stderr, done
 
 
+def test_a_failure_in_java_env_is_reported_without_a_start() -> None:
+    with installed('packages') as home:
+        (home.home / 'conf/java.env').write_text('. /absent/secrets.env\n')
+        for script, command in (('zkServer.sh', 'stop'),
+                                ('zkCli.sh', 'version')):
+            done = home.run(script, command)
+            equal(done.returncode, 0)
+            assert done.stderr.startswith(script + ': cannot evaluate'), done
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

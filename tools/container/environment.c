@@ -1,6 +1,7 @@
 /* Supplies the settings with the variables, files and mounts of the process. */
 #include "tools/container/environment.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -40,7 +41,10 @@ void environment_report_problem(void *arg, bool error, const char *line)
 {
     (void)arg;
     if (error) {
-        (void)fprintf(stderr, "corral-container: %s\n", line);
+        (void)fprintf(stderr, "%s: %s\n",
+                      environment_is_host() ? program_invocation_short_name
+                                            : "corral-container",
+                      line);
     } else {
         log_single_field(LOG_WARN, "container", "text", line);
     }
@@ -160,6 +164,15 @@ bool environment_export_properties(enum environment_report report)
     buf_wipe(&text);
     settings_deinit(&settings);
     return valid;
+}
+
+void environment_warn_if_incomplete(void)
+{
+    const char *error = run_files_once()->error;
+
+    if (error != NULL) {
+        environment_report_problem(NULL, true, error);
+    }
 }
 
 char *environment_get(const char *name)

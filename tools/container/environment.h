@@ -23,6 +23,9 @@ void environment_read_settings(struct settings *settings,
 /* Puts the Java properties into the environment of the process, where corrald
  * and config_read() find them. Returns false if the server must not start. */
 bool environment_export_properties(enum environment_report report);
+/* Prints the error of zookeeper-env.sh or java.env, if any, for a command that
+ * continues without them. */
+void environment_warn_if_incomplete(void);
 /* Returns the value of a variable, or NULL if it is unset or empty. The caller
  * must free the result. */
 char *environment_get(const char *name);

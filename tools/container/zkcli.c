@@ -12,6 +12,7 @@
 #include "base/text_file.h"
 #include "server/config/jaas.h"
 #include "tools/container/env_files.h"
+#include "tools/container/environment.h"
 #include "tools/container/prepare.h"
 #include "tools/container/program.h"
 #include "tools/container/properties.h"
@@ -193,6 +194,7 @@ static int exec_shell(const char *const *variables, const char *option,
     int status;
 
     env_files_set_caller("zkCli.sh", args[0]);
+    environment_warn_if_incomplete();
     if (!apply_settings(variables, args)) {
         return EXIT_INVALID_INVOCATION;
     }

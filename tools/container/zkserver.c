@@ -192,6 +192,7 @@ static int run_stop(const struct zkserver_arguments *arguments)
     char *pid_file = choose_pid_file(data_dir != NULL ? data_dir : "");
     int status;
 
+    environment_warn_if_incomplete();
     (void)fprintf(stderr, "Using config: %s\n", config);
     status = daemon_stop(pid_file);
     mem_free(pid_file);
