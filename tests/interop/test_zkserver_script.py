@@ -254,5 +254,29 @@ def test_a_failure_in_java_env_is_reported_without_a_start() -> None:
             assert done.stderr.startswith(script + ': cannot evaluate'), done
 
 
+def test_the_java_env_of_a_usual_installation_is_not_skipped() -> None:
+    if capture(['unshare', '--mount', 'true']).returncode != 0:
+        raise named_tests.Skip('mount namespaces are not available')
+    with installed('packages') as home:
+        other = home.home / 'other'
+        (home.home / 'conf').rename(other)
+
+        def print_cmd(*words: str, status: int, **env: str) -> str:
+            return str(capture(
+                ['unshare', '--mount', 'sh', '-ec', """
+                 mount -t tmpfs none /etc; mkdir /etc/zookeeper
+                 echo JVMFLAGS=-Dzookeeper.maxCnxns=7 >/etc/zookeeper/java.env
+                 exec bin/zkServer.sh print-cmd "$@" """, 'sh', *words],
+                status, merge=True, **home.options(env)).stdout)
+
+        assert 'set ZOOCFGDIR' in print_cmd('absent.cfg', status=1)
+        file = str(other / 'zoo.cfg')
+        assert '/etc/zookeeper/java.env' in print_cmd(file, status=1)
+        assert 'maxCnxns=7' in print_cmd(file, status=0,
+                                         ZOOCFGDIR='/etc/zookeeper')
+        assert 'maxCnxns' not in print_cmd(file, status=0,
+                                           ZOOCFGDIR=str(other))
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

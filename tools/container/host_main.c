@@ -10,12 +10,18 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "tools/container/prepare.h"
 #include "tools/container/program.h"
 #include "tools/container/zkcli.h"
 #include "tools/container/zkserver.h"
 
 enum { EXIT_USAGE = 2 };
+
+/* The configuration directories of common ZooKeeper installations. */
+static const char *const usual_dirs[] = {
+    "/etc/zookeeper/conf", "/etc/zookeeper", "/opt/zookeeper/conf",
+    "/usr/local/zookeeper/conf"};
 
 /* Returns the directory part of a path. The caller must free the result. */
 static char *parent_of(const char *path)
@@ -71,41 +77,69 @@ static void find_programs(void)
  * there is none, or several that a choice could confuse. */
 static const char *find_usual_config_dir(const char *file)
 {
-    static const char *const dirs[] = {"/etc/zookeeper/conf", "/etc/zookeeper",
-                                       "/opt/zookeeper/conf"};
     char first[PATH_MAX] = "", real[PATH_MAX];
     const char *found = NULL;
 
-    for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
-        char *path = text_printf("%s/%s", dirs[i], file);
+    for (size_t i = 0; i < ARRAY_SIZE(usual_dirs); i++) {
+        char *path = text_printf("%s/%s", usual_dirs[i], file);
         bool exists = realpath(path, real) != NULL;
 
         mem_free(path);
         if (exists && found == NULL) {
-            found = dirs[i];
+            found = usual_dirs[i];
             memcpy(first, real, sizeof(first));
         } else if (exists && strcmp(first, real) != 0) {
             (void)fprintf(stderr,
                           "corral-scripts: both %s and %s contain %s (set "
                           "ZOOCFGDIR to choose one)\n",
-                          found, dirs[i], file);
+                          found, usual_dirs[i], file);
             return NULL;
         }
     }
     return found;
 }
 
+/* Returns true, after printing an error, if a usual directory other than dir
+ * has a java.env or zookeeper-env.sh. ZooKeeper reads these files from its own
+ * directory, even if the configuration file is elsewhere. */
+static bool report_other_env_file(const char *dir)
+{
+    static const char *const names[] = {"java.env", "zookeeper-env.sh"};
+    char own[PATH_MAX] = "", real[PATH_MAX];
+
+    (void)!realpath(dir, own);
+    for (size_t i = 0; i < ARRAY_SIZE(usual_dirs); i++) {
+        for (size_t k = 0; k < ARRAY_SIZE(names); k++) {
+            if (has_file(usual_dirs[i], names[k]) &&
+                realpath(usual_dirs[i], real) != NULL &&
+                strcmp(own, real) != 0) {
+                (void)fprintf(stderr,
+                              "zkServer.sh: %s/%s may contain security "
+                              "settings for this server (set ZOOCFGDIR to %s "
+                              "to apply that file, or to %s to ignore it)\n",
+                              usual_dirs[i], names[k], usual_dirs[i], dir);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Sets ZOOCFGDIR, the directory of zoo.cfg and java.env, unless it is set.
  * ZooKeeper uses "conf" next to its scripts, which exists if the user has put
  * links there. Otherwise, the scripts have moved away from that directory, so
- * it is derived from file, the configuration argument, which may be NULL. */
-static void choose_config_dir(const char *bin_dir, const char *file)
+ * it is derived from file, the configuration argument, which may be NULL.
+ * Returns false, after printing an error, if `starts` is true and the directory
+ * is in doubt. */
+static bool choose_config_dir(const char *bin_dir, const char *file,
+                              bool starts)
 {
-    const char *given = getenv("ZOOCFGDIR"), *usual = NULL;
+    const char *given = getenv("ZOOCFGDIR"), *usual;
+    bool certain = true;
     char *dir;
 
     if (given != NULL && *given != '\0') {
-        return;
+        return true;
     }
     file = file != NULL ? file : getenv("ZOOCFG");
     file = file != NULL && *file != '\0' ? file : "zoo.cfg";
@@ -113,13 +147,23 @@ static void choose_config_dir(const char *bin_dir, const char *file)
         dir = text_printf("%s/../conf", bin_dir);
     } else if (strchr(file, '/') != NULL) {
         dir = make_absolute(parent_of(file));
+        certain = !starts || !report_other_env_file(dir);
+    } else if ((usual = find_usual_config_dir(file)) != NULL) {
+        dir = mem_copy_text(usual);
+        certain = !starts || !report_other_env_file(dir);
     } else {
-        usual = find_usual_config_dir(file);
-        dir = usual != NULL ? mem_copy_text(usual)
-                            : text_printf("%s/../conf", bin_dir);
+        dir = text_printf("%s/../conf", bin_dir);
+        certain = !starts;
+        if (starts) {
+            (void)fprintf(stderr,
+                          "zkServer.sh: cannot determine which %s to use (set "
+                          "ZOOCFGDIR to ZooKeeper's configuration directory)\n",
+                          file);
+        }
     }
     (void)setenv("ZOOCFGDIR", dir, 1);
     mem_free(dir);
+    return certain;
 }
 
 static int run_script(const char *name, const char *bin_dir,
@@ -131,11 +175,15 @@ static int run_script(const char *name, const char *bin_dir,
         (void)setenv("ZOOCFGDIR", arguments.dir, 1);
     }
     if (strcmp(name, "zkServer.sh") == 0) {
-        choose_config_dir(bin_dir, arguments.file);
-        return zkserver_run(arguments);
+        bool starts = text_has_word("start start-foreground restart print-cmd",
+                                    arguments.command);
+
+        return choose_config_dir(bin_dir, arguments.file, starts)
+                   ? zkserver_run(arguments)
+                   : EXIT_FAILURE;
     }
     if (strcmp(name, "zkCli.sh") == 0) {
-        choose_config_dir(bin_dir, NULL);
+        (void)choose_config_dir(bin_dir, NULL, false);
         return zkcli_run(args);
     }
     if (strcmp(name, "zookeeper-shell") == 0) {
