@@ -123,6 +123,22 @@ static _Noreturn void exit_with(const char *subject, const char *why)
     _exit(EXIT_FAILURE);
 }
 
+/* Exits if the text seems to test for files, but the user cannot search the
+ * directory of path. Such a test would be false without an error, although the
+ * server on a host remains root and can read the files. */
+static void check_file_tests(const char *path, const char *text)
+{
+    static const char *const tests[] = {" -d ", " -e ", " -f ", " -r ", " -s "};
+
+    for (size_t i = 0; i < ARRAY_SIZE(tests); i++) {
+        if (strstr(text, tests[i]) != NULL && access(path, F_OK) != 0 &&
+            getenv(PREPARE_HOST_VARIABLE) != NULL) {
+            exit_with(path, "it tests for files, but this user has no access "
+                            "to the directory");
+        }
+    }
+}
+
 /* Passes the text of a file to bash in a variable if only root could open the
  * file (as fd), or if the file has a byte order mark or CRLF line endings. */
 static void pass_text_if_needed(const char *path, int fd, const char *variable)
@@ -153,6 +169,7 @@ static void pass_text_if_needed(const char *path, int fd, const char *variable)
         buf_append(&text, line);
         buf_append_text(&text, "\n");
     }
+    check_file_tests(path, buf_text(&text));
     (void)setenv(variable, buf_text(&text), 1);
 }
 

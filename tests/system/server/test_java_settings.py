@@ -324,6 +324,19 @@ def test_the_files_never_run_as_root() -> None:
     assert 'cannot give up root' in done.stderr, done.stderr
 
 
+def test_a_file_test_that_only_root_would_pass_prevents_startup() -> None:
+    require_root()
+    container = Container(CORRAL_ON_HOST='yes')
+    container.variables['ZOOCFGDIR'] = str(container.conf)
+    container.conf.chmod(0o700)
+    flags = 'JVMFLAGS=-D%s=$ZOOCFGDIR/users.conf\n' % JAAS
+    assert container.write('java.env', flags)[JAAS].endswith('/users.conf')
+    container.write('java.env', '[ -f $ZOOCFGDIR/users.conf ] && ' + flags)
+    assert 'no access to the directory' in container.refusal()
+    container.conf.chmod(0o755)
+    assert container[JAAS].endswith('/users.conf')
+
+
 def test_a_link_does_not_reveal_a_file_of_root() -> None:
     require_root()
     container = Container().write('private', 'confidential\n')
