@@ -463,6 +463,18 @@ def test_the_commands_and_options_of_corral_still_work() -> None:
     ours.run('zkCli.sh', '-server', ours.hosts, 'deleteall', '/x')
 
 
+def test_the_short_options_of_corral_can_be_combined() -> None:
+    ours = server('packages')
+    for words in (['-s' + ours.hosts, '-adigest:eve:x', 'whoami'],
+                  ['-qs', ours.hosts, '-a', 'digest:eve:x', 'whoami'],
+                  ['-a', 'digest:eve:x', 'whoami', '-server', ours.hosts]):
+        done = ours.run('zkCli.sh', *words,
+                        env={'CORRAL_SERVERS': '127.0.0.1:%d' % free_port()})
+        assert 'eve\n' in done.stdout, done
+    equal(results(ours, lines='create -ps /y/z x\ndeleteall /y')['stdout'],
+          '/y/z0000000000\n')
+
+
 def test_zookeeper_shell_takes_the_servers_first() -> None:
     ours = server('packages')
     equal(ours.run('zookeeper-shell').returncode, 1)

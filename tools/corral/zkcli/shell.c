@@ -89,12 +89,37 @@ static const struct cli_option *find_option(const struct cli_option *options,
     return NULL;
 }
 
+/* Returns the number of words that corral consumes for a word such as "-pe",
+ * "-qs" or "-sHOST", or 0 if a letter is not one of its options. options belong
+ * to the command, and may be NULL. *attached becomes true if the word ends with
+ * a value. */
+static int count_short_options(const struct cli_option *options,
+                               const char *word, bool *attached)
+{
+    for (const char *at = word + 1; *at != '\0'; at++) {
+        const char alone[] = {'-', *at, '\0'};
+        const struct cli_option *option = find_option(options, alone);
+
+        option =
+            option != NULL ? option : find_option(cli_global_options, alone);
+        if (option == NULL) {
+            return 0;
+        }
+        if (option->value != NULL) {
+            *attached = at[1] != '\0';
+            return *attached ? 1 : 2;
+        }
+    }
+    return word[1] != '\0';
+}
+
 /* Returns true if corral's command of this name must run, because the user has
  * requested JSON or one of its options. option is an option that ZooKeeper's
  * command lacks, or NULL. */
 static bool needs_corral(const struct cli *cli, char **words, int count,
                          const char *option)
 {
+    bool attached = false;
     int used;
     const struct cli_command *command =
         cli_command_find(cli, words, count, &used);
@@ -102,8 +127,12 @@ static bool needs_corral(const struct cli *cli, char **words, int count,
     if (command == NULL || option == NULL) {
         return command != NULL && cli->json;
     }
+    /* An attached value is more probably data that begins with a dash. */
     return find_option(command->options, option) != NULL ||
-           find_option(cli_global_options, option) != NULL;
+           find_option(cli_global_options, option) != NULL ||
+           strcmp(option, "-server") == 0 ||
+           (count_short_options(command->options, option, &attached) > 0 &&
+            !attached);
 }
 
 /* Runs a command of the tables. Returns the exit status or NOT_HANDLED. */
@@ -278,9 +307,14 @@ static int apply_option(struct zkcli *shared, char **words, int count,
     bool is_file = strcmp(words[0], "-client-configuration") == 0 ||
                    strcmp(words[0], "-zk-tls-config-file") == 0;
     bool is_server = strcmp(words[0], "-server") == 0;
+    /* ZooKeeper ignores words such as -server=HOST. */
+    int short_words = text_starts_with(words[0], "-server") ||
+                              text_starts_with(words[0], "-timeout")
+                          ? 0
+                          : count_short_options(NULL, words[0], &(bool){false});
     int64_t ms;
 
-    *used = 1 + (is_timeout || is_file || is_server ||
+    *used = 1 + (is_timeout || is_file || is_server || short_words == 2 ||
                  (option != NULL && option->value != NULL &&
                   strchr(words[0], '=') == NULL));
     if (*used > count) {
@@ -296,7 +330,7 @@ static int apply_option(struct zkcli *shared, char **words, int count,
     }
     shared->waits_for_connection |= strcmp(words[0], "-waitforconnection") == 0;
     /* ZooKeeper ignores unknown options. */
-    return is_server || option != NULL || words[0][1] == '-'
+    return is_server || short_words > 0 || words[0][1] == '-'
                ? cli_globals_parse(shared->cli, words, *used, &(int){0})
                : CLI_OK;
 }
