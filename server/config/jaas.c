@@ -390,3 +390,11 @@ void jaas_deinit(struct jaas *jaas)
     mem_free(jaas->sections);
     *jaas = (struct jaas){0};
 }
+
+const char *jaas_strip_file_prefix(const char *path)
+{
+    if (strncasecmp(path, "file:", 5) != 0) {
+        return path;
+    }
+    return strncmp(path + 5, "//", 2) == 0 ? path + 7 : path + 5;
+}

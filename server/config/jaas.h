@@ -42,5 +42,8 @@ struct jaas {
  * jaas_deinit(). */
 int jaas_parse(struct slice text, struct jaas *jaas);
 void jaas_deinit(struct jaas *jaas);
+/* Returns the path of a JAAS file or a keytab without a file: prefix. Java also
+ * accepts the forms file:/PATH and file:///PATH. */
+const char *jaas_strip_file_prefix(const char *path);
 
 #endif

@@ -243,16 +243,6 @@ static void replace_text(char **text, const char *with)
     *text = mem_copy_text(with);
 }
 
-/* Returns the path without a file: prefix. Java also accepts the forms
- * file:/PATH and file:///PATH. */
-static const char *strip_file_prefix(const char *path)
-{
-    if (strncasecmp(path, "file:", 5) != 0) {
-        return path;
-    }
-    return strncmp(path + 5, "//", 2) == 0 ? path + 7 : path + 5;
-}
-
 static void add_user(struct config_sasl *sasl, const char *name,
                      const char *password)
 {
@@ -337,13 +327,14 @@ static void apply_kerberos_module(struct config_parser *parser,
             "Krb5LoginModule: invalid principal \"%s\": expected "
             "zookeeper/HOST@REALM",
             config_sanitize(principal == NULL ? "" : principal, shown));
-    } else if (keytab != NULL && access(strip_file_prefix(keytab), R_OK) != 0) {
+    } else if (keytab != NULL &&
+               access(jaas_strip_file_prefix(keytab), R_OK) != 0) {
         config_error(parser, module->line, "cannot read keyTab %s: %s",
                      config_sanitize(keytab, shown), errno_text(errno));
     } else {
         replace_text(&sasl->principal, principal);
         if (keytab != NULL) {
-            replace_text(&sasl->keytab, strip_file_prefix(keytab));
+            replace_text(&sasl->keytab, jaas_strip_file_prefix(keytab));
         }
     }
 }
@@ -491,7 +482,7 @@ void config_sasl_read(struct config_parser *parser)
     if (sasl->file == NULL) {
         return;
     }
-    path = mem_copy_text(strip_file_prefix(sasl->file));
+    path = mem_copy_text(jaas_strip_file_prefix(sasl->file));
     if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
         config_error(parser, config_key_line_number(parser, CONFIG_JAAS_KEY),
                      CONFIG_JAAS_KEY " %s: %s", config_sanitize(path, shown),

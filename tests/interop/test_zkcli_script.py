@@ -529,7 +529,7 @@ def test_the_java_settings_for_tls_and_sasl_apply() -> None:
         jaas.write_text('Server { %s user_bob="pw"; };\nClient { %s '
                         'username="bob" password="pw"; };' % (module, module))
         (home.home / 'conf/java.env').write_text(
-            'JVMFLAGS=-Djava.security.auth.login.config=%s\n' % jaas)
+            'JVMFLAGS=-Djava.security.auth.login.config==file:%s\n' % jaas)
         stores = ['ssl.keyStore.location=' + store,
                   'ssl.trustStore.location=' + authority.file]
         home.configure('\n'.join(['secureClientPort=%d' % port, *stores]))

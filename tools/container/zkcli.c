@@ -130,6 +130,8 @@ static void apply_jaas(const struct properties *properties)
         property_is(properties, "zookeeper.sasl.client", "false")) {
         return;
     }
+    /* A second "=" tells Java to read no other JAAS file. */
+    file = jaas_strip_file_prefix(file + (*file == '='));
     if (text_file_read(file, JAAS_FILE_MAX, &text, &why) != 0 ||
         jaas_parse(buf_bytes(&text), &jaas) != 0) {
         (void)fprintf(stderr,
