@@ -303,3 +303,23 @@ bool contents_put_leaf_cert_first(struct contents *contents)
     ERR_clear_error();
     return false;
 }
+
+int tls_store_export_trusted(const struct tls_store *store, int fd,
+                             struct buf *why)
+{
+    struct contents contents;
+    int err = contents_read(&contents, store, false, why);
+    int count = sk_X509_num(contents.certificates);
+    BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
+
+    CHECK(out != NULL);
+    for (int i = contents.trusted > 0 ? count - contents.trusted : 0;
+         err == 0 && i < count; i++) {
+        if (!PEM_write_bio_X509(out, sk_X509_value(contents.certificates, i))) {
+            err = contents_report_error(store, NULL, why);
+        }
+    }
+    BIO_free(out);
+    contents_deinit(&contents);
+    return err;
+}

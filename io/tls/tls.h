@@ -43,6 +43,11 @@ struct tls_store {
     const char *name;
 };
 
+/* Writes the certificates that a trust store trusts to fd, in PEM format. On
+ * failure, returns ERR_INVALID and appends a one-line reason to why. */
+int tls_store_export_trusted(const struct tls_store *store, int fd,
+                             struct buf *why);
+
 enum tls_versions { TLS_1_2_AND_1_3, TLS_1_2, TLS_1_3 };
 
 struct tls_settings {

@@ -535,8 +535,12 @@ def test_the_java_settings_for_tls_and_sasl_apply() -> None:
         home.configure('\n'.join(['secureClientPort=%d' % port, *stores]))
         equal(home.run('zkServer.sh', 'start').returncode, 0)
         home.wait_serving()
-        settings = ['zookeeper.' + line
-                    for line in ['client.secure=true', *stores]]
+        trust = authority.path('trust.p12')
+        certificates.openssl('pkcs12', '-export', '-nokeys', '-out', trust,
+                             '-in', authority.file, '-passout', 'pass:trust')
+        settings = ['zookeeper.' + line for line in (
+            'client.secure=true', stores[0], 'ssl.trustStore.password=trust',
+            'ssl.trustStore.location=' + trust)]
         (home.home / 'client.properties').write_text('\n'.join(settings))
         hosts = 'localhost:%d' % port
         for done in (

@@ -112,7 +112,7 @@ server/history server/import server/import/files http client-lib/admin server' '
 done
 check server/join 'base io io/tls proto store server/import server client-lib
 tools' '*'
-check tools/container 'base server tools/container' '*'
+check tools/container 'base io/tls server tools/container' '*'
 for topic in '' /auth /compat /guard /history /net /session; do
     check client-lib$topic 'base io io/tls proto client-lib' '*'
 done

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/mman.h>
 
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "io/tls/tls.h"
 #include "server/config/jaas.h"
 #include "tools/container/env_files.h"
 #include "tools/container/environment.h"
@@ -38,29 +40,59 @@ static bool property_is(const struct properties *properties, const char *key,
 
 /* ---- TLS ---- */
 
-static void apply_tls(const struct properties *properties)
+/* Selects the trusted CAs. corral has no password for a trust store, so it
+ * inherits a PEM copy of a protected store. Returns false after printing an
+ * error. */
+static bool apply_trust_store(const struct properties *properties)
+{
+    const struct tls_store store = {
+        .file = properties_get(properties, "zookeeper.ssl.trustStore.location"),
+        .password =
+            properties_get(properties, "zookeeper.ssl.trustStore.password")};
+    struct buf why = {0};
+    char *path;
+    int fd;
+
+    if (store.file == NULL || store.password == NULL ||
+        getenv("CORRAL_TLS_CA") != NULL ||
+        (fd = memfd_create("trust-store", 0)) < 0) {
+        set_default("CORRAL_TLS_CA", store.file);
+        return true;
+    }
+    if (tls_store_export_trusted(&store, fd, &why) != 0) {
+        (void)fprintf(stderr, "zkCli.sh: cannot read the trust store %s\n",
+                      buf_text(&why));
+        buf_deinit(&why);
+        return false;
+    }
+    path = text_printf("/proc/self/fd/%d", fd);
+    set_default("CORRAL_TLS_CA", path);
+    mem_free(path);
+    return true;
+}
+
+/* Returns false after printing an error. */
+static bool apply_tls(const struct properties *properties)
 {
     const char *key_store =
         properties_get(properties, "zookeeper.ssl.keyStore.location");
 
     if (!property_is(properties, "zookeeper.client.secure", "true") &&
         !property_is(properties, "zookeeper.ssl.client.enable", "true")) {
-        return;
+        return true;
     }
     set_default(
         "CORRAL_TLS",
         property_is(properties, "zookeeper.ssl.hostnameVerification", "false")
             ? "any-name"
             : "on");
-    set_default(
-        "CORRAL_TLS_CA",
-        properties_get(properties, "zookeeper.ssl.trustStore.location"));
     if (key_store != NULL) {
         set_default("CORRAL_TLS_CERT", key_store);
         set_default(
             "CORRAL_TLS_PASSWORD",
             properties_get(properties, "zookeeper.ssl.keyStore.password"));
     }
+    return apply_trust_store(properties);
 }
 
 /* ---- SASL ---- */
@@ -180,7 +212,7 @@ static bool apply_settings(const char *const *variables,
             valid = properties_read_file(&properties, args[1]);
         }
     }
-    apply_tls(&properties);
+    valid = valid && apply_tls(&properties);
     apply_bitnami_login();
     apply_jaas(&properties);
     properties_deinit(&properties);
