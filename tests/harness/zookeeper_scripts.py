@@ -20,6 +20,7 @@ ENVIRONMENT = '''. %s/zkEnv.sh
 ZOOCFGDIR=$ZOOBINDIR/../conf ZOOCFG=$ZOOBINDIR/../conf/zoo.cfg
 ZOO_LOG_DIR=$ZOOBINDIR/../logs JMXDISABLE=true JVMFLAGS="%s $JVMFLAGS"
 [ -z "$APACHE_JARS" ] || CLASSPATH="$APACHE_JARS/*"
+JVMFLAGS="-Dorg.slf4j.simpleLogger.defaultLogLevel=off $JVMFLAGS"
 ''' % (DEBIAN, '%s')
 
 
