@@ -231,6 +231,12 @@ bool inspect_watch_next(const struct replica *replica, bool by_path,
     *cursor = (const void *)(uintptr_t)(place + 1);
     return true;
 }
+void inspect_point(const struct replica *replica, struct inspect_point *point)
+{
+    (void)replica;
+    *point = (struct inspect_point){0};
+}
+
 size_t inspect_digests(const struct replica *replica,
                        const struct inspect_digest **digests)
 {
