@@ -13,7 +13,6 @@ tests_unit_tools_SOURCES = \
 	tests/unit/tools/test_histogram.c \
 	tests/unit/tools/test_migrate.c \
 	tests/unit/tools/test_migrate_quorum.c \
-	tools/corral/migrate/probe.c \
 	tools/corral/migrate/quorum.c tools/corral/migrate/stop.c \
 	tools/corral/migrate/migrate.c tools/corral/migrate/attempt.c \
 	tools/corral/migrate/status.c server/migrate/cluster.c \

@@ -364,6 +364,11 @@ void migration_read_local_configs(struct migration *move)
     (void)move;
 }
 
+void migration_resolve_other_addresses(struct migration *migration)
+{
+    (void)migration;
+}
+
 void migration_find_moved_voters(struct migration *move)
 {
     (void)move;
