@@ -136,7 +136,7 @@ static int read_epoch(const char *dir, const char *name, uint32_t *epoch,
     char *end;
 
     if (file == NULL
-            ? errno != ENOENT
+            ? errno != ENOENT && errno != ENOTDIR
             : fgets(line, sizeof(line), file) == NULL && ferror(file) != 0) {
         problem = errno_text(errno);
     }
