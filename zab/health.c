@@ -24,8 +24,8 @@
 #define LAG_TICKS (900U / ZAB_TICK_MS)
 #define LAG_MS 1100U
 #define LAG_REPEATED_MS 300U
-/* A leader hands over if a quorum has been FASTER_FACTOR times as fast for
- * SLOWER_TICKS. */
+/* A leader hands over if its disk lags, or if its disk is slow and a quorum has
+ * been FASTER_FACTOR times as fast for SLOWER_TICKS. */
 #define FASTER_FACTOR 4U
 #define SLOWER_TICKS (2000U / ZAB_TICK_MS)
 /* The age of a sync from which a server no longer tries to become leader. */
@@ -343,7 +343,8 @@ void health_check_leader(struct zab *zab)
     if (!zab_is_established(zab) || zab->leader.resigned_to != 0) {
         return;
     }
-    if (zab->health.slower_ticks >= SLOWER_TICKS) {
+    if (health_disk_lags(zab) ||
+        (zab_disk_is_slow(zab) && zab->health.lagging_ticks >= SLOWER_TICKS)) {
         /* Compare the current sync, because our estimate may be outdated. Skip
          * learners that are limited by the send window, because their syncs are
          * short only for writing less. */
@@ -392,11 +393,5 @@ void health_on_tick(struct zab *zab, bool checkpoint_blocked)
     }
     if (zab->ticks % REPORT_TICKS == 0) {
         health_report(zab);
-    }
-    if (zab_is_established(zab) && zab_disk_is_slow(zab) &&
-        quorum_is_faster(zab, zab_sync_latency_ms(zab))) {
-        health->slower_ticks++;
-    } else {
-        health->slower_ticks = 0;
     }
 }

@@ -85,7 +85,7 @@ static bool must_wait_for_successor(const struct zab *zab)
 static bool gives_up_draining(const struct zab *zab)
 {
     return zab->leader.disk_too_slow &&
-           (zab->leader.resigned_to != 0 ||
+           (zab->leader.resigned_to != 0 || health_disk_lags(zab) ||
             zab->ticks - zab->leader.resigned_at >= SUCCESSOR_TICKS);
 }
 

@@ -316,13 +316,11 @@ struct zab_health {
     uint32_t sync_ms;    /* The estimated latency of the completed syncs. */
     uint32_t slow_syncs; /* Number of consecutive slow syncs, up to a limit. */
     uint64_t sampled;    /* Tick at which a sync was last measured. */
-    /* Number of ticks for which a quorum has been much faster than this
-     * server. */
-    uint64_t slower_ticks;
     /* Number of ticks for which the checkpoint thread has been reported as
      * blocked, and for which health_disk_is_stalled() has been true. */
     uint64_t blocked_ticks, stalled_ticks;
-    /* Like slower_ticks, but counted in every role. */
+    /* Number of ticks for which a quorum has been much faster than this
+     * server. */
     uint64_t lagging_ticks;
     /* Tick before which this server does not give up leadership again, and the
      * length of that backoff period. */

@@ -166,12 +166,25 @@ Test(zab_health, occasional_slow_syncs_do_not_move_the_leader)
     unsigned leader = start(3, 1);
 
     for (unsigned i = 0; i < 5; i++) {
-        set_sync_time(leader, 2 * SECOND);
+        set_sync_time(leader, SECOND * 9 / 10);
         run(10 * SECOND, 10 * SECOND);
         set_sync_time(leader, 0);
         run(SECOND, SECOND);
     }
     cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, a_leader_hands_over_during_a_stall_of_two_seconds)
+{
+    unsigned old = start(3, 1);
+    zxid_t zxid;
+
+    set_sync_time(old, 2 * SECOND);
+    zxid = net_propose(&net, old);
+    run(SECOND * 18 / 10, 0);
+    cr_assert_neq(net_leader(&net), old);
+    cr_expect(net_has_delivered(&net, net_leader(&net), zxid));
     finish();
 }
 
