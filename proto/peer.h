@@ -62,7 +62,9 @@ enum peer_link {
  * - Version 6 adds the write operations of ClickHouse Keeper, multis with more
  *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions.
  * - Version 7 adds CONFIRM, CONFIRM_REPLY, the restoreZnode operation, and
- *   restores through the log. */
+ *   restores through the log.
+ * - Version 8 adds the DIGESTs of learners, and lets a quorum decide which
+ *   server has diverged. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
@@ -79,7 +81,8 @@ enum peer_link {
 #define PEER_VERSION_RESUME 7U
 #define PEER_VERSION_LOCK_WAIT 7U
 #define PEER_VERSION_DROPS_STALE 7U
-#define PEER_VERSION_MAX 7U
+#define PEER_VERSION_DISPUTES 8U
+#define PEER_VERSION_MAX 8U
 
 #define PEER_MSG_MAP(X)                                              \
     X(PEER_VOTE, 1, "vote")                                          \
@@ -351,6 +354,21 @@ struct peer_msg {
             bool turns;
             /* True if at most one identity writes or reads frequently. */
             bool sole_writer;
+            /* The leader asks for the learner's digest at this zxid, or the
+             * learner answers such a request. */
+            bool poll;
+            /* From the leader: a learner with another digest must
+             * resynchronize. */
+            bool confirmed;
+            /* From the leader: no quorum has agreed, so every voter must verify
+             * its digest against its data. */
+            bool undecided;
+            /* From a learner: it has no digest at this zxid, or its data does
+             * not match its own digest. */
+            bool unknown, corrupt;
+            /* From the leader: the servers in a dispute, encoded as a struct
+             * dispute_servers. */
+            struct slice servers;
         } digest;
         /* CONFIRM and CONFIRM_REPLY. The payload of CONFIRM lists sessions as
          * in a STATUS with `owned` set. The payload of the reply has one byte

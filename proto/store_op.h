@@ -118,6 +118,9 @@ struct store_op {
      * SNAP_BEGIN then quarantines a copy of the current data, and SNAP_END
      * deletes the history, which contains those transactions. */
     bool lost_txns;
+    /* SNAP_BEGIN: the snapshot replaces data that has diverged, of which the
+     * store keeps a copy if it can. */
+    bool diverged;
     /* CHECKPOINT: the checkpoint is the result of a restore, and is durable
      * when its last part has been written. */
     bool restored;

@@ -323,6 +323,12 @@ struct inspect_digest {
     zxid_t zxid;
     uint64_t digest, sessions;
 };
+/* The voters in an undecided dispute about the data, and those among them whose
+ * data does not match their own digest. Both are bitmaps by member index. */
+struct inspect_dispute {
+    uint64_t parties, corrupt;
+};
+struct inspect_dispute inspect_dispute(const struct replica *r);
 size_t inspect_digests(const struct replica *replica,
                        const struct inspect_digest **digests);
 

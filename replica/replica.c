@@ -296,6 +296,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     space_set_pressure(r, input->pressure_limit);
     space_update_limit(r);
     status_tick(r);
+    dispute_tick(r);
     backup_tick(r);
     if (cleanup_can_run(r)) {
         cleanup_tick(r, redactions_last_zxid(r));

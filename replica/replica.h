@@ -104,6 +104,9 @@ struct replica_config {
      * microsecond. The minimum is 4, and 0 selects the default of about a
      * millisecond. Tests and the simulator use low values. */
     uint32_t slice_units;
+    /* The number of transactions between digests, or 0 for the default. Only
+     * the simulator sets it. */
+    uint32_t digest_interval;
     /* A learner accepts delayed commits once none of its clients has had a
      * watch for this long. The leader may then postpone a COMMIT that no client
      * is waiting for until its next message. 0 disables delayed commits. */

@@ -154,6 +154,7 @@ bool scheduler_has_work(const struct replica *r)
            r->role.restoring || r->conns.unwatched.count > 0 ||
            reply_memory_has_work(&r->conns.reply_memory) ||
            r->scheduler.cleanup_due || r->container_to_retain.len > 0 ||
+           digest_check_due(r) ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
 
@@ -222,7 +223,7 @@ static bool committed_work_is_ready(const struct replica *r)
 {
     return job_allows_delivery(r) && r->drain != DRAIN_DISCONNECTING &&
            (can_process_queued_effect(r) || from_leader_reply_due(r) ||
-            checkpoint_due(r));
+            checkpoint_due(r) || digest_check_due(r));
 }
 
 /* Runs the next piece of work for TASK_COMMITTED. A due reply from the leader
@@ -232,6 +233,8 @@ static void run_committed_work(struct replica *r)
 {
     if (checkpoint_due(r)) {
         checkpoint_start(r);
+    } else if (digest_check_due(r)) {
+        digest_check_start(r);
     } else if (from_leader_reply_due(r)) {
         from_leader_process_reply(r);
     } else {

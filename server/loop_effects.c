@@ -108,7 +108,8 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             set_serving(loop, e->serving);
             break;
         case REPLICA_LOG:
-            if (strcmp(e->log.event, "diverged") == 0) {
+            if (strcmp(e->log.event, "diverged") == 0 ||
+                strcmp(e->log.event, "digest_disputed") == 0) {
                 loop_count_digest_mismatch();
             }
             event_log_write_effect(e);

@@ -62,6 +62,9 @@ static inline zxid_t session_creation_zxid(uint64_t origin_id, zxid_t zxid)
     return origin_id == 0 ? 0 : zxid;
 }
 
+/* Recomputes session_digest(), which is otherwise updated incrementally. */
+uint64_t session_recompute_digest(const struct session_table *table);
+
 uint64_t session_id(const struct session *session);
 int32_t session_timeout_ms(const struct session *session);
 /* Sets the timeout that a client negotiated when it resumed the session, as

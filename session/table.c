@@ -159,6 +159,17 @@ struct session *session_next(const struct session_table *table,
     return link == NULL ? NULL : session_from_link(link);
 }
 
+uint64_t session_recompute_digest(const struct session_table *table)
+{
+    const struct session *session = NULL;
+    uint64_t digest = 0;
+
+    while ((session = session_next(table, session)) != NULL) {
+        digest += hash_session(session);
+    }
+    return digest;
+}
+
 int32_t session_timeout_ms(const struct session *session)
 {
     return session->lease_ms;

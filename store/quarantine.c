@@ -28,6 +28,9 @@
 
 #define DAMAGED "damaged."
 #define LOST "lost."
+#define DIVERGED "diverged"
+/* Leave space for the copy, for the snapshot and for a merge. */
+#define DIVERGED_SPACE_FACTOR 4
 enum { QUARANTINE_DIRS_MAX = 3 };
 
 /* Returns true if name is a checkpoint directory or a log segment. Other files
@@ -647,6 +650,57 @@ static void remove_incomplete(const struct store *store, const char *data,
     file_remove_dir(log);
 }
 
+static bool has_free_space(struct store *store, uint64_t bytes)
+{
+    for (size_t i = 0; i < store->dirs_count; i++) {
+        if (reserve_disk_free_bytes(&store->reserves[i]) <
+            bytes + store->options.reserve_size) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Keeps a complete copy of the data in the given directories, or nothing. */
+static int preserve_data(struct store *store, const char *data, const char *log)
+{
+    struct store_fs *fs = &store->fs;
+    int err = preserve_log(store, log);
+
+    err = err != 0 ? err : link_checkpoint(store, data);
+    err = err != 0 ? err : write_state_files(store, data);
+    err = err != 0 ? err : file_sync_dir(fs, fs->log_dir);
+    err = err != 0 ? err : file_sync_dir(fs, fs->data_dir);
+    if (err != 0) {
+        remove_incomplete(store, data, log);
+    }
+    return err;
+}
+
+void store_keep_diverged_data(struct store *store)
+{
+    struct store_fs *fs = &store->fs;
+    char data[STORE_PATH_SIZE], log[STORE_PATH_SIZE];
+    uint64_t size =
+        file_dir_bytes(store->checkpoint_dir, NULL) + log_bytes(&store->log);
+    struct log_line line;
+
+    store_fs_join_path(data, fs->data_dir, DIVERGED);
+    store_fs_join_path(log, fs->log_dir, DIVERGED);
+    log_begin(&line, LOG_WARN, "diverged_data_kept");
+    if (access(data, F_OK) == 0 || access(log, F_OK) == 0) {
+        log_text(&line, "error", "the directory holds an earlier copy");
+    } else if (!has_free_space(store, DIVERGED_SPACE_FACTOR * size)) {
+        log_text(&line, "error", "too little free disk space");
+    } else if (preserve_data(store, data, log) != 0) {
+        log_text(&line, "error", fs->failure);
+        fs->err = 0;
+        fs->failure[0] = '\0';
+    }
+    log_text(&line, "dir", data);
+    log_end(&line);
+}
+
 int store_quarantine_lost_txns(struct store *store)
 {
     struct store_fs *fs = &store->fs;
@@ -661,13 +715,8 @@ int store_quarantine_lost_txns(struct store *store)
     }
     quarantine_dir_path(fs->data_dir, LOST, number, data);
     quarantine_dir_path(fs->log_dir, LOST, number, log);
-    err = preserve_log(store, log);
-    err = err != 0 ? err : link_checkpoint(store, data);
-    err = err != 0 ? err : write_state_files(store, data);
-    err = err != 0 ? err : file_sync_dir(fs, fs->log_dir);
-    err = err != 0 ? err : file_sync_dir(fs, fs->data_dir);
+    err = preserve_data(store, data, log);
     if (err != 0) {
-        remove_incomplete(store, data, log);
         return err;
     }
     __atomic_store_n(&store->lost, number, __ATOMIC_RELAXED);

@@ -94,6 +94,9 @@ uint64_t store_last_quarantine_number(const struct store *store);
 /* Keeps a copy of the open store in a new directory lost.N. No checkpoint
  * operation may be running. Returns 0 or ERR_IO. */
 int store_quarantine_lost_txns(struct store *store);
+/* Keeps the checkpoint and the log in the subdirectory "diverged", unless that
+ * directory exists or space is short. A failure is only logged. */
+void store_keep_diverged_data(struct store *store);
 /* Returns the N of the newest directory lost.N if it contains data, and
  * otherwise 0. */
 uint64_t store_last_lost_number(const struct store *store);

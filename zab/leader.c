@@ -89,11 +89,25 @@ static bool gives_up_draining(const struct zab *zab)
             zab->ticks - zab->leader.resigned_at >= SUCCESSOR_TICKS);
 }
 
+/* Returns true if the requested successor has been named, but has no quorum
+ * without this server. An election could then undo the transfer. */
+static bool successor_needs_us(const struct zab *zab)
+{
+    size_t successor = zab_member_index(zab, zab->successor);
+
+    return successor != SIZE_MAX && zab->peers[successor].voter &&
+           (zab->leader.resigned_to & zab_bit(successor)) != 0 &&
+           zab_may_vote(zab) && zab_ready_for_election(zab) &&
+           !quorum_reached(&zab->quorum, zab->leader.resigned_to);
+}
+
 /* Steps down once all learners that were sent RESIGN have disconnected, or
  * after RESIGN_TICKS. If the leader closed the links first, a TCP reset could
  * discard the RESIGN. */
 static void finish_resign(struct zab *zab, struct zab_effects *effects)
 {
+    uint64_t successor;
+
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((zab->leader.resigned_to & zab_bit(i)) != 0 &&
             zab->peers[i].up[PEER_LINK_LEARNER] &&
@@ -105,7 +119,16 @@ static void finish_resign(struct zab *zab, struct zab_effects *effects)
     if (!zab->peers[zab->self].voter) {
         ZAB_MARK(zab, MEMBERS_LEADER_LEFT);
     }
-    zab_return_to_election(zab, "resigned", effects);
+    if (!successor_needs_us(zab)) {
+        zab_return_to_election(zab, "resigned", effects);
+        return;
+    }
+    successor = zab->successor;
+    leader_end(zab, "resigned", effects);
+    zab->leader_id = 0;
+    zab_set_role(zab, ZAB_LOOKING, "resigned", effects);
+    zab_set_phase(zab, ZAB_PHASE_ELECTION);
+    learner_follow_successor(zab, successor, effects);
 }
 
 /* Returns the ID of the next leader: the requested successor if it is eligible,

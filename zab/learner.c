@@ -305,6 +305,14 @@ static void on_ping(struct zab *zab, const struct peer_msg *msg,
     pong->ping.number = msg->ping.number;
 }
 
+void learner_follow_successor(struct zab *zab, uint64_t successor,
+                              struct zab_effects *effects)
+{
+    zab->election.successor = successor;
+    zab->election.successor_until = zab->ticks + RESIGN_TICKS;
+    learner_begin(zab, successor, effects);
+}
+
 /* Returns true if the server is a voter other than this one. The resigning
  * leader itself qualifies, because releases up to 0.4.0 name themselves as the
  * successor after restoring a backup. */
@@ -340,9 +348,7 @@ static void on_resign(struct zab *zab, uint64_t successor,
         ZAB_MARK(zab, SUCCESSOR);
         discovery_begin(zab, effects);
     } else {
-        zab->election.successor = successor;
-        zab->election.successor_until = zab->ticks + RESIGN_TICKS;
-        learner_begin(zab, successor, effects);
+        learner_follow_successor(zab, successor, effects);
     }
 }
 
@@ -451,6 +457,7 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
         return;
     }
     ZAB_MARK(zab, DIVERGED);
+    zab->diverged = true;
     zab_store_epochs(zab, zab->requested.accepted, 0, effects);
     zab_return_to_election(
         zab, "the local data tree has diverged from the leader's", effects);

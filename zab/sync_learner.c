@@ -95,6 +95,8 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     enter_syncing_phase(zab, zxid, effects);
     op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);
     op->zxid = zxid;
+    op->diverged = zab->diverged;
+    zab->diverged = false;
     /* Do not quarantine the same data again after an interrupted snapshot. */
     if (zab_leader_lacks_txns(zab) && zab->lost.quarantined != zab->logged) {
         op->lost_txns = true;

@@ -460,6 +460,9 @@ void barrier_send_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
 
 void learner_begin(struct zab *zab, uint64_t leader_id,
                    struct zab_effects *effects);
+/* Connects to a successor that a resigning leader has named. */
+void learner_follow_successor(struct zab *zab, uint64_t successor,
+                              struct zab_effects *effects);
 /* Handles the link to the leader being established or lost. */
 void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects);
 void learner_on_message(struct zab *zab, size_t peer,

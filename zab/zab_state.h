@@ -521,6 +521,8 @@ struct zab {
     /* True if the server had lost its previous data when zab_create() was
      * called. */
     bool data_lost;
+    /* True from a divergence until the replacing snapshot begins. */
+    bool diverged;
 
     /* The epochs that are durable on the local disk. */
     struct zab_epochs epochs;

@@ -66,6 +66,18 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           acl_table_digest(&tree->acls, node->acl_id));
 }
 
+uint64_t tree_recompute_digest(const struct tree *tree,
+                               const struct znode *node, struct buf *path)
+{
+    struct znode_record record;
+    uint64_t path_digest;
+
+    tree_fill_znode_record(tree, node, path, &record);
+    path_digest = digest_path(record.path);
+    return digest_of_data(path_digest, node) +
+           tree_stat_digest(tree, node, path_digest);
+}
+
 void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path)
 {

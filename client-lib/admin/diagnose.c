@@ -167,6 +167,21 @@ static void set_problem(struct server_state *state, const char *problem,
     state->advice = advice;
 }
 
+static void report_dispute(struct server_state *state)
+{
+    (void)snprintf(state->problem, sizeof(state->problem),
+                   "the voters have different data%s%s%s%s",
+                   state->disputed_servers[0] != '\0' ? "; servers: " : "",
+                   state->disputed_servers,
+                   state->corrupt_servers[0] != '\0' ? "; corrupt: " : "",
+                   state->corrupt_servers);
+    state->advice =
+        "start or add a voter, so that a quorum can decide; a corrupt server "
+        "loses its data and its vote if you restart it or run 'corrald "
+        "--quarantine ZOO.CFG'; see "
+        "docs/operate/troubleshooting.md, \"Servers have different data\"";
+}
+
 /* Records the server's most serious problem, unless it already has one. */
 static void diagnose_problem(struct server_state *state,
                              const struct server_state *leader,
@@ -207,6 +222,8 @@ static void diagnose_problem(struct server_state *state,
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);
+    } else if (state->disputed) {
+        report_dispute(state);
     } else if (state->memory_low) {
         set_problem(state,
                     refuses_writes ? "memory full: writes are rejected"

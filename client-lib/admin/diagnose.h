@@ -88,6 +88,10 @@ struct server_state {
     int64_t damaged;
     /* The same for "lost.1", which holds writes that the ensemble has lost. */
     int64_t lost;
+    /* True if the voters have different data. The lists, such as "1, 3", are
+     * empty if the server withholds them. */
+    bool disputed;
+    char disputed_servers[64], corrupt_servers[64];
     char archive_failure[80]; /* why archiving fails; empty if it does not */
     int64_t archive_lost;     /* log segments not archived since startup */
     /* The number of servers that replicate from this server without being

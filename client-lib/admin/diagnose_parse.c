@@ -172,6 +172,11 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         parse_number_field(hlth, "connections_full\t") > 0;
     state->damaged = parse_number_field(hlth, "damaged\t");
     state->lost = parse_number_field(hlth, "lost\t");
+    state->disputed = parse_number_field(hlth, "data_disputed\t") == 1;
+    copy_token(find_value(hlth, "disputed_servers\t"), "\r\n",
+               state->disputed_servers, sizeof(state->disputed_servers));
+    copy_token(find_value(hlth, "corrupt_servers\t"), "\r\n",
+               state->corrupt_servers, sizeof(state->corrupt_servers));
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
                state->archive_failure, sizeof(state->archive_failure));
     state->archive_lost = parse_number_field(hlth, "archive_lost\t");

@@ -145,6 +145,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="CorralLostWrites", severity="critical"}', value: 1}
 
+  - name: voters have different data
+    interval: 1m
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x20}
+      - {series: 'corral_data_disputed{job="corral", instance="1"}', values: 1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="CorralDataDisputed", severity="critical"}', value: 1}
+
   - name: the archive fails and then loses a segment
     interval: 1m
     input_series:

@@ -124,6 +124,17 @@ groups:
           summary: >-
             {{ $labels.instance }} has quarantined writes that the ensemble has
             lost
+      - alert: CorralDataDisputed
+        # Advice: Voters have
+        # [different data](../operate/troubleshooting.md#servers-have-different-data).
+        # Start any missing voter, and run `corral status` to see which servers
+        # differ.
+        expr: max by (job) (corral_data_disputed) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The voters of {{ $labels.job }} have different data (corral status
+            names them, and corrald --quarantine resynchronizes a server)
       - alert: CorralArchiveFailing
         # Advice: A server cannot write to `archiveDir`. Run `corral status` for
         # the reason.

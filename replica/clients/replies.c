@@ -369,7 +369,7 @@ static void restart_job(struct replica *r, struct conn *conn)
 
 void replies_continue_job(struct replica *r)
 {
-    /* A job without a connection is a checkpoint. */
+    /* A job without a connection is a checkpoint or the self-check. */
     struct conn *conn = r->job.conn;
 
     if (conn == NULL) {

@@ -1,5 +1,7 @@
 /* Detects divergence between servers. Every server periodically records digests
- * of its tree and sessions, and learners compare theirs with the leader's. */
+ * of its tree and sessions, and learners compare theirs with the leader's. A
+ * learner reports a difference to the leader, which finds out who is wrong
+ * (dispute.c). */
 #include "replica/replica_internal.h"
 
 void digest_record_current(struct replica *r)
@@ -15,6 +17,20 @@ void digest_record_current(struct replica *r)
                                 .sessions = session_digest(r->sessions)};
 }
 
+bool digest_record_latest(struct replica *r)
+{
+    const struct digests *digests = &r->digests;
+
+    if (r->load.active || r->delivery.active || r->zxid_delivered == 0) {
+        return false;
+    }
+    if (digests->count == 0 ||
+        digests->items[digests->count - 1].zxid != r->zxid_delivered) {
+        digest_record_current(r);
+    }
+    return true;
+}
+
 static const struct inspect_digest *digest_at(const struct replica *r,
                                               zxid_t zxid)
 {
@@ -26,33 +42,81 @@ static const struct inspect_digest *digest_at(const struct replica *r,
     return NULL;
 }
 
+/* Sends this learner's digest at zxid to the leader. */
+static void send_report(struct replica *r, zxid_t zxid, bool poll)
+{
+    const struct inspect_digest *ours = digest_at(r, zxid);
+    struct peer_msg *msg;
+
+    /* The leader repeats an unanswered poll, and sends further digests. */
+    if (!to_leader_is_ready(r)) {
+        return;
+    }
+    msg = peer_send(r, r->role.leader_id, PEER_DIGEST);
+    msg->zxid = zxid;
+    msg->digest.poll = poll;
+    msg->digest.unknown = ours == NULL;
+    msg->digest.corrupt = r->digests.check == SELF_CHECK_FAILED;
+    if (ours != NULL) {
+        msg->digest.tree = ours->digest;
+        msg->digest.sessions = ours->sessions;
+    }
+}
+
+static void answer_poll(struct replica *r)
+{
+    struct digests *digests = &r->digests;
+
+    if (digests->polled != 0 && digests->polled <= r->zxid_delivered &&
+        digests->check != SELF_CHECK_DUE &&
+        (digests->polled < r->zxid_delivered ||
+         digest_at(r, digests->polled) != NULL || digest_record_latest(r))) {
+        send_report(r, digests->polled, true);
+        digests->polled = 0;
+    }
+}
+
+/* Stops serving, and tells zab to resynchronize from a snapshot. */
+static void give_up_data(struct replica *r, const struct inspect_digest *ours,
+                         const struct inspect_digest *theirs)
+{
+    replica_log(
+        r, REPLICA_ERROR, "diverged",
+        "zxid=0x%llx tree=%016llx tree_leader=%016llx "
+        "sessions=%016llx sessions_leader=%016llx",
+        (unsigned long long)theirs->zxid, (unsigned long long)ours->digest,
+        (unsigned long long)theirs->digest, (unsigned long long)ours->sessions,
+        (unsigned long long)theirs->sessions);
+    r->digests.polled = 0;
+    role_set_serving(r, false);
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
+}
+
 /* Compares this server's digest with the leader's, once the zxid of the
- * leader's digest has been applied here. On a mismatch, stops serving and tells
- * zab to resynchronize. */
+ * leader's digest has been applied here. */
 static void compare_with_leader(struct replica *r)
 {
-    const struct inspect_digest *ours;
-    struct peer_msg theirs = r->digests.leader_digest;
+    const struct inspect_digest theirs = r->digests.leader, *ours;
+    bool differs;
 
     if (theirs.zxid == 0 || theirs.zxid > r->zxid_delivered) {
         return;
     }
-    r->digests.leader_digest.zxid = 0;
+    r->digests.leader.zxid = 0;
     ours = digest_at(r, theirs.zxid);
-    if (ours == NULL || (ours->digest == theirs.digest.tree &&
-                         ours->sessions == theirs.digest.sessions)) {
+    if (ours == NULL) {
         return;
     }
-    replica_log(r, REPLICA_ERROR, "diverged",
-                "zxid=0x%llx tree=%016llx tree_leader=%016llx "
-                "sessions=%016llx sessions_leader=%016llx",
-                (unsigned long long)theirs.zxid,
-                (unsigned long long)ours->digest,
-                (unsigned long long)theirs.digest.tree,
-                (unsigned long long)ours->sessions,
-                (unsigned long long)theirs.digest.sessions);
-    role_set_serving(r, false);
-    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
+    differs =
+        ours->digest != theirs.digest || ours->sessions != theirs.sessions;
+    /* Older servers do not report, so there may never be a quorum. */
+    if (r->digests.confirmed
+            ? differs || r->digests.check == SELF_CHECK_FAILED
+            : differs && !ensemble_supports_version(r, PEER_VERSION_DISPUTES)) {
+        give_up_data(r, ours, &theirs);
+    } else if (differs) {
+        send_report(r, theirs.zxid, false);
+    }
 }
 
 void digest_send_or_compare(struct replica *r)
@@ -62,18 +126,14 @@ void digest_send_or_compare(struct replica *r)
 
     if (!r->role.leading) {
         compare_with_leader(r);
+        answer_poll(r);
         return;
     }
     learners = zab_synced_learners(r->zab);
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        struct peer_msg *msg;
-
         if ((learners >> i & 1) != 0) {
-            msg = peer_send(r, zab_member_id(r->zab, i), PEER_DIGEST);
-            msg->zxid = ours->zxid;
-            msg->digest.tree = ours->digest;
-            msg->digest.sessions = ours->sessions;
-            identities_fill_digest(r, msg);
+            identities_fill_digest(
+                r, dispute_send_digest(r, zab_member_id(r->zab, i), ours));
         }
     }
 }
@@ -84,7 +144,60 @@ void digest_send_or_compare(struct replica *r)
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
     identities_on_digest(r, msg);
-    r->digests.leader_digest = *msg;
-    r->digests.leader_digest.payloads_count = 0;
+    dispute_on_leader_digest(r, msg);
+    if (msg->digest.poll) {
+        r->digests.polled = msg->zxid;
+        answer_poll(r);
+        return;
+    }
+    r->digests.leader = (struct inspect_digest){msg->zxid, msg->digest.tree,
+                                                msg->digest.sessions};
+    r->digests.confirmed = msg->digest.confirmed;
     compare_with_leader(r);
+}
+
+/* ---- The self-check */
+
+bool digest_check_due(const struct replica *r)
+{
+    return r->digests.check == SELF_CHECK_DUE && r->job.type == JOB_NONE &&
+           !r->load.active && !restore_is_staged(r);
+}
+
+void digest_check_start(struct replica *r)
+{
+    r->job.type = JOB_DIGEST;
+    r->job.exclusive = true;
+    r->job.root = r->job.at = tree_find(r->tree, SLICE_LITERAL("/"));
+    r->digests.recomputed = 0;
+}
+
+bool digest_check_continue(struct replica *r, struct job *job)
+{
+    struct digests *digests = &r->digests;
+    bool intact;
+
+    do {
+        digests->recomputed +=
+            tree_recompute_digest(r->tree, job->at, &job->bytes);
+        budget_charge(&r->budget, 1);
+        budget_charge_bytes(&r->budget,
+                            job->bytes.len + znode_data(job->at).len);
+        job->at = znode_walk_next(job->root, job->at);
+    } while (job->at != NULL && !budget_exhausted(&r->budget));
+    if (job->at != NULL) {
+        return false;
+    }
+    intact =
+        digests->recomputed == tree_digest(r->tree) &&
+        session_recompute_digest(r->sessions) == session_digest(r->sessions);
+    digests->check = intact ? SELF_CHECK_PASSED : SELF_CHECK_FAILED;
+    if (!intact) {
+        replica_log(r, REPLICA_ERROR, "tree_corrupt",
+                    "zxid=0x%llx tree=%016llx recomputed=%016llx",
+                    (unsigned long long)r->zxid_delivered,
+                    (unsigned long long)tree_digest(r->tree),
+                    (unsigned long long)digests->recomputed);
+    }
+    return true;
 }

@@ -297,12 +297,14 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
         status_on_message(r, server_id, msg);
     } else if (msg->type == PEER_CONFIRM) {
         confirm_on_request(r, server_id, via, msg);
-    } else if (!is_request_message(msg->type)) {
+    } else if (!is_request_message(msg->type) && msg->type != PEER_DIGEST) {
         drop_learner_link(
             r, via, "the learner sent a message that only the leader may send");
     } else if (msg->observer != 0 && is_voter(r, msg->observer)) {
         drop_learner_link(
             r, via, "the learner forwarded a message on behalf of a voter");
+    } else if (msg->type == PEER_DIGEST) {
+        dispute_on_report(r, server_id, msg);
     } else if (!is_stale_request(r, server_id, msg)) {
         admit_learner_request(r, server_id, via, msg);
     }

@@ -5,6 +5,7 @@
 #ifndef CORRAL_REPLICA_ENSEMBLE_LEARNER_H
 #define CORRAL_REPLICA_ENSEMBLE_LEARNER_H
 
+#include "proto/server_id.h"
 #include "replica/clients/conns.h"
 #include "replica/inspect.h"
 
@@ -49,6 +50,14 @@ struct status {
     uint64_t handovers_logged; /* See struct zab_handover. */
 };
 
+/* The result of comparing the data with its own running digest. */
+enum self_check {
+    SELF_CHECK_NONE,
+    SELF_CHECK_DUE, /* The check is waiting to start, or is running. */
+    SELF_CHECK_PASSED,
+    SELF_CHECK_FAILED,
+};
+
 /* Recent digests of the tree and the sessions (digests.c). */
 struct digests {
     /* This server's digests, oldest first. */
@@ -56,8 +65,46 @@ struct digests {
     size_t count;
     /* The leader's digest for a transaction that has not been applied here yet.
      * Its zxid is 0 if there is none. */
-    struct peer_msg leader_digest;
+    struct inspect_digest leader;
+    bool confirmed; /* A quorum has confirmed the leader's digest. */
+    zxid_t polled;  /* The zxid of a poll that is not answered yet, or 0. */
+    enum self_check check;
+    uint64_t recomputed; /* The sum that a running check has reached. */
 };
+
+/* A bitmap that is indexed by server ID. */
+struct server_set {
+    uint8_t bits[SERVER_ID_MAX / 8 + 1];
+};
+
+/* What every server remembers of a dispute, so that the next leader knows it
+ * too. The leader sends these bytes in DIGEST. */
+struct dispute_servers {
+    /* The voters whose data has differed. Empty if there is no dispute. */
+    struct server_set parties;
+    /* The parties whose data does not match their own digest. */
+    struct server_set corrupt;
+    /* The servers that have been sent a snapshot during the dispute. */
+    struct server_set copies;
+};
+
+struct poll_answer {
+    bool answered, unknown;
+    uint64_t tree, sessions;
+};
+
+/* A disagreement about the data, which the leader resolves (dispute.c). */
+struct dispute {
+    struct dispute_servers servers;
+    bool undecided; /* True once a poll has ended without a quorum. */
+    /* The remaining fields describe the leader's current poll. */
+    zxid_t zxid; /* 0 if there is no poll */
+    int64_t began_ms, asked_ms;
+    bool concluded;
+    struct poll_answer answers[SERVER_ID_MAX + 1];
+};
+
+struct job;
 
 /* ---- to_peers.c */
 /* Records a server's protocol version when its link comes up. The version is
@@ -180,10 +227,31 @@ void to_leader_send_sync(struct replica *r, const struct origin *origin);
 /* ---- digests.c */
 /* Records the current digests. Called after every 128th transaction. */
 void digest_record_current(struct replica *r);
+/* Makes sure that the last digest is that of the last transaction. Returns
+ * false if the data is being changed. */
+bool digest_record_latest(struct replica *r);
 /* On the leader, sends the latest digest to the learners. On a learner,
  * compares the digests with the leader's. */
 void digest_send_or_compare(struct replica *r);
 void digest_on_message(struct replica *r, const struct peer_msg *msg);
+/* Returns true if the self-check must start, which needs an exclusive job. */
+bool digest_check_due(const struct replica *r);
+void digest_check_start(struct replica *r);
+/* Runs a slice of the self-check. Returns true when the check is complete. */
+bool digest_check_continue(struct replica *r, struct job *job);
+
+/* ---- dispute.c */
+/* Queues the leader's DIGEST for a learner, and returns the message. */
+struct peer_msg *dispute_send_digest(struct replica *r, uint64_t server_id,
+                                     const struct inspect_digest *digest);
+/* Updates a learner's knowledge of the dispute from the leader's DIGEST. */
+void dispute_on_leader_digest(struct replica *r, const struct peer_msg *msg);
+/* Handles a learner's DIGEST on the leader. */
+void dispute_on_report(struct replica *r, uint64_t server_id,
+                       const struct peer_msg *msg);
+/* Notes that this server is sending its checkpoint to another server. */
+void dispute_on_snapshot(struct replica *r, uint64_t server_id);
+void dispute_tick(struct replica *r);
 
 /* ---- from_leader.c */
 void from_leader_handle_message(struct replica *r, const struct peer_msg *msg);

@@ -358,7 +358,8 @@ void observer_master_forward_digest(struct replica *r,
     uint64_t members;
     struct replica_effect *effect;
 
-    if (r->observer_master->zab == NULL) {
+    /* Observers have no say in a poll. */
+    if (r->observer_master->zab == NULL || msg->digest.poll) {
         return;
     }
     members =
@@ -369,6 +370,7 @@ void observer_master_forward_digest(struct replica *r,
         effect->peers = members;
         effect->feeds = true;
         effect->message = *msg;
+        effect->message.digest.servers = (struct slice){NULL, 0};
         r->out->merge_at = 0;
     }
 }

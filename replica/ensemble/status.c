@@ -16,7 +16,9 @@ void status_reset(struct replica *r)
     r->status.due = true;
     r->status.lazy = false;
     identities_reset_status(r);
-    r->digests.leader_digest.zxid = 0;
+    r->digests.leader.zxid = 0;
+    r->digests.polled = 0;
+    r->dispute.zxid = 0;
 }
 
 /* Encodes the live sessions for a STATUS message. Protocol version 1 carries

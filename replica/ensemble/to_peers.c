@@ -33,6 +33,9 @@ void submit_zab_store_op(struct replica *r, struct store_op *op)
     op->urgent = op->type == STORE_READ_LOG &&
                  (op->reader_id != r->self_id ||
                   r->route.queued_bytes <= r->config.backlog_max / 2);
+    if (op->type == STORE_READ_SNAP) {
+        dispute_on_snapshot(r, op->reader_id);
+    }
     effect_push(r, REPLICA_STORE)->store = *op;
 }
 

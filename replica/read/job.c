@@ -94,7 +94,7 @@ static bool job_lists_only_names(const struct job *job)
 bool job_may_begin(const struct replica *r)
 {
     return r->job.type == JOB_NONE && r->route.before_next_job == 0 &&
-           !checkpoint_due(r);
+           !checkpoint_due(r) && !digest_check_due(r);
 }
 
 bool job_allows_delivery(const struct replica *r)
@@ -221,6 +221,8 @@ static bool continue_job_by_type(struct replica *r, struct job *job)
     switch (job->type) {
         case JOB_CHECKPOINT:
             return checkpoint_continue(r, job);
+        case JOB_DIGEST:
+            return digest_check_continue(r, job);
         case JOB_NAMES:
             return continue_standalone_list(r, job);
         case JOB_EPHEMERALS:
@@ -299,6 +301,7 @@ static void send_job_reply(struct replica *r, struct job *job)
             send_collected_reply(r, job);
             break;
         case JOB_CHECKPOINT:
+        case JOB_DIGEST:
         case JOB_NONE:
             UNREACHABLE();
     }
@@ -348,7 +351,7 @@ bool job_continue(struct replica *r)
         job_end(r);
         return false;
     }
-    if (job->type != JOB_CHECKPOINT) {
+    if (job->conn != NULL) {
         activity_record_long_read(
             r, job->conn, client_request_path(&job->request), job->bytes.len);
         send_job_reply(r, job);

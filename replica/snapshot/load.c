@@ -47,6 +47,7 @@ void load_begin(struct replica *r)
     r->load.tree_outdated = r->load.count <= r->load.last_outdated;
     r->checkpoint.seq = 0;
     r->digests.count = 0;
+    r->digests.check = SELF_CHECK_NONE;
     members_record_set(r, 0, NULL);
     r->zxid_delivered = 0;
     r->epochs.size = 0;

@@ -7,6 +7,12 @@
 #define ARENA_SIZE ((size_t)16 * 1024)
 #define DIGEST_INTERVAL 128
 
+static uint32_t digest_interval(const struct replica *r)
+{
+    return r->config.digest_interval != 0 ? r->config.digest_interval
+                                          : DIGEST_INTERVAL;
+}
+
 void deliver_init(struct replica *r)
 {
     r->delivery.arena = arena_create(ARENA_SIZE);
@@ -368,7 +374,8 @@ static void complete_delivery(struct replica *r)
     if (r->checkpoint.dirty_since_ms == 0) {
         r->checkpoint.dirty_since_ms = r->now_ms;
     }
-    if (zxid_counter(d->zxid) % DIGEST_INTERVAL == 0) {
+    if (zxid_counter(d->zxid) % digest_interval(r) == 0 ||
+        d->zxid == r->digests.polled) {
         digest_record_current(r);
         digest_send_or_compare(r);
     }

@@ -308,6 +308,17 @@ static void print_server_list(struct admin_job *job, struct buf *out,
     buf_deinit(&list);
 }
 
+static void print_dispute(struct admin_job *job, struct buf *out)
+{
+    const struct inspect_dispute dispute = inspect_dispute(job->view.replica);
+
+    if (dispute.parties != 0) {
+        print_number_field(job, out, "data_disputed", 1);
+        print_server_list(job, out, "disputed_servers", dispute.parties);
+        print_server_list(job, out, "corrupt_servers", dispute.corrupt);
+    }
+}
+
 /* Prints the evidence from which 'corral status' predicts whether a failover
  * would succeed. */
 static void print_voter_status(struct admin_job *job,
@@ -438,6 +449,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_differing_voters(job, out);
     print_data_position(job, &server, out);
     print_lock_wait(job, out);
+    print_dispute(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);

@@ -186,6 +186,8 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, METRIC_tree_memory_max_bytes, server->tree_memory_max);
     add_memory_metrics(&job->view.memory, to);
     metric(to, METRIC_lost_writes, stats->lost != 0 ? 1 : 0);
+    metric(to, METRIC_corral_data_disputed,
+           inspect_dispute(job->view.replica).parties != 0 ? 1 : 0);
     metric(to, METRIC_disk_ops_queued, job->view.disk_queued);
     metric(to, METRIC_checkpoints, server->checkpoints);
     metric(to, METRIC_long_lists, server->long_lists);

@@ -290,7 +290,7 @@ class Table:
                 test(name, path)
         # The job ensemble-rolling above upgrades from release 0.1.0.
         test('ensemble-rolling-0.3.0', ROLLING + ' --release 0.3.0')
-        for version in '0.2.0', '0.4.0', '0.5.0':
+        for version in '0.2.0', '0.4.0', '0.5.0', '0.6.0':
             self.script('ensemble-rolling-' + version,
                         ROLLING + ' --release ' + version,
                         env=env, retry=True, long_only=True)

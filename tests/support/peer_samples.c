@@ -177,6 +177,13 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_DIGEST,
              .zxid = MAX64,
              .digest = {.tree = MAX64, .sessions = MAX64 - 1}}},
+    {.msg = {.type = PEER_DIGEST,
+             .digest = {.poll = true,
+                        .confirmed = true,
+                        .undecided = true,
+                        .servers = TEXT("two bitmaps")}}},
+    {.msg = {.type = PEER_DIGEST,
+             .digest = {.unknown = true, .corrupt = true}}},
     {.msg = {.type = PEER_CONFIRM, .confirm = {MAX64}},
      .payloads_count = 1,
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
@@ -372,7 +379,13 @@ static bool replicas_are_equal(const struct peer_msg *a,
             return a->digest.tree == b->digest.tree &&
                    a->digest.sessions == b->digest.sessions &&
                    a->digest.turns == b->digest.turns &&
-                   a->digest.sole_writer == b->digest.sole_writer;
+                   a->digest.sole_writer == b->digest.sole_writer &&
+                   a->digest.poll == b->digest.poll &&
+                   a->digest.confirmed == b->digest.confirmed &&
+                   a->digest.undecided == b->digest.undecided &&
+                   a->digest.unknown == b->digest.unknown &&
+                   a->digest.corrupt == b->digest.corrupt &&
+                   slice_equal(a->digest.servers, b->digest.servers);
         default:
             return sessions_are_equal(a, b);
     }

@@ -106,7 +106,8 @@ def set_release(member: Member, released: Optional[str], older: bool) -> None:
 
 
 def has_restart_wait(member: Member) -> bool:
-    return not member.binary or member.binary == releases.program('0.5.0')
+    return not member.binary or member.binary in map(
+        releases.program, ('0.5.0', '0.6.0'))
 
 
 def check_mixed(released: Optional[str], older_leads: bool) -> None:

@@ -723,7 +723,7 @@ def test_servers_of_two_versions():
             upgraded.start()
             e.wait_serving()
         assert all(seen_by(member, '/own') for member in e.servers)
-        assert version_of(e.servers[1], e.servers[0]) == '7'
+        assert version_of(e.servers[1], e.servers[0]) == '8'
         mover.close()
 
 

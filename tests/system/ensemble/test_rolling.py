@@ -35,7 +35,8 @@ from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
-PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5, '0.4.0': 6, '0.5.0': 7}
+PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5, '0.4.0': 6, '0.5.0': 7,
+                 '0.6.0': 7}
 TIMEOUT_S = 20
 
 parser = argparse.ArgumentParser()

@@ -246,7 +246,7 @@ Test(replica_learner, an_invalid_forwarded_request_closes_the_link)
 Test(replica_learner,
      leader_closes_the_link_if_a_learner_sends_a_leader_only_message)
 {
-    peers_say(&peers, 2, &(struct peer_msg){.type = PEER_DIGEST});
+    peers_say(&peers, 2, &(struct peer_msg){.type = PEER_SYNC_REPLY});
     cr_assert_not(peers.peer[2].up);
 }
 

@@ -237,6 +237,12 @@ void inspect_point(const struct replica *replica, struct inspect_point *point)
     *point = (struct inspect_point){0};
 }
 
+struct inspect_dispute inspect_dispute(const struct replica *r)
+{
+    (void)r;
+    return (struct inspect_dispute){0};
+}
+
 size_t inspect_digests(const struct replica *replica,
                        const struct inspect_digest **digests)
 {

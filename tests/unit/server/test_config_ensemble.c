@@ -163,8 +163,8 @@ Test(server_config_ensemble, invalid_ensemble_settings_are_rejected)
         {PAIR "sessionPasswords=plain",
          "E z:7: sessionPasswords: invalid value \"plain\": expected random or "
          "zookeeper\n" TWO},
-        {PAIR "peerProtocolVersion=8",
-         "E z:7: peerProtocolVersion: 8 is not between 1 and 7\n" TWO},
+        {PAIR "peerProtocolVersion=9",
+         "E z:7: peerProtocolVersion: 9 is not between 1 and 8\n" TWO},
         {PAIR "group.1=1:2\nweight.2=3", TWO},
         {PAIR "weight.3=2\ngroup.1=1:2",
          TWO "E z: group.N, weight.N: a weight is set for an unknown server\n"},
@@ -235,7 +235,7 @@ Test(server_config_ensemble, ensemble_keys_set_their_fields)
 
     config_rig_accept(&config, CONFIG_BASE);
     cr_expect_eq(config.election_bind_retries, 3);
-    cr_expect_eq(config.peer_version_max, 7);
+    cr_expect_eq(config.peer_version_max, 8);
     cr_expect(config.standalone_enabled);
     cr_expect_not(config.read_only_mode || config.linearizable_reads ||
                   config.quorum_listen_on_all || config.observer_wanted);

@@ -98,7 +98,7 @@ Test(peer_secret, servers_with_the_same_secret_open_election_and_quorum_links)
     net_peer_connect(one->net, 1 << 1, NULL);
     RIG_UNTIL(&rig, ups(one, PEER_LINK_LEADER, 2) == 1);
     RIG_UNTIL(&rig, ups(two, PEER_LINK_LEARNER, 1) == 1);
-    RIG_UNTIL(&rig, was_said("link=leader id=2 version=7 secret=yes"));
+    RIG_UNTIL(&rig, was_said("link=leader id=2 version=8 secret=yes"));
     cr_assert_not(was_said("secret=no"));
     cr_assert_not(was_said("the first of"));
 }
@@ -149,12 +149,12 @@ Test(peer_secret, peers_without_the_secret_are_accepted_while_it_is_optional)
     RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 1) == 1);
     RIG_UNTIL(&rig, ups(two, PEER_LINK_ELECTION, 3) == 1);
     RIG_UNTIL(&rig, ups(three, PEER_LINK_ELECTION, 2) == 1);
-    RIG_UNTIL(&rig, was_said("id=1 version=7 secret=no"));
-    RIG_UNTIL(&rig, was_said("id=3 version=7 secret=no"));
+    RIG_UNTIL(&rig, was_said("id=1 version=8 secret=no"));
+    RIG_UNTIL(&rig, was_said("id=3 version=8 secret=no"));
     rig_stop(&rig, 1);
     one = serve(1, FIRST, true);
     RIG_UNTIL(&rig, ups(one, PEER_LINK_ELECTION, 2) == 1);
-    RIG_UNTIL(&rig, was_said("id=1 version=7 secret=yes"));
+    RIG_UNTIL(&rig, was_said("id=1 version=8 secret=yes"));
 }
 
 Test(peer_secret, secret_is_required_once_all_servers_have_proved_it)

@@ -1,0 +1,147 @@
+#!/usr/bin/python3
+"""Changes one bit in a server's memory, and checks that only that server gives
+up its data."""
+
+import os
+from typing import List
+
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Member
+from harness.keep_going import keep_going
+from harness.processes import capture
+from harness.programs import CORRAL
+
+VALUE = b'the value that a memory error will damage'
+# Larger mappings are a sanitizer's reserved address space.
+MAPPING_MAX = 1 << 30
+
+
+def flip_bit(member: Member) -> None:
+    try:
+        memory = open('/proc/%d/mem' % member.pid, 'r+b', 0)
+    except PermissionError:
+        raise named_tests.Skip("cannot write to the server's memory")
+    with memory, open('/proc/%d/maps' % member.pid) as maps:
+        for fields in map(str.split, maps.readlines()):
+            start, end = (int(one, 16) for one in fields[0].split('-'))
+            if fields[1] != 'rw-p' or fields[5:] not in ([], ['[heap]']) or \
+                    end - start > MAPPING_MAX:
+                continue
+            data, at = os.pread(memory.fileno(), end - start, start), -1
+            while (at := data.find(VALUE, at + 1)) >= 0:
+                os.pwrite(memory.fileno(), bytes([VALUE[0] ^ 1]), start + at)
+
+
+def write(member: Member, count: int) -> None:
+    """Writes, and reconnects after a change of the leader."""
+    left = [count]
+
+    def attempt() -> bool:
+        try:
+            with zkwire.open_session(member.address) as conn:
+                while left[0] > 0:
+                    conn.must('setData', path='/value', data=b'new')
+                    left[0] -= 1
+        except (AssertionError, OSError):
+            return False
+        return True
+
+    wait_for(attempt, 'the writes', 60)
+
+
+def damage(sick: Member, healthy: Member) -> None:
+    """Overwriting the damaged value makes the server's digest wrong."""
+    with zkwire.open_session(sick.address) as conn:
+        conn.must('create', path='/value', data=VALUE)
+        flip_bit(sick)
+        assert conn.must('getData', path='/value').body['data'] != VALUE
+    write(healthy, 300)
+
+
+def diverged(servers: Ensemble) -> List[int]:
+    return [member.id for member in servers.servers
+            if 'event=diverged ' in member.log_text()]
+
+
+def check_recovery(servers: Ensemble, sick: Member) -> None:
+    sick.wait_log('event=diverged_data_kept')
+    servers.wait_serving()
+    equal(diverged(servers), [sick.id])
+    # keep_going() fails if a log mentions any divergence.
+    os.truncate(sick.log_path, 0)
+    keep_going(servers)
+    assert 'state.0' in os.listdir(os.path.join(sick.data_dir, 'diverged'))
+    capture([CORRAL, '-s', servers.hosts, 'status', '--wait', '30s'], 0)
+
+
+def check_only_the_damaged_server_resynchronizes(role: str) -> None:
+    with Ensemble(observers=1).running() as servers:
+        first, healthy = servers.followers()
+        sick = {'leader': servers.leader(), 'follower': first,
+                'observer': servers.observers[0]}[role]
+        damage(sick, healthy)
+        check_recovery(servers, sick)
+
+
+def check_two_voters_keep_serving_until_the_third_decides(role: str) -> None:
+    with Ensemble().running() as servers:
+        leader = servers.leader()
+        follower, missing = servers.followers()
+        missing.stop()
+        sick, healthy = (leader, follower) if role == 'leader' else \
+            (follower, leader)
+        damage(sick, healthy)
+        sick.wait_log('event=tree_corrupt')
+        wait_for(lambda: healthy.mode() == 'leader', 'the intact leader')
+        wait_for(lambda: 'corrupt: %d' % sick.id in capture(
+            [CORRAL, '-s', servers.hosts, 'status']).stdout, 'the report')
+        assert 'corral_data_disputed\t1' in healthy.word('mntr')
+        write(healthy, 300)
+        equal(diverged(servers), [])
+        missing.start()
+        check_recovery(servers, sick)
+        assert 'corral_data_disputed\t0' in healthy.word('mntr')
+
+
+def test_alarm_ends_without_writes_once_a_quorum_agrees() -> None:
+    """The returning voter takes a snapshot, so it has no earlier digests."""
+    with Ensemble(5).running() as servers:
+        leader = servers.leader()
+        sick, _, *missing = servers.followers()
+        for member in missing:
+            member.stop()
+        damage(sick, leader)
+        wait_for(lambda: 'corrupt_servers' in leader.word('hlth'), 'the alarm')
+        missing[0].wipe()
+        for member in missing:
+            member.start()
+        sick.wait_log('event=diverged_data_kept')
+        servers.wait_serving()
+        wait_for(lambda: not any('data_disputed' in member.word('hlth')
+                                 for member in servers.servers), 'the end')
+        equal(diverged(servers), [sick.id])
+
+
+def test_damaged_leader() -> None:
+    check_only_the_damaged_server_resynchronizes('leader')
+
+
+def test_damaged_follower() -> None:
+    check_only_the_damaged_server_resynchronizes('follower')
+
+
+def test_damaged_observer() -> None:
+    check_only_the_damaged_server_resynchronizes('observer')
+
+
+def test_damaged_leader_with_a_missing_voter() -> None:
+    check_two_voters_keep_serving_until_the_third_decides('leader')
+
+
+def test_damaged_follower_with_a_missing_voter() -> None:
+    check_two_voters_keep_serving_until_the_third_decides('follower')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
