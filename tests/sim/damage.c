@@ -21,6 +21,12 @@ void damage_draw_options(struct sim_options *options)
         options->features.same_release = choice < 4;
         options->faults.rollback = choice < 5 ? options->faults.rollback : 0;
     }
+    /* Few runs would otherwise let a quorum decide a divergence. */
+    if (options->faults.lie != 0 && options->spares == 0 &&
+        prng_below(&prng, 3) != 0) {
+        options->features.same_release = true;
+        options->fed = options->unnamed = false;
+    }
 }
 
 void damage_reset(struct sim *sim)
@@ -32,6 +38,7 @@ void damage_reset(struct sim *sim)
         server->rollback = (struct rollback){0};
     }
     sim->damage = (struct damage){0};
+    sim->differing = 0;
 }
 
 /* ---- Progress */
@@ -52,13 +59,13 @@ static bool can_vote(const void *context, unsigned id, bool wiped)
         return false;
     }
     /* Only one machine answers to a number. */
-    return !wiped && id != survivors->lost &&
+    return !wiped && id != survivors->lost && id != survivors->sim->differing &&
            change_machine(survivors->sim, server->number) == id &&
            disk_whole(server->disk) && change_may_lead(server) &&
            (zab == NULL || !zab_is_recovering(zab));
 }
 
-static bool quorum_is_intact(const struct sim *sim, unsigned lost)
+bool damage_quorum_is_intact(const struct sim *sim, unsigned lost)
 {
     const struct survivors survivors = {sim, lost};
 
@@ -67,7 +74,7 @@ static bool quorum_is_intact(const struct sim *sim, unsigned lost)
 
 bool damage_choose(struct sim *sim, unsigned id)
 {
-    if (!sim->options.faults.any_disk && !quorum_is_intact(sim, id)) {
+    if (!sim->options.faults.any_disk && !damage_quorum_is_intact(sim, id)) {
         return false;
     }
     sim->damage.has_occurred = true;
@@ -140,7 +147,7 @@ static bool awaits_missing_voter(const struct sim *sim)
 
 bool damage_owes_progress(const struct sim *sim)
 {
-    return (!sim->damage.has_occurred || quorum_is_intact(sim, 0)) &&
+    return (!sim->damage.has_occurred || damage_quorum_is_intact(sim, 0)) &&
            !awaits_missing_voter(sim);
 }
 

@@ -208,6 +208,34 @@ static void terminate(struct sim *sim, struct prng *prng)
     }
 }
 
+/* Returns true if a quorum decides every divergence in this run, no server can
+ * become a quorum by itself, and no follower forwards digests. */
+static bool quorum_decides(const struct sim *sim)
+{
+    return sim->options.features.same_release && sim->options.spares == 0 &&
+           !sim->options.oracle && !sim->options.fed;
+}
+
+/* Gives one server, often the leader, wrong digests from now on. */
+static void corrupt_digests(struct sim *sim, struct prng *prng)
+{
+    struct server *server = sim_leader(sim) != 0 && prng_below(prng, 2) == 0
+                                ? server_of(sim, sim_leader(sim))
+                                : any(sim, prng, true);
+    struct inspect_point point;
+
+    sim->lie_due = !quorum_decides(sim);
+    if (sim->lie_due || sim->differing != 0 || server == NULL ||
+        !damage_quorum_is_intact(sim, server->id)) {
+        return;
+    }
+    inspect_point(server->replica, &point);
+    sim->differing = server->id;
+    sim->differs_after = point.zxid;
+    sim->events++;
+    sim_trace(sim, server->id, "! its digests differ from now on");
+}
+
 static void restart(struct sim *sim, struct prng *prng)
 {
     struct server *server = any(sim, prng, false);
@@ -326,7 +354,7 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             trap(sim, &prng);
             break;
         case FAULT_LIE:
-            sim->lie_due = true;
+            corrupt_digests(sim, &prng);
             break;
         case FAULT_ARRIVE:
             change_arrive(sim, &prng);
@@ -455,16 +483,23 @@ void faults_break_links(struct sim *sim, unsigned leader)
     }
 }
 
-/* A tree that differs from the leader's would be a bug. To test the reaction,
- * the server receives a wrong digest of the leader's, for a zxid that it has
- * reached: then its own tree is correct for the checkers. */
+/* Applies corrupt_digests(), or sends one wrong digest if older releases may
+ * run. Both faults change only the digests in messages, so the trees remain
+ * correct for the checkers. */
 void faults_digest(struct sim *sim, const struct server *server,
-                   struct peer_msg *msg)
+                   unsigned sender, struct peer_msg *msg)
 {
     struct inspect_point point;
 
+    if (quorum_decides(sim)) {
+        if ((sim->differing == server->id || sim->differing == sender) &&
+            msg->zxid > sim->differs_after) {
+            msg->digest.tree ^= 1;
+        }
+        return;
+    }
     inspect_point(server->replica, &point);
-    if (sim->calm || !point.whole || point.zxid < msg->zxid ||
+    if (!sim->lie_due || sim->calm || !point.whole || point.zxid < msg->zxid ||
         !damage_choose(sim, server->id)) {
         return;
     }
@@ -473,6 +508,14 @@ void faults_digest(struct sim *sim, const struct server *server,
     sim_trace(sim, server->id, "! its tree differs");
     sim_count(sim, "trees that differ");
     msg->digest.tree ^= 1;
+}
+
+void faults_diverged(struct sim *sim, const struct server *server)
+{
+    if (quorum_decides(sim) && server->id != sim->differing) {
+        sim_fail(sim, "Majority: server %u gives up correct data", server->id);
+    }
+    sim->differing = 0;
 }
 
 void sim_lose_all(struct sim *sim)

@@ -196,6 +196,11 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             break;
         case REPLICA_LOG:
             inspections_check_line(sim, e->log.text);
+            if (strcmp(e->log.event, "diverged") == 0) {
+                faults_diverged(sim, server);
+            } else if (strcmp(e->log.event, "diverged_hand_over") == 0) {
+                sim_count(sim, "leaders that were outvoted on their data");
+            }
             break;
         case REPLICA_AUDIT:
             inspections_check_line(sim, e->frame);

@@ -115,6 +115,7 @@ static void config_make(struct sim *sim)
         .container_check_ms = 1000,
         .container_max_per_minute = 10000,
         .slice_units = options->slice_units,
+        .digest_interval = options->faults.lie != 0 ? 8 : 0,
         .checkpoint_records = options->checkpoint_records == 0
                                   ? 10000
                                   : options->checkpoint_records,

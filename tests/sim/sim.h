@@ -51,7 +51,7 @@ struct sim_faults {
     /* The next message of some type triggers a fault: its reader or sender
      * ends, or their link, or all links of the reader. */
     uint32_t trap;
-    uint32_t lie;    /* a learner receives a wrong digest from its leader */
+    uint32_t lie;    /* a server's digests are wrong */
     uint32_t arrive; /* a new machine starts with an empty disk */
     /* The operator edits zoo.cfg, or restarts the next server with the edited
      * file. This and the next fault require spares. */

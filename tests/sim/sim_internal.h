@@ -312,6 +312,9 @@ struct sim {
     /* The stopped server that returns when the leader purges its log, or 0. */
     unsigned lagging;
     bool lie_due; /* the next digest is wrong */
+    /* The server whose digests differ until it gives up its data, or 0. */
+    unsigned differing;
+    zxid_t differs_after; /* Its digests up to this zxid are correct. */
     /* The trap is a power failure of all servers. */
     bool power_cut_due;
     /* Number of proposals that close their leader's links. */
@@ -573,7 +576,11 @@ void faults_power_cut(struct sim *sim);
  * them. */
 void faults_break_links(struct sim *sim, unsigned leader);
 void faults_digest(struct sim *sim, const struct server *server,
-                   struct peer_msg *msg);
+                   unsigned sender, struct peer_msg *msg);
+/* Checks a server that has decided to give up its data. */
+void faults_diverged(struct sim *sim, const struct server *server);
+/* Returns true if the ensemble has a quorum without the machine `lost`. */
+bool damage_quorum_is_intact(const struct sim *sim, unsigned lost);
 /* Called before a server submits a purge of its log. */
 void faults_purge(struct sim *sim, struct server *server);
 /* Called before an arriving message is stepped. */
