@@ -37,7 +37,7 @@ COPY --from=build /overlay/ /
 
 LABEL org.opencontainers.image.title=corral \
       org.opencontainers.image.licenses=Apache-2.0
-ENV ZOOCFGDIR=/conf
+ENV ZOOCFGDIR=/conf ZOO_CONF_DIR=/conf ZOO_LOG_DIR=/logs
 WORKDIR /apache-zookeeper-3.9.9-bin
 VOLUME /data /datalog /var/lib/zookeeper/data /var/lib/zookeeper/log
 EXPOSE 2181 2888 3888 8080

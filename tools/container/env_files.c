@@ -37,6 +37,8 @@ static const char program[] =
     "exec 9>&1 2>&1 >/dev/null 8>/dev/null\n"
     "BASH_XTRACEFD=8\n"
     "ulimit() { :; }\n"
+    /* The image sets this value, even if it replaces Bitnami's image. */
+    "[[ ${ZOO_CONF_DIR-} != /conf ]] || unset ZOO_CONF_DIR\n"
     ": \"${ZOOBINDIR:=/usr/bin}\" \"${ZOO_CONF_DIR:=$ZOOCFGDIR}\"\n"
     "ZOOKEEPER_PREFIX=$ZOOBINDIR/..\n"
     "corral_opts=${JAVA_OPTS-}\n"

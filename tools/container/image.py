@@ -304,7 +304,8 @@ def configuration(tree: Tree, layer: bytes, version: str,
         'config': {
             'Entrypoint': ['/docker-entrypoint.sh'],
             'Cmd': ['zkServer.sh', 'start-foreground'],
-            'Env': ['PATH=/usr/bin:/usr/sbin', 'ZOOCFGDIR=/conf'],
+            'Env': ['PATH=/usr/bin:/usr/sbin', 'ZOOCFGDIR=/conf',
+                    'ZOO_CONF_DIR=/conf', 'ZOO_LOG_DIR=/logs'],
             'WorkingDir': '/apache-zookeeper-3.9.9-bin',
             'ExposedPorts': {'%d/tcp' % port: {}
                              for port in (2181, 2888, 3888, 8080)},

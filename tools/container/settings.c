@@ -87,6 +87,14 @@ static bool has_zookeeper_prefix(const char *name)
     return false;
 }
 
+/* Returns true if the image itself has set this NAME=VALUE, for commands that
+ * refer to the official image's directories. */
+static bool is_set_by_image(const char *entry)
+{
+    return strcmp(entry, "ZOO_CONF_DIR=" SETTINGS_CONFIG_DIR) == 0 ||
+           strcmp(entry, "ZOO_LOG_DIR=/logs") == 0;
+}
+
 /* Adds or replaces a variable. Takes ownership of name and value. */
 static void add_variable(struct settings *settings, char *name, char *value)
 {
@@ -156,7 +164,8 @@ void settings_init(struct settings *settings,
         const char *equals = strchr(*at, '=');
         char *name, *value;
 
-        if (equals == NULL || !has_zookeeper_prefix(*at)) {
+        if (equals == NULL || !has_zookeeper_prefix(*at) ||
+            is_set_by_image(*at)) {
             continue;
         }
         name = text_copy(slice_make(*at, (size_t)(equals - *at)));

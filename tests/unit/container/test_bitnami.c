@@ -16,6 +16,18 @@ Test(container_bitnami, defaults_produce_the_expected_config)
                          "myid=1\n");
 }
 
+Test(container_bitnami, variables_of_the_image_itself_have_no_effect)
+{
+    struct buf without = {0};
+
+    rig_read(OPEN, &without);
+    rig_expect_all((const char *const[]){"ALLOW_ANONYMOUS_LOGIN=yes",
+                                         "ZOO_CONF_DIR=/conf",
+                                         "ZOO_LOG_DIR=/logs", NULL},
+                   buf_text(&without));
+    buf_deinit(&without);
+}
+
 Test(container_bitnami, each_variable_is_translated_or_reported)
 {
     static const struct rig_row rows[] = {
