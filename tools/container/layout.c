@@ -2,6 +2,7 @@
 #include "tools/container/layout.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/array_size.h"
@@ -220,6 +221,33 @@ bool layout_report_misplaced_data(const struct settings *settings,
     return true;
 }
 
+/* Prints an error and returns true if an anonymous volume may hide ZooKeeper's
+ * files in dir. This image declares Confluent's directories as volumes, so the
+ * engine mounts empty ones inside the user's volume. In Kubernetes, these would
+ * also lose Corral's data with every pod. */
+static bool report_hidden_dir(const struct config *config, const char *dir)
+{
+    if (!volumes_path_is_within(dir, VOLUMES_CONFLUENT_TOP) ||
+        volumes_get_storage_type(VOLUMES_CONFLUENT_TOP) != STORAGE_DURABLE ||
+        !is_on_temporary_storage(dir) || volumes_have_zookeeper_data(dir) ||
+        volumes_have_corral_state(config->data_dir)) {
+        return false;
+    }
+    if (getenv("KUBERNETES_SERVICE_HOST") == NULL &&
+        !volumes_have_zookeeper_data(config->data_dir) &&
+        !volumes_have_zookeeper_data(config->log_dir)) {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "corral-container: cannot start: an anonymous volume hides "
+                  "%s on the volume that is mounted at %s (also mount that "
+                  "subdirectory of the volume at %s; in Kubernetes, add a "
+                  "volumeMount with \"subPath: %s\")\n",
+                  dir, VOLUMES_CONFLUENT_TOP, dir,
+                  dir + strlen(VOLUMES_CONFLUENT_TOP "/"));
+    return true;
+}
+
 static void warn_if_temporary(const char *key, const char *dir)
 {
     char *text;
@@ -312,7 +340,9 @@ bool layout_check(const char *file)
         if (strcmp(config.log_dir, config.data_dir) != 0) {
             warn_if_temporary("dataLogDir", config.log_dir);
         }
-        usable = !report_misplaced_state(config.data_dir, config.data_dir) &&
+        usable = !report_hidden_dir(&config, config.data_dir) &&
+                 !report_hidden_dir(&config, config.log_dir) &&
+                 !report_misplaced_state(config.data_dir, config.data_dir) &&
                  (!is_log_lost(&config) || report_lost_log(&config));
     }
     config_deinit(&config);
