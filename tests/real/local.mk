@@ -23,3 +23,14 @@ EXTRA_DIST += \
 	tests/real/test_release.py \
 	tests/real/test_systemd.py tests/real/test_systemd_join.py \
 	tests/real/test_systemd_secure.py
+EXTRA_DIST += \
+	tests/real/replaced_servers.py \
+	tests/real/test_kubernetes_replace.py \
+	tests/real/test_systemd_replace.py \
+	tests/real/zookeeper/altinity.yaml \
+	tests/real/zookeeper/bitnami.yaml \
+	tests/real/zookeeper/entrypoint.sh \
+	tests/real/zookeeper/healthcheck.sh \
+	tests/real/zookeeper/zkEnv.sh \
+	tests/real/zookeeper_image.py \
+	tests/real/zookeeper_statefulset.py

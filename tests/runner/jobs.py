@@ -60,7 +60,7 @@ REAL_OPTIONS = {
 # tests of real systems mostly wait.
 REAL_ALONE = {
     'real-dockerfile', 'real-kubernetes_secure', 'real-kubernetes_smoke',
-    'real-release',
+    'real-release', 'real-kubernetes_replace', 'real-systemd_replace',
 }
 
 SMOKE = 'tests/system/server/test_smoke.py'
