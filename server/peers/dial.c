@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/portable.h"
+#include "io/resolver.h"
 #include "io/socket.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
@@ -45,8 +46,8 @@ static int64_t connect_ms_max(const struct peer_dial *dial)
                                           : PEER_REDIAL_MS;
 }
 
-/* Starts connecting to the next address. Returns false and sets *why if that
- * fails immediately. */
+/* Starts connecting to dial->address. Returns false and sets *why if that fails
+ * immediately. */
 static bool dial_address(struct peer_dial *dial, const char **why)
 {
     const struct peer_member *member = &dial->net->members[dial->member];
@@ -55,13 +56,13 @@ static bool dial_address(struct peer_dial *dial, const char **why)
                         : member->line.quorum_port;
     bool fed = dial->link == PEER_LINK_LEADER &&
                config_uses_observer_master(dial->net->config);
-    struct sockaddr_storage at =
-        peer_name_address(&member->name, dial->next,
-                          fed ? dial->net->config->observer_port : port);
+    struct sockaddr_storage at = dial->address;
     struct peer_conn *conn;
-    int fd = socket_connect(&at, sizeof(at), SOCKET_NO_DELAY);
+    int fd;
 
-    dial->address = member->name.at[dial->next++];
+    resolver_set_port((struct sockaddr *)&at,
+                      fed ? dial->net->config->observer_port : port);
+    fd = socket_connect(&at, sizeof(at), SOCKET_NO_DELAY);
     if (fd < 0) {
         *why = errno_text(-fd);
         return false;
@@ -149,6 +150,7 @@ static void try_next_address(struct peer_dial *dial, const char *why)
     const struct peer_name *name = &dial->net->members[dial->member].name;
 
     while (dial->next < name->count) {
+        dial->address = name->at[dial->next++];
         if (dial_address(dial, &why)) {
             return;
         }
@@ -161,6 +163,38 @@ static void try_next_address(struct peer_dial *dial, const char *why)
     }
 }
 
+static bool name_has_address(const struct peer_dial *dial)
+{
+    const struct peer_name *name = &dial->net->members[dial->member].name;
+
+    for (size_t i = 0; i < name->count; i++) {
+        if (memcmp(&name->at[i], &dial->address, sizeof(dial->address)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Starts connecting the leader link to the address of the leader's election
+ * link, and returns true, if the leader's name lacks that address. The pod that
+ * replaces ZooKeeper has a new address, which a DNS cache hides for up to half
+ * a minute. Every other attempt uses the name, in case the address is a NAT's.
+ */
+static bool dial_source_address(struct peer_dial *dial)
+{
+    const struct peer_member *member = &dial->net->members[dial->member];
+    const struct peer_conn *election = member->links[PEER_LINK_ELECTION];
+    const char *why;
+
+    if (dial->link != PEER_LINK_LEADER || !dial->net->replaces_zookeeper ||
+        dial->uses_source || election == NULL) {
+        return false;
+    }
+    dial->address = election->at;
+    resolver_set_port((struct sockaddr *)&dial->address, 0);
+    return !name_has_address(dial) && dial_address(dial, &why);
+}
+
 void peer_dial_start(struct peer_dial *dial, size_t member)
 {
     cancel_attempt(dial);
@@ -170,7 +204,10 @@ void peer_dial_start(struct peer_dial *dial, size_t member)
     dial->connected = false;
     dial->next = 0;
     dial->until_ms = clock_monotonic_ms() + peer_attempt_timeout_ms(dial);
-    try_next_address(dial, NULL);
+    dial->uses_source = dial_source_address(dial);
+    if (!dial->uses_source) {
+        try_next_address(dial, NULL);
+    }
 }
 
 static void on_backoff_expired(evutil_socket_t fd, short what, void *arg)
@@ -201,6 +238,7 @@ void peer_dial_mark_succeeded(struct peer_dial *dial)
 {
     dial->conn = NULL;
     dial->failed = 0;
+    dial->uses_source = false;
     dial->doublings = 0;
     dial->noted_ms = INT64_MIN / 2;
     dial->active = false;
@@ -214,14 +252,8 @@ void peer_dial_mark_succeeded(struct peer_dial *dial)
  * member's name no longer has. */
 static bool is_connecting_to_old_address(const struct peer_dial *dial)
 {
-    const struct peer_name *name = &dial->net->members[dial->member].name;
-
-    for (size_t i = 0; i < name->count; i++) {
-        if (memcmp(&name->at[i], &dial->address, sizeof(dial->address)) == 0) {
-            return false;
-        }
-    }
-    return dial->conn != NULL && dial->conn->stage == PEER_CONNECTING;
+    return !name_has_address(dial) && !dial->uses_source &&
+           dial->conn != NULL && dial->conn->stage == PEER_CONNECTING;
 }
 
 void peer_dial_on_resolved(struct peer_dial *dial, bool changed)

@@ -191,6 +191,7 @@ struct peer_dial {
     enum peer_link link; /* PEER_LINK_ELECTION or PEER_LINK_LEADER */
     bool active;         /* an attempt is in progress */
     bool connected;      /* the last attempt has established a TCP connection */
+    bool uses_source;    /* see dial_source_address() */
     size_t next;         /* index of the next address to try */
     /* the last address tried, without a port */
     struct sockaddr_storage address;
