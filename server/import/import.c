@@ -347,7 +347,7 @@ static int load_and_save(const struct import_options *options,
     how.import_stamp = stamp;
     as_owner_begin(how.data_dir);
     if (options->replaced_epoch != 0) {
-        err = save_remove_fresh_import(&how, text);
+        err = save_remove_fresh_import(&how, options->started_marker, text);
     }
     err = err != 0 ? err : save_data_dir(loaded, &how, text);
     as_owner_end();

@@ -31,6 +31,9 @@ struct import_options {
     /* If nonzero, the import replaces a fresh import that has accepted this
      * epoch. */
     uint32_t replaced_epoch;
+    /* With replaced_epoch, a file in data_dir that shows that Corral has run.
+     * It is removed, so that the import is retried after a failure. */
+    const char *started_marker;
 };
 
 /* The subdirectory of data_dir that holds the imported files until all of them

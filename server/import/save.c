@@ -16,7 +16,6 @@
 #include "base/portable.h"
 #include "server/import/import.h"
 #include "server/import/progress.h"
-#include "server/process/operator.h"
 #include "store/remove_tree.h"
 #include "store/store.h"
 
@@ -339,6 +338,7 @@ int save_data_dir(const struct loaded_data *loaded,
 }
 
 int save_remove_fresh_import(const struct save_options *options,
+                             const char *marker_name,
                              char text[APACHE_TEXT_SIZE])
 {
     const struct store_options store = {.data_dir = options->data_dir,
@@ -346,19 +346,18 @@ int save_remove_fresh_import(const struct save_options *options,
                                         .sync = true};
     struct save_state state = {.text = text};
     char *dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
-    char *operator_file = text_printf("%s/" OPERATOR_FILE, options->data_dir);
+    char *marker = text_printf("%s/%s", options->data_dir, marker_name);
     int err = mkdir(dir, 0777) != 0 && errno != EEXIST
                   ? report_io_error(&state, dir)
                   : 0;
 
-    /* This file would keep --import-first from retrying after a failure. */
-    if (err == 0 && unlink(operator_file) != 0 && errno != ENOENT) {
-        err = report_io_error(&state, operator_file);
+    if (err == 0 && unlink(marker) != 0 && errno != ENOENT) {
+        err = report_io_error(&state, marker);
     }
     if (err == 0) {
         err = store_move_data_aside(&store, NULL, text, APACHE_TEXT_SIZE);
     }
-    mem_free(operator_file);
+    mem_free(marker);
     if (err == ERR_BUSY) {
         (void)rmdir(dir); /* A running server is using the data. */
     }

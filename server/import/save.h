@@ -21,10 +21,11 @@ struct save_options {
 int save_data_dir(const struct loaded_data *loaded,
                   const struct save_options *options,
                   char text[APACHE_TEXT_SIZE]);
-/* Removes the data directory's fresh import, in such a way that the directory
- * counts as an interrupted import afterward. Reports errors like
- * save_data_dir(). */
+/* Removes the data directory's fresh import and the named file, in such a way
+ * that the directory counts as an interrupted import afterward. Reports errors
+ * like save_data_dir(). */
 int save_remove_fresh_import(const struct save_options *options,
+                             const char *marker_name,
                              char text[APACHE_TEXT_SIZE]);
 
 #endif

@@ -7,6 +7,7 @@
 #include "server/import/files/directory.h"
 #include "server/import/import.h"
 #include "server/maintenance/zookeeper_data.h"
+#include "server/process/operator.h"
 #include "store/store.h"
 
 /* Handles a fresh import, which has acknowledged no write and so can always be
@@ -67,6 +68,7 @@ enum import_first_action import_first_decide(const struct config *config,
     import->voters_hash = hash_voters(config);
     if (stamp != 0) {
         import->replaced_epoch = accepted;
+        import->started_marker = OPERATOR_FILE;
         return decide_for_fresh_import(config, enabled, stamp, why);
     }
     if (!enabled) {
