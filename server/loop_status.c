@@ -1,5 +1,6 @@
 /* Gives the administrative commands access to the state of the event loop and
  * of its components. All functions run on the loop's thread. */
+#include <netinet/in.h>
 #include <string.h>
 
 #include "io/tls/tls.h"
@@ -91,6 +92,33 @@ bool loop_peer_info(const struct loop *loop, size_t member_index,
                     struct net_peer_info *info)
 {
     return net_peer_info(loop->peers, member_index, info);
+}
+
+static bool is_loopback(const struct sockaddr_storage *address)
+{
+    const struct sockaddr_in *four = (const void *)address;
+    const struct sockaddr_in6 *six = (const void *)address;
+
+    if (address->ss_family == AF_INET) {
+        return ntohl(four->sin_addr.s_addr) >> IN_CLASSA_NSHIFT ==
+               IN_LOOPBACKNET;
+    }
+    return IN6_IS_ADDR_LOOPBACK(&six->sin6_addr);
+}
+
+bool loop_clients_are_loopback_only(const struct loop *loop)
+{
+    struct sockaddr_storage address;
+    size_t count = 0;
+    bool tls_only;
+
+    while (net_client_listener(loop->clients, count, &address, &tls_only)) {
+        if (!is_loopback(&address)) {
+            return false;
+        }
+        count++;
+    }
+    return count > 0 && net_peer_has_remote_member(loop->peers);
 }
 
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)

@@ -39,6 +39,13 @@ struct net_disconnects {
 };
 
 /* The status of the links to one other server. */
+/* A configuration mistake for which a handshake was refused. */
+enum peer_mismatch {
+    PEER_MISMATCH_NONE,
+    PEER_MISMATCH_SECRET, /* the shared secret is wrong or missing */
+    PEER_MISMATCH_PORTS,  /* the quorum and election ports are swapped */
+};
+
 struct net_peer_info {
     uint64_t id;
     bool up[PEER_LINKS_COUNT];
@@ -50,6 +57,7 @@ struct net_peer_info {
     char non_member_address[64];
     uint64_t unsent[PEER_LINKS_COUNT]; /* bytes queued on each link */
     uint64_t bytes_in, bytes_out, connects, refused;
+    enum peer_mismatch mismatch; /* the cause of a recent refusal */
 };
 
 /* The progress of a migration from ZooKeeper (migrateFrom). */
@@ -124,6 +132,9 @@ int64_t loop_now_ms(const struct loop *loop);
  * connection is closed. */
 void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
                          size_t size);
+/* Returns true if the client ports listen only on loopback addresses, although
+ * a connected member runs on another machine. */
+bool loop_clients_are_loopback_only(const struct loop *loop);
 /* Fills in the migration's progress. Returns false if this server is not
  * following a ZooKeeper ensemble. */
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view);

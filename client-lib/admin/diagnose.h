@@ -40,6 +40,9 @@ struct server_ids {
     size_t count;
 };
 
+/* The configuration mistakes for which servers refuse a handshake. */
+enum { STATE_MISMATCH_SECRET, STATE_MISMATCH_PORTS, STATE_MISMATCHES_COUNT };
+
 /* Describes how recent a server's data is. */
 struct server_data {
     /* Release 0.4.0 and ZooKeeper do not report their data. The data is
@@ -82,6 +85,10 @@ struct server_state {
     char wait_message[WAIT_TEXT_SIZE];
     /* True if the server found peers whose data belongs to another ensemble. */
     bool has_foreign_peers;
+    /* The peers with which a handshake was recently refused, by cause. */
+    struct server_ids mismatches[STATE_MISMATCHES_COUNT];
+    /* True if only local clients can connect, although a peer is remote. */
+    bool clients_loopback_only;
     /* The number in the name of the directory, such as 1 for "damaged.1", in
      * which the server has quarantined corrupt data. 0 if there is no such
      * directory. */

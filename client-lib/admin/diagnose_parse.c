@@ -211,6 +211,12 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->revoked_keys = parse_number_field(hlth, "revoked_keys\t");
     state->revoked_keys_checksum =
         parse_number_field(hlth, "revoked_keys_checksum\t");
+    parse_server_ids(find_value(hlth, "secret_mismatch_servers\t"),
+                     &state->mismatches[STATE_MISMATCH_SECRET]);
+    parse_server_ids(find_value(hlth, "port_mismatch_servers\t"),
+                     &state->mismatches[STATE_MISMATCH_PORTS]);
+    state->clients_loopback_only =
+        parse_number_field(hlth, "clients_loopback_only\t") == 1;
     parse_voter_fields(state, hlth);
     parse_recovery_fields(state, hlth);
     parse_wait_reason(state, hlth);

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "client-lib/admin/diagnose_config.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/members.h"
 #include "client-lib/admin/non_members.h"
@@ -447,6 +448,8 @@ static void diagnose_servers(struct servers *servers, const char *members,
         diagnose_absent_members(states, servers->count);
     }
     diagnose_archives(states, servers->count);
+    diagnose_refused_handshakes(states, servers->count);
+    diagnose_loopback_clients(states, servers->count);
     servers->healthy = true;
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];

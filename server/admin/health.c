@@ -287,6 +287,26 @@ static void print_wait_reason(struct admin_job *job, struct buf *out)
                         reason->lists[WAIT_LIST_FOREIGN]);
 }
 
+/* Prints the members with which a handshake was recently refused because of the
+ * mismatch. A waiting server already names its peers in the wait reason. */
+static void print_mismatch(struct admin_job *job, struct buf *out,
+                           const char *key, enum peer_mismatch mismatch)
+{
+    bool may_list = may_identify_servers(job) ||
+                    job->view.wait_reason.code != WAIT_CODE_NONE;
+    struct net_peer_info peer;
+    struct buf list = {0};
+
+    for (size_t i = 0; may_list && i < INSPECT_MEMBERS_MAX; i++) {
+        if (loop_peer_info(job->loop, i, &peer) && peer.mismatch == mismatch) {
+            buf_printf(&list, "%s%" PRIu64, list.len > 0 ? ", " : "",
+                       server_number(peer.id));
+        }
+    }
+    print_optional_text(job, out, key, buf_text(&list));
+    buf_deinit(&list);
+}
+
 static void print_differing_voters(struct admin_job *job, struct buf *out)
 {
     struct buf voters = {0};
@@ -454,6 +474,10 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);
     print_non_members(job, out);
+    print_mismatch(job, out, "secret_mismatch_servers", PEER_MISMATCH_SECRET);
+    print_mismatch(job, out, "port_mismatch_servers", PEER_MISMATCH_PORTS);
+    print_number_field(job, out, "clients_loopback_only",
+                       loop_clients_are_loopback_only(job->loop));
     if (config->quorum_secret_file != NULL ||
         config->quorum_secrets.count > 0) {
         print_number_field(job, out, "quorum_secret_shared",

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -104,6 +105,9 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
 static const char other_ensemble[] =
     "the servers belong to different ensembles";
 static const char still_loading[] = "a server is still loading its data";
+static const char wrong_port[] =
+    "connection to the wrong port (check the order of the quorum and election "
+    "ports)";
 /* Both ends connect at the same time, as after a period without a link. */
 static const char we_dial[] = "we dial the election link to it";
 
@@ -111,6 +115,22 @@ static const char we_dial[] = "we dial the election link to it";
 static bool is_routine_refusal(const char *refusal)
 {
     return refusal == we_dial || refusal == still_loading;
+}
+
+/* Remembers for the status whether a refusal was due to a configuration
+ * mistake. reason may come from either end. */
+static void record_mismatch(struct peer_conn *conn, struct slice reason)
+{
+    struct peer_member *member = &conn->net->members[conn->member];
+
+    if (peer_secret_is_refusal(reason)) {
+        member->mismatch = PEER_MISMATCH_SECRET;
+    } else if (slice_equal_text(reason, wrong_port)) {
+        member->mismatch = PEER_MISMATCH_PORTS;
+    } else {
+        return;
+    }
+    member->mismatch_ms = clock_monotonic_ms();
 }
 
 /* Checks that the two servers do not belong to unrelated ensembles. Returns the
@@ -201,8 +221,7 @@ static const char *check_incoming_hello(const struct peer_conn *conn,
         return "the handshake is addressed to a different server ID";
     }
     if (hello->link != ours->link) {
-        return "connection to the wrong port (check the order of the quorum "
-               "and election ports)";
+        return wrong_port;
     }
     if (member != SIZE_MAX &&
         !certificate_matches_member(conn, &net->members[member], hello)) {
@@ -231,6 +250,7 @@ static void send_refusal(struct peer_conn *conn, uint64_t id,
 
     if (conn->member != SIZE_MAX) {
         conn->net->members[conn->member].refused++;
+        record_mismatch(conn, slice_from_text(refusal));
         ours.proofs = peer_secret_prove(conn, &proofs);
     }
     if (!is_routine_refusal(refusal)) {
@@ -248,6 +268,7 @@ void peer_hello_accept(struct peer_conn *conn)
 
     conn->net->members[conn->member].runs_corral = true;
     conn->net->members[conn->member].foreign = false;
+    conn->net->members[conn->member].mismatch = PEER_MISMATCH_NONE;
     ours.proofs = peer_secret_prove(conn, &proofs);
     send_hello(conn, &ours);
     peer_link_set_events(conn, false, false);
@@ -369,12 +390,16 @@ static void handle_hello_reply(struct peer_conn *conn,
     }
     if (refusal != NULL) {
         member->refused++;
+        record_mismatch(conn, slice_is_absent(hello->refused)
+                                  ? slice_from_text(refusal)
+                                  : hello->refused);
         if (!is_routine_refusal(refusal)) {
             peer_log_refused(conn, member->id, refusal, hello->refused);
         }
         peer_link_fail(conn, refusal);
         return;
     }
+    member->mismatch = PEER_MISMATCH_NONE;
     conn->version = hello_common_version(&ours, hello);
     peer_table_save_announced(member, hello->address, &conn->at);
     save_operator_digest(conn, hello);

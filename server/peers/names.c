@@ -2,9 +2,11 @@
  * connection attempts use the last known addresses, so an election is not
  * delayed by a name server that is slow or has failed together with the
  * leader. */
+#include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -70,6 +72,41 @@ bool peer_name_is_local(const struct peer_name *name)
         }
     }
     return name->count > 0;
+}
+
+/* Returns true if the address belongs to another machine, which is the case if
+ * no socket can be bound to it. */
+static bool is_remote_address(struct sockaddr_storage at)
+{
+    int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    bool remote;
+
+    if (fd < 0) {
+        return false;
+    }
+    if (at.ss_family == AF_INET) {
+        ((struct sockaddr_in *)&at)->sin_port = 0;
+    } else {
+        ((struct sockaddr_in6 *)&at)->sin6_port = 0;
+    }
+    remote = bind(fd, (const struct sockaddr *)&at, sizeof(at)) != 0 &&
+             errno == EADDRNOTAVAIL;
+    (void)close(fd);
+    return remote;
+}
+
+bool net_peer_has_remote_member(const struct net_peer *net)
+{
+    for (size_t i = 0; net != NULL && i < net->members_count; i++) {
+        const struct peer_conn *conn =
+            net->members[i].links[PEER_LINK_ELECTION];
+
+        if (net->members[i].named && conn != NULL &&
+            !is_local_address(&conn->at) && is_remote_address(conn->at)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct sockaddr_storage peer_name_address(const struct peer_name *name,

@@ -698,6 +698,9 @@ bool net_peer_info(const struct net_peer *net, size_t member_index,
     }
     memset(info, 0, sizeof(*info));
     info->id = member->id;
+    if (clock_monotonic_ms() - member->mismatch_ms < PEER_MISMATCH_MS) {
+        info->mismatch = member->mismatch;
+    }
     for (int link = 0; link < PEER_LINKS_COUNT; link++) {
         const struct peer_conn *conn = member->links[link];
 

@@ -98,6 +98,9 @@ uint32_t net_peer_round_trip_ms(const struct net_peer *net);
  * member. */
 bool net_peer_info(const struct net_peer *net, size_t member_index,
                    struct net_peer_info *info);
+/* Returns true if a member is connected from an address that does not belong to
+ * this machine. */
+bool net_peer_has_remote_member(const struct net_peer *net);
 /* Adds the members whose data belongs to a different ensemble to the reason's
  * WAIT_LIST_FOREIGN. */
 void net_peer_list_foreign(const struct net_peer *net,

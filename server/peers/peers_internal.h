@@ -41,6 +41,8 @@
 #define PEER_CLOSING_MS 1000
 #define PEER_SWEEP_MS 100
 #define PEER_REFUSALS 8
+/* How long the cause of a refusal is reported, in case the peer has stopped. */
+#define PEER_MISMATCH_MS 10000
 /* Initial backoff between attempts, which then doubles. */
 #define PEER_PAUSE_MS_MIN 20
 #define PEER_PAUSE_MS_MAX 100
@@ -224,6 +226,9 @@ struct peer_member {
     struct server_line announced, replaced;
     bool runs_corral; /* the server has sent a hello to this process */
     bool foreign;     /* the server's data belongs to a different ensemble */
+    /* The mistake for which the last handshake was refused, and when. */
+    enum peer_mismatch mismatch;
+    int64_t mismatch_ms;
     /* start of the current period without an election link */
     int64_t unlinked_since_ms;
     struct peer_name name;
@@ -484,6 +489,8 @@ struct slice peer_secret_prove(const struct peer_conn *conn,
 /* Verifies the peer's proofs. Returns the reason for refusing the peer, or NULL
  * if it is accepted. */
 const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
+/* Returns true if reason is a result of peer_secret_check() on either end. */
+bool peer_secret_is_refusal(struct slice reason);
 
 /* duplicate.c */
 /* Checks whether a connection with a valid hello duplicates a working link. If

@@ -18,6 +18,11 @@
 #define FILE_CHECK_INTERVAL_MS 1000
 
 static const char label[16] = "corral hello 1";
+/* The other end compares these reasons for a refusal, so do not change them. */
+static const char secrets_differ[] =
+    "the servers use different shared secrets (check quorumSecretFile)";
+static const char secret_missing[] =
+    "only one of the two servers uses a shared secret (check quorumSecretFile)";
 
 /* ---- The secret file ---- */
 
@@ -213,10 +218,13 @@ const char *peer_secret_check(struct peer_conn *conn, struct slice proofs)
     if (conn->proof.proven || !is_secret_required(conn->net)) {
         return NULL;
     }
-    return conn->proof.begun ? "the servers use different shared secrets "
-                               "(check quorumSecretFile)"
-                             : "only one of the two servers uses a shared "
-                               "secret (check quorumSecretFile)";
+    return conn->proof.begun ? secrets_differ : secret_missing;
+}
+
+bool peer_secret_is_refusal(struct slice reason)
+{
+    return slice_equal_text(reason, secrets_differ) ||
+           slice_equal_text(reason, secret_missing);
 }
 
 /* ---- Introducing a secret ---- */

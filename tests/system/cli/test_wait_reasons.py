@@ -8,6 +8,7 @@ With LONG=yes, each case also runs with the servers of release 0.3.0, and both
 versions of corral status diagnose both versions of the server."""
 
 import json
+import os
 from typing import Any, Dict, Iterator, Optional, Type
 
 from harness import named_tests, releases
@@ -244,6 +245,83 @@ def test_formerly_standalone_servers_report_why_they_are_not_serving() -> None:
         if old_cli:
             assert 'empty, waiting for the server with data' in status(
                 old_cli, ensemble.hosts)
+
+
+def set_secret(member: Member, secret: Optional[str]) -> None:
+    member.config = CONFIG
+    if secret:
+        path = os.path.join(member.directory, 'secret')
+        with open(path, 'w') as out:
+            os.chmod(path, 0o600)
+            out.write(secret * 32 + '\n')
+        member.config += 'quorumSecretFile=%s\n' % path
+
+
+def check_refused(ensemble: Ensemble, member: Member, cause: str,
+                  advice: str) -> None:
+    """Waits until the status blames the cause in the row of the member, and in
+    no other row."""
+    def is_blamed() -> bool:
+        rows = json.loads(status(CORRAL, ensemble.hosts))['servers']
+        return [row['number'] for row in rows
+                if cause in (row['problem'] or '') and
+                advice in row['advice'] and
+                'unreachable' not in row['problem']] == [member.id]
+
+    wait_for(is_blamed, 'the status to report: ' + cause, 30)
+
+
+def test_status_names_a_wrong_or_missing_secret() -> None:
+    """Server 1 accepts its election links, and server 3 opens them."""
+    with NamedPorts(3, config=CONFIG) as ensemble:
+        for member in ensemble.servers:
+            set_secret(member, 'a')
+        ensemble.start().wait_serving()
+        for member in ensemble.servers[0], ensemble.servers[2]:
+            for secret in 'b', None:
+                member.stop()
+                set_secret(member, secret)
+                member.start()
+                check_refused(ensemble, member,
+                              'the shared secret is wrong or missing',
+                              'quorumSecretFile')
+            member.stop()
+            set_secret(member, 'a')
+            member.start()
+            ensemble.wait_serving()
+            wait_for(lambda: not any('secret_mismatch_servers' in health(each)
+                                     for each in ensemble.servers),
+                     'the mismatch to be cleared')
+
+
+class SwappedPorts(NamedPorts):
+    """Swaps the other servers' ports in the zoo.cfg of one server."""
+
+    mistaken: Optional[Member] = None
+
+    def config_text(self, member: Member) -> str:
+        text = str(super().config_text(member))
+        for other in self.servers:
+            if member is self.mistaken and other is not member:
+                text = text.replace(
+                    ':%d:%d' % (other.quorum_port, other.election_port),
+                    ':%d:%d' % (other.election_port, other.quorum_port))
+        return text
+
+
+def test_status_names_swapped_ports() -> None:
+    """Server 3 fails to open its election links. Server 1 accepts them, and
+    then fails to open its link to the leader."""
+    for index in 2, 0:
+        ensemble = SwappedPorts(3, config='diskReserve=0\n')
+        with ensemble:
+            ensemble.start().wait_serving()
+            member = ensemble.mistaken = ensemble.servers[index]
+            member.stop()
+            member.wipe()
+            member.start()
+            check_refused(ensemble, member, 'ports are swapped',
+                          'QUORUM_PORT:ELECTION_PORT')
 
 
 if __name__ == '__main__':

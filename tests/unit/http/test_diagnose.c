@@ -3,6 +3,7 @@
 
 #include "base/array_size.h"
 #include "client-lib/admin/diagnose.h"
+#include "client-lib/admin/diagnose_config.h"
 
 #define APACHE                                                            \
     "Zookeeper version: 3.9.3-c26634f34490bb0ea7a09cc51e05ede3b4e320ee, " \
@@ -362,4 +363,34 @@ Test(server_diagnosis, recovery_is_not_recommended_for_unreachable_voters)
                            "wait_code\tno_quorum\nwait_message\tno quorum\n");
     cr_expect_not(diagnose_ensemble(&state, 1));
     cr_expect_null(strstr(state.advice, "Recovering"));
+}
+
+Test(server_diagnosis, a_refusal_that_only_the_peer_reports_is_named)
+{
+    struct server_state states[2];
+
+    diagnose_parse_replies(&states[0], "", NULL,
+                           "server\t1\ndisk_free_bytes\t9\nwait_code\t"
+                           "no_quorum\nwait_message\tno quorum\n");
+    diagnose_parse_replies(
+        &states[1], "Mode: leader\n", NULL,
+        "server\t2\ndisk_free_bytes\t9\nsecret_mismatch_servers\t1\n");
+    cr_expect(diagnose_ensemble(states, 2));
+    diagnose_refused_handshakes(states, 2);
+    cr_expect_str_eq(states[0].problem,
+                     "not serving clients: the handshake with server 2 is "
+                     "refused because the shared secret is wrong or missing");
+    cr_expect_str_eq(states[1].problem, "");
+}
+
+Test(server_diagnosis, an_imported_server_keeps_its_advice_despite_a_refusal)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(&state, "", NULL,
+                           "wait_code\timported\nwait_message\timported\n"
+                           "port_mismatch_servers\t2\n");
+    cr_expect_not(diagnose_ensemble(&state, 1));
+    diagnose_refused_handshakes(&state, 1);
+    cr_expect_not_null(strstr(state.advice, "replace the next ZooKeeper"));
 }

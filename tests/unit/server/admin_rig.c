@@ -146,6 +146,12 @@ bool inspect_quota_next(const struct replica *replica, const void **cursor,
     *cursor = (const void *)(uintptr_t)(place + 1);
     return true;
 }
+bool loop_clients_are_loopback_only(const struct loop *loop)
+{
+    (void)loop;
+    return false;
+}
+
 bool loop_peer_info(const struct loop *loop, size_t index,
                     struct net_peer_info *info)
 {

@@ -1,0 +1,116 @@
+/* Diagnoses configuration mistakes that look like network faults. */
+#include "client-lib/admin/diagnose_config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+
+static const struct {
+    const char *cause, *advice;
+} mismatches[STATE_MISMATCHES_COUNT] = {
+    [STATE_MISMATCH_SECRET] = {"the shared secret is wrong or missing",
+                               "give all servers the same secret in "
+                               "quorumSecretFile, or the same quorum.auth "
+                               "passwords; see docs/operate/security.md, "
+                               "\"Using a shared secret\""},
+    [STATE_MISMATCH_PORTS] = {"the quorum and election ports are swapped",
+                              "use the same server.N=HOST:QUORUM_PORT:"
+                              "ELECTION_PORT lines on all servers, and restart "
+                              "each server whose zoo.cfg you correct"},
+};
+
+static bool contains(const struct server_ids *ids, uint64_t id)
+{
+    for (size_t i = 0; i < ids->count; i++) {
+        if (ids->items[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the servers with which state has the mismatch. Includes those that
+ * report it themselves, because a server without a secret accepts a handshake
+ * and does not learn why the other end then closes the link. */
+static struct server_ids find_peers(const struct server_state *state,
+                                    const struct server_state *states,
+                                    size_t count, size_t mismatch)
+{
+    struct server_ids peers = state->mismatches[mismatch];
+
+    for (size_t i = 0; i < count && peers.count < STATE_IDS_MAX; i++) {
+        if (contains(&states[i].mismatches[mismatch], state->number) &&
+            !contains(&peers, states[i].number)) {
+            peers.items[peers.count++] = states[i].number;
+        }
+    }
+    return peers;
+}
+
+/* Returns true if the server waits, and has no problem that the operator must
+ * resolve before its links matter. */
+static bool waits_for_links(const struct server_state *state)
+{
+    return state->wait_code != WAIT_CODE_NONE &&
+           state->wait_code != WAIT_CODE_IMPORTED &&
+           state->wait_code != WAIT_CODE_REMOVED &&
+           state->wait_code != WAIT_CODE_CORRUPT && !state->has_foreign_peers &&
+           !state->disk_hangs && !state->certificate_ended &&
+           !state->quorum_crl_expired;
+}
+
+static void report_mismatch(struct server_state *state,
+                            const struct server_ids *peers, size_t mismatch)
+{
+    struct buf list = {0};
+
+    for (size_t i = 0; i < peers->count; i++) {
+        buf_printf(&list, "%s%" PRIu64, i > 0 ? ", " : "", peers->items[i]);
+    }
+    (void)snprintf(state->problem, sizeof(state->problem),
+                   "%s: the handshake with server%s %s is refused because %s",
+                   strcmp(state->role, "read-only") == 0
+                       ? "read-only"
+                       : "not serving clients",
+                   peers->count == 1 ? "" : "s", buf_text(&list),
+                   mismatches[mismatch].cause);
+    state->advice = mismatches[mismatch].advice;
+    buf_deinit(&list);
+}
+
+void diagnose_refused_handshakes(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (size_t mismatch = 0;
+             mismatch < STATE_MISMATCHES_COUNT && waits_for_links(&states[i]);
+             mismatch++) {
+            struct server_ids peers =
+                find_peers(&states[i], states, count, mismatch);
+
+            if (peers.count > 0) {
+                report_mismatch(&states[i], &peers, mismatch);
+                break;
+            }
+        }
+    }
+}
+
+void diagnose_loopback_clients(struct server_state *states, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct server_state *state = &states[i];
+
+        if (state->clients_loopback_only && diagnose_serves_as_voter(state) &&
+            state->problem[0] == '\0' && state->warning[0] == '\0') {
+            (void)snprintf(state->warning, sizeof(state->warning),
+                           "accepts clients only on a loopback address, "
+                           "although other servers are on other machines");
+            state->advice =
+                "unless all clients connect through a local proxy, change "
+                "clientPortAddress, secureClientPortAddress or the client "
+                "address in the server.N line, and restart the server";
+        }
+    }
+}
