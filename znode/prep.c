@@ -376,6 +376,12 @@ static enum zk_code prepare_set_data(struct prep_work *work,
     if (!prep_has_permission(work, node, ZK_PERM_WRITE)) {
         return ZK_NO_AUTH;
     }
+    /* data_len includes the effect of outstanding proposals and of the earlier
+     * operations of a multi. */
+    if (work->context->memory_low && set->data.len > node->data_len) {
+        work->context->no_space = true;
+        return ZK_QUOTA_EXCEEDED;
+    }
     code = charge_quota(work, set->path, 0,
                         (int64_t)set->data.len - (int64_t)node->data_len);
     if (code != ZK_OK) {

@@ -235,23 +235,26 @@ static void propose_close_session_txn(struct replica *r,
 
 /* Returns true if the request adds data and must be rejected while disk space
  * or memory is low. Deletes, checks, setACL and closeSession remain allowed. So
- * does creating a session, because a client needs one in order to delete. */
-static bool adds_data(const struct client_request *request)
+ * does creating a session, because a client needs one in order to delete. Every
+ * setData needs disk space, but only the tree shows whether it needs memory. */
+static bool adds_data(const struct client_request *request, bool disk_low)
 {
     const struct client_op *op = client_op_find(request->op);
 
-    return op != NULL && op->use == ZK_OP_ADDS;
+    return op != NULL && op->use == ZK_OP_ADDS &&
+           (disk_low || request->op != ZK_OP_SET_DATA);
 }
 
 /* Returns the index of the first operation that adds data, or SIZE_MAX if there
  * is none. */
-static size_t first_op_adding_data(const struct client_request *request)
+static size_t first_op_adding_data(const struct client_request *request,
+                                   bool disk_low)
 {
     if (request->op != ZK_OP_MULTI) {
-        return adds_data(request) ? 0 : SIZE_MAX;
+        return adds_data(request, disk_low) ? 0 : SIZE_MAX;
     }
     for (size_t i = 0; i < request->multi.count; i++) {
-        if (adds_data(&request->multi.ops[i])) {
+        if (adds_data(&request->multi.ops[i], disk_low)) {
             return i;
         }
     }
@@ -390,7 +393,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     disk_low = status_disk_low(r) && !exempt;
     memory_low = exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r);
     if (disk_low || memory_low) {
-        size_t failed = first_op_adding_data(request);
+        size_t failed = first_op_adding_data(request, disk_low);
 
         if (failed != SIZE_MAX) {
             reject_request_at_op(r, origin, request, ZK_QUOTA_EXCEEDED, failed,
@@ -400,7 +403,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     propose_init_context(r, origin, &context);
     context.hard_quotas = context.hard_quotas && !exempt;
-    /* Whether createIfNotExists adds data depends on the tree. */
+    /* Whether createIfNotExists or setData adds data depends on the tree. */
     context.disk_low = disk_low;
     context.memory_low = memory_low;
     context.memory_exhausted = memory_low && space_ceiling_is_reached(r);

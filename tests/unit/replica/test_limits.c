@@ -343,7 +343,7 @@ Test(replica_limits, a_full_tree_accepts_data_again_after_a_delete)
     rig_ask(&rig, client, request_create("/b", "", ZK_PERSISTENT));
     rig_expect_log(&rig, "memory_low tree_bytes=");
     rig_ask(&rig, client, if_missing);
-    rig_ask(&rig, client, request_set("/a", data, -1));
+    rig_ask(&rig, client, request_set("/", "x", -1));
     cr_assert_not(rig_connect(&rig)->closed);
     rig_ask(&rig, client, request_delete("/a", -1));
     rig_ask(&rig, client, request_create("/b", "", ZK_PERSISTENT));
@@ -352,6 +352,69 @@ Test(replica_limits, a_full_tree_accepts_data_again_after_a_delete)
                        "4 setData z2 -1\n"
                        "5 delete z4\n"
                        "6 create z5 /b\n");
+}
+
+/* Returns a client of a full tree in which /a contains "1234". */
+static struct test_client *serve_full_tree(void)
+{
+    struct test_client *client = serve();
+
+    rig_make(&rig, client, "/a", "1234");
+    rig.replica->config.tree_memory_max = 1;
+    rig_pass(&rig, 20);
+    return client;
+}
+
+/* Returns true if the request succeeds, and false if it fails for lack of
+ * space. */
+static bool fits(struct test_client *client, struct client_request request)
+{
+    zxid_t before = rig_view(&rig).zxid_logged;
+    bool accepted;
+
+    buf_clear(&client->text);
+    rig_ask(&rig, client, request);
+    accepted = rig_view(&rig).zxid_logged != before;
+    cr_assert(accepted || strstr(buf_text(&client->text), " -1\n") != NULL ||
+              strstr(buf_text(&client->text), " -1]") != NULL);
+    return accepted;
+}
+
+Test(replica_limits, a_full_tree_accepts_updates_that_do_not_grow_a_znode)
+{
+    struct test_client *client = serve_full_tree();
+
+    cr_assert(fits(client, request_set("/a", "abcd", -1)));
+    cr_assert_not(fits(client, request_set("/a", "abcde", -1)));
+    cr_assert(fits(client, request_set("/a", "", -1)));
+    cr_assert(fits(client, request_set("/a", "", -1)));
+    cr_assert_not(fits(client, request_set("/a", "a", -1)));
+}
+
+Test(replica_limits, growth_is_measured_against_outstanding_proposals)
+{
+    struct test_client *client = serve_full_tree();
+
+    rig_send(&rig, client, request_set("/a", "12", -1));
+    rig_ask(&rig, client, request_set("/a", "123", -1));
+    cr_assert_not_null(strstr(buf_text(&client->text), "3 setData z3 -1\n"));
+}
+
+Test(replica_limits, a_full_tree_checks_every_update_of_a_multi)
+{
+    struct test_client *client = serve_full_tree();
+    struct client_request ops[100];
+    const size_t count = sizeof(ops) / sizeof(ops[0]);
+
+    rig.replica->config.slice_units = 4; /* The multi takes several steps. */
+    for (size_t i = 0; i < count; i++) {
+        ops[i] = request_set("/a", "abcd", -1);
+    }
+    cr_assert(fits(client, request_multi(ZK_OP_MULTI, ops, count)));
+    ops[count - 1] = request_set("/a", "abcde", -1);
+    cr_assert_not(fits(client, request_multi(ZK_OP_MULTI, ops, count)));
+    ops[count - 1] = request_create("/b", "", ZK_PERSISTENT);
+    cr_assert_not(fits(client, request_multi(ZK_OP_MULTI, ops, count)));
 }
 
 /* Reports memory pressure, and returns true if a znode can then be created. */
