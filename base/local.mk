@@ -6,6 +6,7 @@ base_libbase_a_SOURCES = \
 	base/blob.c base/blob.h \
 	base/budget.h \
 	base/buf.c base/buf.h \
+	base/byte_size.c base/byte_size.h \
 	base/bytes.h \
 	base/check.c base/check.h \
 	base/clock.c base/clock.h \

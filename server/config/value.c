@@ -5,15 +5,13 @@
 #include <stdlib.h>
 
 #include "base/array_size.h"
+#include "base/byte_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "proto/frame.h"
 #include "server/config/config_internal.h"
-
-/* The maximum number of digits in a size value, including leading zeros. */
-#define SIZE_DIGITS_MAX 23
 
 static bool equals_ignoring_case(const char *a, const char *b)
 {
@@ -36,33 +34,6 @@ bool config_parse_int(const char *text, int64_t *value)
 {
     return parse_int(slice_from_text(text), PARSE_PLUS | PARSE_HEX, INT64_MIN,
                      INT64_MAX, value);
-}
-
-/* Parses a byte count. The suffixes k, M and G are powers of 1024 and may be
- * followed by B. */
-static bool parse_size(const char *text, int64_t *value)
-{
-    size_t len = strspn(text, "0123456789");
-    const char *unit = text + len;
-    unsigned shift = 0;
-
-    if (len == 0 || len > SIZE_DIGITS_MAX) {
-        return config_parse_int(text, value);
-    }
-    if (unit[0] != '\0' && strchr("kKmMgG", unit[0]) != NULL) {
-        int letter = tolower((unsigned char)unit[0]);
-
-        shift = letter == 'k' ? 10 : letter == 'm' ? 20 : 30;
-        unit++;
-    }
-    if (shift == 0 || (*unit != '\0' && strcmp(unit, "B") != 0)) {
-        return config_parse_int(text, value);
-    }
-    if (!parse_int(slice_make(text, len), 0, 0, INT64_MAX >> shift, value)) {
-        return false;
-    }
-    *value <<= shift;
-    return true;
 }
 
 static bool is_float(const char *text)
@@ -169,10 +140,10 @@ static bool set_int_value(struct config_parser *parser,
     bool size = key->type == CONFIG_SIZE;
     int64_t value;
 
-    if (!(size ? parse_size(entry->value, &value)
-               : config_parse_int(entry->value, &value))) {
+    if (!config_parse_int(entry->value, &value) &&
+        !(size && byte_size_parse(entry->value, &value))) {
         report_bad_value(parser, key, entry,
-                         size ? "a number of bytes" : "a number");
+                         size ? BYTE_SIZE_FORMS : "a number");
         return false;
     }
     if (key->clamped && (value < key->min || value > key->max)) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/array_size.h"
+#include "base/byte_size.h"
 #include "base/check.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
@@ -70,8 +71,8 @@ static bool parse_value(const struct cli_option *option, const char *text,
             return cli_parse_duration(text, max, number) && *number >= min;
         case CLI_SIZE:
         case CLI_SIZE_LIMIT:
-            buf_append_text(expected, "a size such as 1000, 100k or 1M");
-            return cli_parse_size(text, number) ||
+            buf_append_text(expected, BYTE_SIZE_FORMS);
+            return byte_size_parse(text, number) ||
                    (option->type == CLI_SIZE_LIMIT &&
                     cli_parse_int(text, min, max, number));
         case CLI_CHOICE:

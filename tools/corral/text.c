@@ -14,7 +14,7 @@
 
 #define DIGITS "0123456789"
 #define FRACTION_DIGITS_MAX 9
-#define DIGITS_MAX 19 /* Maximum number of digits in a duration or a size. */
+#define DIGITS_MAX 19 /* Maximum number of digits in a duration. */
 
 static bool is_blank(char c)
 {
@@ -245,23 +245,6 @@ enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid)
         return CLI_ZXID_OR_DATE;
     }
     return resembles_unix_time(*zxid) ? CLI_ZXID_OR_TIME : CLI_DECIMAL_ZXID;
-}
-
-bool cli_parse_size(const char *text, int64_t *bytes)
-{
-    static const char units[] = "kKmMgG";
-    size_t len = strspn(text, DIGITS);
-    const char *unit = text[len] == '\0' ? NULL : strchr(units, text[len]);
-    int shift = unit == NULL ? 0 : 10 * (int)((unit - units) / 2 + 1);
-
-    if (len == 0 || len > DIGITS_MAX || text[len + (unit != NULL)]) {
-        return false;
-    }
-    if (!parse_int(slice_make(text, len), 0, 0, INT64_MAX >> shift, bytes)) {
-        return false;
-    }
-    *bytes <<= shift;
-    return true;
 }
 
 void cli_size_format(int64_t bytes, char text[16])

@@ -50,9 +50,6 @@ enum cli_decimal {
 /* Parses a zxid in decimal, as the JSON output prints it in a stat. */
 enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid);
 
-/* Parses a size in bytes such as "1000", "100k", "1M" or "2G", where units are
- * powers of 1024. Returns false if it is invalid. */
-bool cli_parse_size(const char *text, int64_t *bytes);
 /* Formats a size, as in "1000", "97.7K" or "1.5M". The result has at most seven
  * characters. */
 void cli_size_format(int64_t bytes, char text[16]);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/array_size.h"
+#include "base/byte_size.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
 #include "http/gateway/input.h"
@@ -87,14 +88,15 @@ static void run_duration(char *text)
         CHECK(cli_parse_duration(text, value, &limited) && limited == value);
         CHECK(value == 0 || !cli_parse_duration(text, value - 1, &limited));
     }
-    if (cli_parse_size(text, &value)) {
-        char *unit;
-        int64_t count = strtoll(text, &unit, 10);
+    if (byte_size_parse(text, &value)) {
+        int64_t count = strtoll(text, NULL, 10);
+        const char *unit = text + strspn(text, "0123456789.");
         int letter = *unit | 0x20;
         int shift = letter == 'k' ? 10 : letter == 'm' ? 20 : 30;
 
         shift = *unit == '\0' ? 0 : shift;
-        CHECK(value >> shift == count && value % (INT64_C(1) << shift) == 0);
+        CHECK(value >> shift == count);
+        CHECK(strchr(text, '.') != NULL || value % (INT64_C(1) << shift) == 0);
     }
 }
 

@@ -56,6 +56,7 @@ def conditions(cli: Cli, client: Kazoo, pairs: int) -> None:
     equal(found(cli, '/app', '--text', 'needle'),
           ['/app/large', '/app/small'])
     equal(found(cli, '/app', '--larger', '100k'), ['/app/large'])
+    equal(found(cli, '/app', '--larger', '0.1MiB'), ['/app/large'])
     equal(found(cli, '/app', '--smaller', '0'), ['/app/lock', lock])
     equal(found(cli, '/', '--children', str(pairs)), ['/many'])
     equal(found(cli, '--owner', session), [lock])

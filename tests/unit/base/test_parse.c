@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/array_size.h"
+#include "base/byte_size.h"
 #include "base/parse.h"
 
 #define UNCHANGED 77
@@ -141,4 +142,37 @@ Test(base_parse, valid_varints_are_decoded_and_malformed_ones_are_rejected)
     cr_expect_eq(rest.len, 0);
     rest = SLICE_LITERAL("\x80\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01");
     cr_expect_not(parse_varint(&rest, &value));
+}
+
+static void expect_size(const char *text, int64_t expected)
+{
+    int64_t value = UNCHANGED;
+
+    cr_expect_eq(byte_size_parse(text, &value), expected != UNCHANGED, "\"%s\"",
+                 text);
+    cr_expect_eq(value, expected, "\"%s\"", text);
+}
+
+Test(base_parse, size_accepts_binary_units_and_fractions)
+{
+    static const char *const mebibyte[] = {
+        "1048576", "1024k", "1024Ki", "1m", "1M", "1MB", "1Mi", "1MiB", "1.0M"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(mebibyte); i++) {
+        expect_size(mebibyte[i], 1048576);
+    }
+    expect_size("1.5GiB", 1610612736);
+    expect_size("0.1k", 102);
+    expect_size("8589934591.99999999999999999999999G", INT64_MAX);
+}
+
+Test(base_parse, size_rejects_other_forms_and_overflows)
+{
+    static const char *const invalid[] = {
+        "",   "M",  "1.5", "1.M", ".5M",  "1,5M",  "1.2.3M", "-1M",
+        "1T", "1i", "1B",  "1 M", "1MBi", "1MiBB", "1e3",    "8589934592G"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(invalid); i++) {
+        expect_size(invalid[i], UNCHANGED);
+    }
 }

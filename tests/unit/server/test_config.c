@@ -8,6 +8,7 @@
 
 #include "base/array_size.h"
 #include "base/buf.h"
+#include "base/byte_size.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "config_rig.h"
@@ -284,11 +285,13 @@ Test(server_config, invalid_value_is_reported_with_its_key_and_line)
         {"autopurge.purgeInterval=1y",
          "E z:3: autopurge.purgeInterval: invalid value \"1y\": expected a "
          "number of hours or a duration with the unit ms, s, m, h or d\n"},
-        {"diskReserve=1T", "E z:3: diskReserve: invalid value \"1T\": expected "
-                           "a number of bytes\n"},
+        {"diskReserve=1T",
+         "E z:3: diskReserve: invalid value \"1T\": expected " BYTE_SIZE_FORMS
+         "\n"},
+        {"diskReserve=1.5MiB", ""},
         {"diskReserve=9999999999G",
-         "E z:3: diskReserve: invalid value \"9999999999G\": expected a number "
-         "of bytes\n"},
+         "E z:3: diskReserve: invalid value \"9999999999G\": "
+         "expected " BYTE_SIZE_FORMS "\n"},
         {"logLevel=loud", "E z:3: logLevel: invalid value \"loud\": expected "
                           "error, warn, info or debug\n"},
         {"dataLogDir=", "E z:3: dataLogDir requires a value\n"},
