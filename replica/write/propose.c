@@ -233,28 +233,49 @@ static void propose_close_session_txn(struct replica *r,
     propose_txn(r, &txn);
 }
 
+/* Returns true if the server that has set the tree's limit is short of memory.
+ * Such a server reports a restore limit of 1. */
+static bool limit_is_due_to_pressure(const struct replica *r)
+{
+    if (r->space.limited_by == r->self_id) {
+        return r->space.pressure_limit != 0;
+    }
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        if (r->space.reported_restore[i] == 1 &&
+            zab_member_id(r->zab, i) == r->space.limited_by) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns true if the request adds data and must be rejected while disk space
  * or memory is low. Deletes, checks, setACL and closeSession remain allowed. So
- * does creating a session, because a client needs one in order to delete. Every
- * setData needs disk space, but only the tree shows whether it needs memory. */
-static bool adds_data(const struct client_request *request, bool disk_low)
+ * does creating a session, because a client needs one in order to delete. */
+static bool adds_data(const struct replica *r,
+                      const struct client_request *request, bool disk_low)
 {
     const struct client_op *op = client_op_find(request->op);
 
-    return op != NULL && op->use == ZK_OP_ADDS &&
-           (disk_low || request->op != ZK_OP_SET_DATA);
+    /* Every setData needs disk space, but only the tree shows whether it grows
+     * a znode. Under pressure, even the buffers for its value may not fit. */
+    if (request->op == ZK_OP_SET_DATA && !disk_low) {
+        return request->set_data.data.len > 0 && limit_is_due_to_pressure(r);
+    }
+    return op != NULL && op->use == ZK_OP_ADDS;
 }
 
 /* Returns the index of the first operation that adds data, or SIZE_MAX if there
  * is none. */
-static size_t first_op_adding_data(const struct client_request *request,
+static size_t first_op_adding_data(const struct replica *r,
+                                   const struct client_request *request,
                                    bool disk_low)
 {
     if (request->op != ZK_OP_MULTI) {
-        return adds_data(request, disk_low) ? 0 : SIZE_MAX;
+        return adds_data(r, request, disk_low) ? 0 : SIZE_MAX;
     }
     for (size_t i = 0; i < request->multi.count; i++) {
-        if (adds_data(&request->multi.ops[i], disk_low)) {
+        if (adds_data(r, &request->multi.ops[i], disk_low)) {
             return i;
         }
     }
@@ -393,7 +414,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     disk_low = status_disk_low(r) && !exempt;
     memory_low = exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r);
     if (disk_low || memory_low) {
-        size_t failed = first_op_adding_data(request, disk_low);
+        size_t failed = first_op_adding_data(r, request, disk_low);
 
         if (failed != SIZE_MAX) {
             reject_request_at_op(r, origin, request, ZK_QUOTA_EXCEEDED, failed,

@@ -417,6 +417,17 @@ Test(replica_limits, a_full_tree_checks_every_update_of_a_multi)
     cr_assert_not(fits(client, request_multi(ZK_OP_MULTI, ops, count)));
 }
 
+Test(replica_limits, memory_pressure_admits_only_updates_that_empty_a_znode)
+{
+    struct test_client *client = serve();
+
+    rig_make(&rig, client, "/a", "1234");
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_TICK,
+                                           .pressure_limit = 1});
+    cr_assert_not(fits(client, request_set("/a", "abcd", -1)));
+    cr_assert(fits(client, request_set("/a", "", -1)));
+}
+
 /* Reports memory pressure, and returns true if a znode can then be created. */
 static bool can_create(struct test_client *client, uint64_t limit)
 {
