@@ -38,7 +38,6 @@ struct net_disconnects {
     size_t count, capacity;
 };
 
-/* The status of the links to one other server. */
 /* A configuration mistake for which a handshake was refused. */
 enum peer_mismatch {
     PEER_MISMATCH_NONE,
@@ -46,6 +45,7 @@ enum peer_mismatch {
     PEER_MISMATCH_PORTS,  /* the quorum and election ports are swapped */
 };
 
+/* The status of the links to one other server. */
 struct net_peer_info {
     uint64_t id;
     bool up[PEER_LINKS_COUNT];

@@ -35,7 +35,7 @@ def measure(znodes: int, leader_at: int) -> Dict[str, float]:
 
 
 def main() -> None:
-    args = Options(__doc__, znodes=1000000, rounds=3).parse_args()
+    args = Options(__doc__, znodes=100000, rounds=3).parse_args()
     rounds = [measure(args.znodes, number % 3)
               for number in range(args.rounds)]
     for name in rounds[0]:
