@@ -25,6 +25,7 @@ replica_libreplica_a_SOURCES = \
 	replica/stats/counts.c replica/stats/counts.h \
 	replica/write/deliver.c \
 	replica/ensemble/digests.c \
+	replica/ensemble/own_digests.c \
 	replica/ensemble/dispute.c \
 	replica/effects.c \
 	replica/wait.c replica/wait.h \

@@ -15,24 +15,6 @@
 
 /* ---- The servers in a dispute */
 
-static bool set_has(const struct server_set *set, uint64_t id)
-{
-    return (set->bits[id / 8] >> id % 8 & 1) != 0;
-}
-
-static void set_put(struct server_set *set, uint64_t id, bool member)
-{
-    set->bits[id / 8] &= (uint8_t) ~(1U << id % 8);
-    set->bits[id / 8] |= (uint8_t)((member ? 1U : 0U) << id % 8);
-}
-
-static bool is_open(const struct replica *r)
-{
-    const struct server_set *parties = &r->dispute.servers.parties;
-
-    return !slice_is_zero(slice_make(parties->bits, sizeof(parties->bits)));
-}
-
 /* Converts a set to a bitmap of the voters by member index. */
 static uint64_t voters_in(const struct replica *r, const struct server_set *set)
 {
@@ -40,7 +22,7 @@ static uint64_t voters_in(const struct replica *r, const struct server_set *set)
 
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         if (zab_member_is_voter(r->zab, i) &&
-            set_has(set, zab_member_id(r->zab, i))) {
+            server_set_has(set, zab_member_id(r->zab, i))) {
             voters |= UINT64_C(1) << i;
         }
     }
@@ -86,7 +68,7 @@ struct peer_msg *dispute_send_digest(struct replica *r, uint64_t server_id,
     msg->zxid = digest->zxid;
     msg->digest.tree = digest->digest;
     msg->digest.sessions = digest->sessions;
-    if (is_open(r)) {
+    if (dispute_is_open(&r->dispute)) {
         msg->digest.undecided = r->dispute.undecided;
         msg->digest.servers =
             arena_copy(r->out->bytes, slice_make(&r->dispute.servers,
@@ -104,15 +86,7 @@ void dispute_on_leader_digest(struct replica *r, const struct peer_msg *msg)
     } else {
         *servers = (struct dispute_servers){0};
     }
-    set_undecided(r, msg->digest.undecided && is_open(r));
-}
-
-void dispute_on_snapshot(struct replica *r, uint64_t server_id)
-{
-    if (is_open(r) && server_id != r->self_id) {
-        set_put(&r->dispute.servers.copies, server_id, true);
-        r->dispute.answers[server_id].answered = false;
-    }
+    set_undecided(r, msg->digest.undecided && dispute_is_open(&r->dispute));
 }
 
 /* ---- The poll */
@@ -224,8 +198,8 @@ static void begin_poll(struct replica *r)
     memset(dispute->answers, 0, sizeof(dispute->answers));
     dispute->answers[r->self_id] = (struct poll_answer){
         .answered = true, .tree = own->digest, .sessions = own->sessions};
-    set_put(&dispute->servers.corrupt, r->self_id,
-            r->digests.check == SELF_CHECK_FAILED);
+    server_set_put(&dispute->servers.corrupt, r->self_id,
+                   r->digests.check == SELF_CHECK_FAILED);
     dispute->zxid = own->zxid;
     dispute->began_ms = dispute->asked_ms = r->now_ms;
     dispute->concluded = false;
@@ -235,7 +209,7 @@ static void begin_poll(struct replica *r)
 /* Returns a follower that is more likely to have the right data, or 0. */
 static uint64_t find_better_leader(const struct replica *r)
 {
-    bool corrupt = set_has(&r->dispute.servers.corrupt, r->self_id);
+    bool corrupt = server_set_has(&r->dispute.servers.corrupt, r->self_id);
     uint64_t best = 0;
 
     for (uint64_t left = present_voters(r); left != 0; left &= left - 1) {
@@ -259,7 +233,7 @@ static bool decide(struct replica *r, bool complete)
     struct dispute *dispute = &r->dispute;
     uint64_t agreeing = voters_with(r, &dispute->answers[r->self_id]);
     uint64_t corrupt = voters_in(r, &dispute->servers.corrupt);
-    bool intact = !set_has(&dispute->servers.corrupt, r->self_id);
+    bool intact = !server_set_has(&dispute->servers.corrupt, r->self_id);
     uint64_t successor;
 
     if (intact && (voters_in(r, &dispute->servers.parties) & ~agreeing) == 0) {
@@ -287,7 +261,7 @@ static bool decide(struct replica *r, bool complete)
         return true;
     }
     if (complete) {
-        set_undecided(r, is_open(r));
+        set_undecided(r, dispute_is_open(&r->dispute));
     }
     return complete;
 }
@@ -310,8 +284,8 @@ static void add_party(struct replica *r, uint64_t server_id)
     size_t index = zab_member_index(r->zab, server_id);
 
     if (index != SIZE_MAX && zab_member_is_voter(r->zab, index)) {
-        set_put(&r->dispute.servers.parties, server_id, true);
-        set_put(&r->dispute.servers.parties, r->self_id, true);
+        server_set_put(&r->dispute.servers.parties, server_id, true);
+        server_set_put(&r->dispute.servers.parties, r->self_id, true);
     }
 }
 
@@ -348,7 +322,8 @@ void dispute_on_report(struct replica *r, uint64_t server_id,
                                  .unknown = msg->digest.unknown,
                                  .tree = msg->digest.tree,
                                  .sessions = msg->digest.sessions};
-        set_put(&dispute->servers.corrupt, server_id, msg->digest.corrupt);
+        server_set_put(&dispute->servers.corrupt, server_id,
+                       msg->digest.corrupt);
         if (msg->digest.corrupt ||
             (!msg->digest.unknown && (msg->digest.tree != own->tree ||
                                       msg->digest.sessions != own->sessions))) {
@@ -375,7 +350,7 @@ void dispute_tick(struct replica *r)
         dispute->zxid = 0;
         return;
     }
-    if (poll_may_begin(r) && is_open(r)) {
+    if (poll_may_begin(r) && dispute_is_open(&r->dispute)) {
         begin_poll(r);
     }
     if (dispute->zxid == 0 || dispute->concluded) {

@@ -77,6 +77,18 @@ struct server_set {
     uint8_t bits[SERVER_ID_MAX / 8 + 1];
 };
 
+static inline bool server_set_has(const struct server_set *set, uint64_t id)
+{
+    return (set->bits[id / 8] >> id % 8 & 1) != 0;
+}
+
+static inline void server_set_put(struct server_set *set, uint64_t id,
+                                  bool member)
+{
+    set->bits[id / 8] &= (uint8_t) ~(1U << id % 8);
+    set->bits[id / 8] |= (uint8_t)((member ? 1U : 0U) << id % 8);
+}
+
 /* What every server remembers of a dispute, so that the next leader knows it
  * too. The leader sends these bytes in DIGEST. */
 struct dispute_servers {
@@ -103,6 +115,13 @@ struct dispute {
     bool concluded;
     struct poll_answer answers[SERVER_ID_MAX + 1];
 };
+
+static inline bool dispute_is_open(const struct dispute *dispute)
+{
+    const struct server_set *parties = &dispute->servers.parties;
+
+    return !slice_is_zero(slice_make(parties->bits, sizeof(parties->bits)));
+}
 
 struct job;
 
@@ -224,7 +243,7 @@ void to_leader_send_write(struct replica *r, const struct origin *origin,
                           struct blob *frame);
 void to_leader_send_sync(struct replica *r, const struct origin *origin);
 
-/* ---- digests.c */
+/* ---- own_digests.c and digests.c */
 /* Records the current digests. Called after every 128th transaction. */
 void digest_record_current(struct replica *r);
 /* Makes sure that the last digest is that of the last transaction. Returns
@@ -249,8 +268,6 @@ void dispute_on_leader_digest(struct replica *r, const struct peer_msg *msg);
 /* Handles a learner's DIGEST on the leader. */
 void dispute_on_report(struct replica *r, uint64_t server_id,
                        const struct peer_msg *msg);
-/* Notes that this server is sending its checkpoint to another server. */
-void dispute_on_snapshot(struct replica *r, uint64_t server_id);
 void dispute_tick(struct replica *r);
 
 /* ---- from_leader.c */

@@ -33,8 +33,11 @@ void submit_zab_store_op(struct replica *r, struct store_op *op)
     op->urgent = op->type == STORE_READ_LOG &&
                  (op->reader_id != r->self_id ||
                   r->route.queued_bytes <= r->config.backlog_max / 2);
-    if (op->type == STORE_READ_SNAP) {
-        dispute_on_snapshot(r, op->reader_id);
+    /* A copy of this server's data cannot confirm that data (dispute.c). */
+    if (op->type == STORE_READ_SNAP && op->reader_id != r->self_id &&
+        dispute_is_open(&r->dispute)) {
+        server_set_put(&r->dispute.servers.copies, op->reader_id, true);
+        r->dispute.answers[op->reader_id].answered = false;
     }
     effect_push(r, REPLICA_STORE)->store = *op;
 }

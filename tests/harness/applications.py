@@ -76,7 +76,8 @@ class CuratorWriter(LineProcess):
 
 class Applications:
     """java_properties are the -D options of Curator's JVM, and curator_jars
-    selects another release of Curator. kazoo_options are passed to KazooClient."""
+    selects another release of Curator. kazoo_options are passed to
+    KazooClient."""
 
     def __init__(self, hosts: str, timeout_s: float = SESSION_S,
                  java_properties: Sequence[str] = (), curator_jars: str = '',

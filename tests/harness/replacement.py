@@ -51,7 +51,7 @@ class Replacement(Ensemble):
         return others[:leader_at] + [leader] + others[leader_at:]
 
     def replace(self, member: Member, kill: bool = False) -> float:
-        """Replaces a server, and waits until it passes the usual probe. Returns
+        """Replaces a server, and waits until it passes the probe. Returns
         the seconds for which the server was down."""
         began = time.monotonic()
         member.kill() if kill else member.stop()

@@ -62,7 +62,8 @@ def give(source: CorralServer, *members: Member) -> None:
     source.start()
 
 
-def ensemble(voters: int = 3, observers: int = 0, config: str = '') -> Ensemble:
+def ensemble(voters: int = 3, observers: int = 0,
+             config: str = '') -> Ensemble:
     return Ensemble(voters, observers, config=config, args=['--import-first'])
 
 
@@ -131,7 +132,8 @@ def test_import_of_an_unrelated_ensemble_is_refused() -> None:
         stranger.stop()
         stranger.start()
         stranger.wait_until(
-            lambda: FOREIGN + ': 2, 3' in stranger.log_text(stranger.log_start),
+            lambda: FOREIGN + ': 2, 3' in stranger.log_text(
+                stranger.log_start),
             'both refusals', 30)
         equal(stranger.mode(), None)
         equal(top_znodes(first), ['app', 'more'])

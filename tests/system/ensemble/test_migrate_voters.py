@@ -185,7 +185,8 @@ def test_voters_from_a_lost_leader_are_not_trusted() -> None:
                              for one in m.new.servers), 'the loss')
         done = capture([CORRAL, 'migrate', 'finish', m.pages], 1, merge=True,
                        input='')
-        assert "cannot determine ZooKeeper's voters" in done.stdout, done.stdout
+        assert "cannot determine ZooKeeper's voters" in done.stdout, \
+            done.stdout
         m.finish_by_hand('--zoo-cfg', m.old.directory + '/{id}/zoo.cfg')
         m.check_takeover()
 

@@ -283,7 +283,8 @@ def test_quotas_containers_and_ttls() -> None:
     require_long()
     with Replacement(args=['-Dzookeeper.extendedTypesEnabled=true'],
                      config='extendedTypesEnabled=true\nenforceQuota=true\n'
-                     'znode.container.checkIntervalMs=200\n').running() as servers:
+                     'znode.container.checkIntervalMs=200\n',
+                     ).running() as servers:
         with zkwire.open_session(servers.leader().address) as conn:
             conn.must('create', path='/limited')
             conn.must('create', path='/zookeeper/quota/limited')
@@ -307,7 +308,7 @@ def test_quotas_containers_and_ttls() -> None:
 
 
 class Reconfigurable(Replacement, NamedPorts):
-    """ZooKeeper can be reconfigured only if its lines name the client ports."""
+    """ZooKeeper can be reconfigured only if its lines name client ports."""
 
 
 def test_ensemble_that_is_reconfigured_between_the_imports() -> None:
