@@ -211,7 +211,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->revoked_keys = parse_number_field(hlth, "revoked_keys\t");
     state->revoked_keys_checksum =
         parse_number_field(hlth, "revoked_keys_checksum\t");
-    parse_server_ids(find_value(hlth, "secret_mismatch_servers\t"),
+    parse_server_ids(find_value(hlth, "auth_mismatch_servers\t"),
                      &state->mismatches[STATE_MISMATCH_SECRET]);
     parse_server_ids(find_value(hlth, "port_mismatch_servers\t"),
                      &state->mismatches[STATE_MISMATCH_PORTS]);

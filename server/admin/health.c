@@ -474,7 +474,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);
     print_non_members(job, out);
-    print_mismatch(job, out, "secret_mismatch_servers", PEER_MISMATCH_SECRET);
+    print_mismatch(job, out, "auth_mismatch_servers", PEER_MISMATCH_SECRET);
     print_mismatch(job, out, "port_mismatch_servers", PEER_MISMATCH_PORTS);
     print_number_field(job, out, "clients_loopback_only",
                        loop_clients_are_loopback_only(job->loop));

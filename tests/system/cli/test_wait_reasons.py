@@ -289,7 +289,7 @@ def test_status_names_a_wrong_or_missing_secret() -> None:
             set_secret(member, 'a')
             member.start()
             ensemble.wait_serving()
-            wait_for(lambda: not any('secret_mismatch_servers' in health(each)
+            wait_for(lambda: not any('auth_mismatch_servers' in health(each)
                                      for each in ensemble.servers),
                      'the mismatch to be cleared')
 

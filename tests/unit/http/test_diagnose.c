@@ -374,7 +374,7 @@ Test(server_diagnosis, a_refusal_that_only_the_peer_reports_is_named)
                            "no_quorum\nwait_message\tno quorum\n");
     diagnose_parse_replies(
         &states[1], "Mode: leader\n", NULL,
-        "server\t2\ndisk_free_bytes\t9\nsecret_mismatch_servers\t1\n");
+        "server\t2\ndisk_free_bytes\t9\nauth_mismatch_servers\t1\n");
     cr_expect(diagnose_ensemble(states, 2));
     diagnose_refused_handshakes(states, 2);
     cr_expect_str_eq(states[0].problem,
