@@ -131,7 +131,7 @@ def test_only_administrative_commands_use_the_socket() -> None:
         says(6, 'only admin', '--auth', 'digest:bob:x', 'sessions')
         says(6, 'only admin', 'sessions', CORRAL_AUTH='digest:bob:x')
         CLI('--auth-file', server.operator_file, 'sessions')
-        says(0, 'sessions', 'sessions', CORRAL_AUTH='digest:bob:x',
+        says(0, r'\d+ session', 'sessions', CORRAL_AUTH='digest:bob:x',
              CORRAL_SOCKET=DEFAULT)
         equal(server.stop(), 0)
         equal(os.listdir(USER_DIR), [])
