@@ -457,7 +457,6 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
         return;
     }
     ZAB_MARK(zab, DIVERGED);
-    zab->diverged = true;
     zab_store_epochs(zab, zab->requested.accepted, 0, effects);
     zab_return_to_election(
         zab, "the local data tree has diverged from the leader's", effects);

@@ -61,7 +61,8 @@ static void give_up_data(struct replica *r, const struct inspect_digest *ours,
         (unsigned long long)theirs->sessions);
     r->digests.polled = 0;
     role_set_serving(r, false);
-    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED,
+                                            .peer_id = r->role.leader_id});
 }
 
 /* Compares this server's digest with the leader's, once the zxid of the
