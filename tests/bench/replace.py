@@ -12,13 +12,28 @@ import time
 from typing import Dict
 
 from benchlib import Options
+from harness import zkwire
 from harness.applications import Applications
-from harness.replacement import Replacement, create_many
+from harness.ensemble import Member
+from harness.replacement import Replacement
+
+VALUE = b'x' * 100
+
+
+def fill(leader: Member, znodes: int) -> None:
+    """Uses multis, because ZooKeeper needs minutes for single creates."""
+    with zkwire.open_session(leader.address, timeout_s=120) as conn:
+        for first in range(0, znodes, 1000):
+            paths = ['/data-%d' % first] + [
+                '/data-%d/%d' % (first, number) for number in range(999)]
+            conn.must('multi', ops=[('create', dict(path=path, data=VALUE))
+                                    for path in paths])
+        conn.must('closeSession')
 
 
 def measure(znodes: int, leader_at: int) -> Dict[str, float]:
     with Replacement(heap='2g').running() as servers:
-        create_many(servers.leader(), '/data', znodes, b'x' * 100)
+        fill(servers.leader(), znodes)
         first, second, third = servers.in_order(leader_at)
         with Applications(servers.hosts) as applications:
             servers.replace(first)
@@ -35,7 +50,7 @@ def measure(znodes: int, leader_at: int) -> Dict[str, float]:
 
 
 def main() -> None:
-    args = Options(__doc__, znodes=100000, rounds=3).parse_args()
+    args = Options(__doc__, znodes=1000000, rounds=3).parse_args()
     rounds = [measure(args.znodes, number % 3)
               for number in range(args.rounds)]
     for name in rounds[0]:

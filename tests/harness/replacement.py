@@ -3,7 +3,7 @@ Corral gets ZooKeeper's zoo.cfg, directories and ports, as in a container."""
 
 import time
 from pathlib import Path
-from typing import Any, Dict, List, Optional, Set
+from typing import Any, Dict, List, Set
 
 from harness import apache_server, jvm, maven, zkwire
 from harness.ensemble import Ensemble, Member
@@ -75,18 +75,16 @@ def answers_ruok(member: Member) -> bool:
         return False
 
 
-def create_many(member: Member, parent: str, count: int,
-                data: Optional[bytes] = b'', login: str = '') -> None:
+def create_many(member: Member, parent: str, count: int) -> None:
     """Creates numbered znodes in pipelined requests, 1,000 to a directory."""
-    with zkwire.open_session(member.address, login, timeout_s=120) as conn:
+    with zkwire.open_session(member.address, timeout_s=120) as conn:
         conn.must('create', path=parent)
         for first in range(0, count, 1000):
             directory = '%s/%d' % (parent, first)
             paths = [directory] + ['%s/%d' % (directory, number) for number in
                                    range(min(999, count - first - 1))]
             for path in paths:
-                conn.send_request(conn.next_xid(), 'create', path=path,
-                                  data=data)
+                conn.send_request(conn.next_xid(), 'create', path=path)
             for _ in paths:
                 reply = conn.read_reply()
                 assert reply is not None and reply.err == 0, reply
