@@ -124,6 +124,10 @@ struct store_op {
     /* CHECKPOINT: the checkpoint is the result of a restore, and is durable
      * when its last part has been written. */
     bool restored;
+    /* PURGE: if not 0, the records after zxid are needed only by learners. The
+     * store retains at most this many bytes before its checkpoint, and fewer if
+     * it lacks free space. */
+    uint64_t retained_bytes_max;
     /* For PURGE, and for the last part of a CHECKPOINT. */
     struct store_cleanup cleanup;
 };

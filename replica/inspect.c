@@ -189,8 +189,25 @@ bool inspect_learner(const struct replica *replica, size_t index,
         .sent = view.sent,
         .acked = view.acked,
         .heard_ms = view.ticks_silent * TICK_MS,
+        .lag_ms = view.ticks_lag * TICK_MS,
     };
     return true;
+}
+
+uint64_t inspect_format_lags(const struct replica *replica, struct buf *out)
+{
+    const struct zab *master = observer_master_zab(replica);
+    const struct zab *zab = master != NULL ? master : replica->zab;
+    struct zab_learner_status learner;
+
+    for (size_t i = 0; i < zab_slots_count(zab); i++) {
+        if (zab_get_learner_status(zab, i, &learner) && learner.up) {
+            buf_printf(out, "%s%llu=%llu", out->len > 0 ? ", " : "",
+                       (unsigned long long)server_number(learner.id),
+                       (unsigned long long)learner.ticks_lag * TICK_MS);
+        }
+    }
+    return zab_lag_limit_ticks(zab) * TICK_MS;
 }
 
 struct zab_voter_status inspect_voter_status(const struct replica *replica)

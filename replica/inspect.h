@@ -177,12 +177,16 @@ struct inspect_learner {
     const char *stage; /* A static string naming its synchronization stage. */
     zxid_t sent, acked;
     uint64_t heard_ms; /* Milliseconds since the member's last message. */
+    uint64_t lag_ms;   /* The age of the oldest unacknowledged commit. */
 };
 /* Fills in the leader's view of the member at index, which must be less than
  * inspect_server.members. Returns false if that member is this server, or if
  * this server is not the leader. */
 bool inspect_learner(const struct replica *replica, size_t index,
                      struct inspect_learner *learner);
+/* Appends the lag in milliseconds of each learner that replicates from this
+ * leader or observer master, as in "2=0, 3=1500". Returns the lag limit. */
+uint64_t inspect_format_lags(const struct replica *replica, struct buf *out);
 
 struct zab_voter_status inspect_voter_status(const struct replica *replica);
 /* Appends the numbers of the servers in a bitmask by member index to out, as in

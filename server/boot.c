@@ -180,6 +180,7 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     zab->ticks_init_max = ms_to_zab_ticks(config_init_limit_ms(config));
     zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
     zab->ticks_disk_max = ms_to_zab_ticks(sync_limit_ms(config));
+    zab->limits_observer_lag = config->limits_observer_lag;
     zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
     zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);
     if (config->restart_wait_ms != 0) {

@@ -246,11 +246,39 @@ static int run_log_op(struct store *store, const struct store_op *op)
                : store_handle_corruption(store, truncate_log(store, op));
 }
 
+/* Returns the zxid up to which the log must be purged even if learners need the
+ * records. The retained segments may use half of the space that would be free
+ * without them, after the reserve and the next segment are subtracted. */
+static zxid_t retention_limit(const struct store *store, uint64_t bytes_max)
+{
+    const struct log *log = &store->log;
+    uint64_t free_bytes = file_free_bytes(store->fs.log_dir), retained = 0;
+    uint64_t margin =
+        store->reserves[store->dirs_count - 1].size + log->segment_size;
+    size_t i;
+
+    for (i = 1; i < log->count && log->segments[i].before <= log->checkpoint;
+         i++) {
+        retained += log->segments[i - 1].size;
+    }
+    for (i = 0; retained > 0 &&
+                (retained > bytes_max || retained + margin > free_bytes);
+         i++) {
+        retained -= log->segments[i].size;
+        free_bytes += free_bytes == UINT64_MAX ? 0 : log->segments[i].size;
+    }
+    return i == 0 ? 0 : log->segments[i].before;
+}
+
 static int purge_log(struct store *store, const struct store_op *op)
 {
     zxid_t durable = store->log.checkpoint;
     int err = log_finish_segment(&store->log, op->cleanup.log);
 
+    if (err == 0 && op->retained_bytes_max != 0) {
+        err = log_purge(&store->log,
+                        retention_limit(store, op->retained_bytes_max));
+    }
     return err != 0 ? err
                     : log_purge(&store->log,
                                 op->zxid < durable ? op->zxid : durable);

@@ -26,7 +26,7 @@ static bool learner_can_vote(const struct zab *zab,
 /* Returns true if the leader has recently heard from a quorum that can help it
  * commit. Learners that have promised a later epoch, and so never got past
  * FOLLOWER_INFO, do not count. */
-static bool has_quorum_contact(const struct zab *zab)
+bool leader_has_quorum_contact(const struct zab *zab, uint64_t excluded)
 {
     uint64_t active = zab_bit(zab->self);
 
@@ -42,7 +42,7 @@ static bool has_quorum_contact(const struct zab *zab)
             active |= zab_bit(i);
         }
     }
-    return quorum_reached(&zab->quorum, active);
+    return quorum_reached(&zab->quorum, active & ~excluded);
 }
 
 /* Returns true if the peers' VOTEs show that a quorum follows a later epoch. */
@@ -118,7 +118,8 @@ const char *leader_step_down_reason(struct zab *zab)
         ZAB_MARK(zab, OUTVOTED);
         return "another leader has established a newer epoch";
     }
-    if ((leads || since > timeouts_silence(zab)) && !has_quorum_contact(zab)) {
+    if ((leads || since > timeouts_silence(zab)) &&
+        !leader_has_quorum_contact(zab, 0)) {
         ZAB_MARK(zab, CHECK_QUORUM);
         timeouts_on_silence(zab);
         return "lost contact with a quorum";

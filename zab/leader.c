@@ -500,6 +500,29 @@ static void drop_timed_out_learners(struct zab *zab,
     }
 }
 
+/* Disconnects the serving learners that exceed the lag limit. They reconnect,
+ * and serve again once they have caught up. A voter stays if the quorum needs
+ * it, because the commits then wait for that voter. */
+static void drop_lagging_learners(struct zab *zab, struct zab_effects *effects)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        struct zab_peer *learner = &zab->peers[i];
+        /* The promise of an in-place epoch change takes extra syncs, and has
+         * its own timeout. */
+        bool streams =
+            learner->sync.stage == LEARNER_SYNCED ||
+            (learner->sync.in_place && learner->sync.stage >= LEARNER_STREAM);
+
+        if (streams && lag_exceeds_limit(zab, learner) &&
+            leader_has_quorum_contact(zab, zab_bit(i))) {
+            learner->retained = learner->sync.acked;
+            learner->retained_until = zab->ticks + zab->config.ticks_init_max;
+            zab_drop_peer(zab, PEER_LINK_LEARNER, i,
+                          "the learner lags too far behind", effects);
+        }
+    }
+}
+
 /* Sends a PING to each learner that we have not sent anything to, or not heard
  * from, for one heartbeat interval. A busy learner also gets an occasional
  * PING. On a slow link, the first PING after a burst of writes would otherwise
@@ -534,6 +557,8 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
     const char *why;
 
     drop_timed_out_learners(zab, effects);
+    lag_on_tick(zab);
+    drop_lagging_learners(zab, effects);
     why = leader_step_down_reason(zab);
     if (why != NULL) {
         zab_return_to_election(zab, why, effects);

@@ -13,6 +13,7 @@ zab_libzab_a_SOURCES = \
 	zab/observer_master.c \
 	zab/follower.c \
 	zab/health.c \
+	zab/lag.c \
 	zab/proposal_cache.c zab/proposal_cache.h \
 	zab/invariants.c \
 	zab/leader.c \

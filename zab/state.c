@@ -230,22 +230,19 @@ zxid_t zab_max_purgeable_zxid(const struct zab *zab)
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
-
         zxid_t needed = UINT64_MAX;
 
-        if (peer->sync.stage == LEARNER_SYNCED &&
-            zab->ticks - peer->sync.progressed > zab->config.ticks_init_max) {
-            /* Stop retaining the log for a stalled learner. Its disk may never
-             * recover, and the log must not grow without bound. */
-            continue;
-        }
         if (peer->sync.stage == LEARNER_SNAP) {
             /* The snapshot's zxid is unknown until its first chunk has been
              * read. */
             needed = peer->snap.sent > 0 ? peer->snap.zxid : UINT64_MAX;
         } else if (peer->sync.stage > LEARNER_SNAP ||
                    (peer->sync.promised && !peer->snap.needed)) {
-            needed = peer->sync.sent;
+            /* A learner that is disconnected for its lag loses the proposals
+             * that are in transit. */
+            needed = peer->sync.acked;
+        } else if (zab->ticks < peer->retained_until) {
+            needed = peer->retained;
         }
         if (needed < max) {
             max = needed;

@@ -72,7 +72,7 @@ static bool may_send_new_leader(const struct zab *zab,
         !learner_is_confirmed(zab, learner)) {
         return false;
     }
-    if (needs_record(zab, learner)) {
+    if (needs_record(zab, learner) || !lag_permits_serving(zab, learner)) {
         return false;
     }
     return learner->voter || zab->leader.announced >= zab->leader.initial;

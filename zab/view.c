@@ -59,6 +59,7 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
         .sent = peer->sync.sent,
         .acked = peer->sync.acked,
         .ticks_silent = zab->ticks - peer->received_tick,
+        .ticks_lag = lag_ticks(zab, peer),
     };
     if (learner->fed) {
         learner->data = peer->vote_data;
@@ -74,7 +75,10 @@ struct zab_voter_status zab_get_voter_status(const struct zab *zab)
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         connected |= zab->peers[i].up[PEER_LINK_ELECTION] ? zab_bit(i) : 0;
-        voting |= zab->peers[i].sync.voting ? zab_bit(i) : 0;
+        if (zab->peers[i].sync.voting &&
+            !lag_exceeds_limit(zab, &zab->peers[i])) {
+            voting |= zab_bit(i);
+        }
     }
     status.connected = connected & status.voters;
     if (zab->role == ZAB_LEADING) {

@@ -61,8 +61,10 @@ struct zab_config {
      * session timeout. */
     uint32_t ticks_sync_max;
     /* The time for which a server waits for its own disk while a quorum has
-     * working disks. 0 selects ticks_init_max. */
+     * working disks, from which zab_lag_limit_ticks() is also derived. 0
+     * selects ticks_init_max. */
     uint32_t ticks_disk_max;
+    bool limits_observer_lag; /* The limitObserverLag setting. */
     /* The heartbeat interval, and the silence after which a leader is
      * considered lost, in ticks. See docs/internals/zab.md#heartbeats. */
     uint32_t ticks_heartbeat, ticks_leader_timeout;
@@ -444,9 +446,11 @@ bool zab_can_adopt_voters(const struct zab *zab,
 /* Returns this server's data ID. */
 uint64_t zab_data_id(const struct zab *zab);
 /* Returns the highest zxid up to which the log may be purged. Later records are
- * still needed by learners that are synchronizing, or that are lagging but
- * still making progress. */
+ * still needed by learners that are synchronizing or lagging. The caller must
+ * limit the disk space of those records. */
 zxid_t zab_max_purgeable_zxid(const struct zab *zab);
+/* Returns the lag above which a voter must stop serving clients. */
+uint64_t zab_lag_limit_ticks(const struct zab *zab);
 
 /* Creates an observer master, which is a second state machine that acts as the
  * leader for the observers connected to this follower. `delivered` is the last
@@ -501,6 +505,7 @@ struct zab_learner_status {
     bool may_replace;
     zxid_t sent, acked;
     uint64_t ticks_silent; /* Ticks since the learner's last message. */
+    uint64_t ticks_lag;    /* The age of the oldest unacknowledged commit. */
 };
 /* Fills in *learner with the status of the server at the given member index.
  * Returns false if the slot is free or is this server's own, or if this server
@@ -513,8 +518,8 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
 struct zab_voter_status {
     uint64_t voters;
     uint64_t connected; /* The voters with an election link to this server. */
-    /* The connected voters that are synchronized and count towards quorums. 0
-     * unless this server is the leader. */
+    /* The connected voters that are synchronized, within the lag limit and
+     * count towards quorums. 0 unless this server is the leader. */
     uint64_t up;
     /* How many of the voters in `up` can fail without loss of the quorum. */
     unsigned tolerated_failures;

@@ -398,6 +398,9 @@ void sync_on_snap_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
 /* Returns the reason why the leader must step down, or NULL if it may
  * continue. */
 const char *leader_step_down_reason(struct zab *zab);
+/* Returns true if the leader is in contact with a quorum that contains none of
+ * the excluded learners. */
+bool leader_has_quorum_contact(const struct zab *zab, uint64_t excluded);
 
 /* ---- leader.c */
 
@@ -515,6 +518,16 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
 /* Sends the leader an ACK if more proposals have become durable since the last
  * one. */
 void follower_send_ack(struct zab *zab, struct zab_effects *effects);
+
+/* ---- lag.c */
+void lag_on_tick(struct zab *zab);
+/* Returns a lower bound for the learner's lag. */
+uint64_t lag_ticks(const struct zab *zab, const struct zab_peer *learner);
+/* Returns true if the lag limit applies to the learner and is exceeded. */
+bool lag_exceeds_limit(const struct zab *zab, const struct zab_peer *learner);
+/* Returns true if a synchronizing learner is far enough below the limit that it
+ * will not have to disconnect its clients again at once. */
+bool lag_permits_serving(const struct zab *zab, const struct zab_peer *learner);
 
 /* ---- advice.c */
 void advice_on_tick(struct zab *zab);

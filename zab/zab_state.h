@@ -219,6 +219,10 @@ struct zab_peer {
     /* Tick at which the machine that is entitled to vote under this server ID
      * was last connected. */
     uint64_t voted_tick;
+    /* The last ACK of a learner that was disconnected for its lag, and the tick
+     * until which the log is retained for the learner's return. */
+    zxid_t retained;
+    uint64_t retained_until;
     struct learner_ping ping;
     struct learner_sync sync;
     struct learner_snap snap;
@@ -385,6 +389,19 @@ struct zab_discovery {
     uint64_t asked_once, promised_once;
 };
 
+#define COMMIT_TIMES_MAX 64
+
+/* Samples of the leader's commit point, oldest first (lag.c). */
+struct commit_times {
+    /* The commits after the previous sample and up to zxid were noticed between
+     * first_tick and tick. */
+    struct commit_time {
+        zxid_t zxid;
+        uint64_t first_tick, tick;
+    } items[COMMIT_TIMES_MAX];
+    size_t count;
+};
+
 /* The leader's state, which is reset when it steps down. Arrays and bitmasks
  * are indexed by member index. */
 struct zab_leader {
@@ -408,6 +425,7 @@ struct zab_leader {
     uint64_t resigned_at; /* Tick at which draining began or RESIGN was sent. */
     /* True if the leadership transfer must not wait for our slow disk. */
     bool disk_too_slow;
+    struct commit_times commit_times;
 };
 
 /* The numbers of the last PING round started and the last one completed. Only

@@ -4,9 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server that lags the leader by more transactions than this is reported as
- * serving stale data. */
-#define LAG_MAX 10000
+#include "client-lib/admin/diagnose_lag.h"
+
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
 /* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated
@@ -64,18 +63,6 @@ bool diagnose_are_writes_refused(const struct server_state *states,
     }
     return leader != NULL && full > 0 && leader->voters > 0 &&
            leader->voters - full < leader->voters / 2 + 1;
-}
-
-/* Returns the number of transactions by which zxid lags the leader's zxid. If
- * the epochs (the upper 32 bits) differ, only the transactions of the leader's
- * epoch are counted. */
-static int64_t compute_lag(uint64_t zxid, uint64_t leader)
-{
-    if (zxid >= leader) {
-        return 0;
-    }
-    return (int64_t)(zxid >> 32 == leader >> 32 ? leader - zxid
-                                                : leader & UINT32_MAX);
 }
 
 /* Returns true if the server lacks a quorum of the stored voters and zoo.cfg
@@ -197,6 +184,8 @@ static void diagnose_problem(struct server_state *state,
                         ? "the disk is not responding: writes are blocked"
                         : "the disk is not responding",
                     "check the disk's load and health (iostat -x, smartctl)");
+    } else if (state->lagging && state->wait_code == WAIT_CODE_SYNCING) {
+        diagnose_report_lag(state, false);
     } else if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
         set_problem(state,
                     state->wait_message[0] != '\0' ? state->wait_message
@@ -249,10 +238,8 @@ static void diagnose_problem(struct server_state *state,
             "recover the writes that you need, and then delete that directory "
             "from dataDir and dataLogDir; see docs/operate/troubleshooting.md, "
             "\"Lost writes\"";
-    } else if (state->lag > LAG_MAX) {
-        set_problem(state, "lagging behind the leader: reads return stale data",
-                    "if the lag persists, check the server's disk and network "
-                    "performance");
+    } else if (state->lagging) {
+        diagnose_report_lag(state, true);
     }
 }
 
@@ -665,9 +652,7 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
                 "\"Setting up an ensemble\"");
             continue;
         }
-        if (leader != NULL && state->answered && state->role[0] != '\0') {
-            state->lag = compute_lag(state->zxid, leader->zxid);
-        }
+        diagnose_measure_lag(state, leader, states, count);
         diagnose_problem(state, leader, refuses_writes);
         diagnose_warning(state);
         served |= is_serving(state);

@@ -40,6 +40,16 @@ struct server_ids {
     size_t count;
 };
 
+/* The lag of the servers that replicate from a leader or an observer master. */
+struct learner_lags {
+    struct {
+        uint64_t number;
+        int64_t ms;
+    } items[STATE_IDS_MAX];
+    size_t count;
+    int64_t limit_ms;
+};
+
 /* The configuration mistakes for which servers refuse a handshake. */
 enum { STATE_MISMATCH_SECRET, STATE_MISMATCH_PORTS, STATE_MISMATCHES_COUNT };
 
@@ -125,6 +135,7 @@ struct server_state {
      * omit the sets. Release 0.4.0 also omits the leader's two counts. */
     struct server_ids connected_voters, synced_voters;
     int64_t voters_up, tolerated_failures;
+    struct learner_lags learner_lags;
     /* the ensemble's voters, if this server's zoo.cfg lists other voters */
     char voters_differ[80];
     int64_t certificate_days;
@@ -151,6 +162,9 @@ struct server_state {
     /* the number of transactions by which the server lags the leader, or
      * STATE_UNKNOWN */
     int64_t lag;
+    /* the age of the oldest unacknowledged commit, or STATE_UNKNOWN */
+    int64_t lag_ms;
+    bool lagging; /* True if either value exceeds its limit. */
     /* the current problem; empty if there is none */
     char problem[WAIT_TEXT_SIZE + 40];
     /* a condition that may become a problem; empty if there is none */

@@ -115,6 +115,24 @@ static void parse_server_ids(const char *list, struct server_ids *ids)
     }
 }
 
+/* Parses a list such as "2=0, 3=1500". */
+static void parse_lags(struct learner_lags *lags, const char *hlth)
+{
+    const char *list = find_value(hlth, "learner_lag_ms\t");
+
+    lags->limit_ms = parse_number_field(hlth, "lag_limit_ms\t");
+    while (list != NULL && lags->count < STATE_IDS_MAX) {
+        char *rest;
+
+        lags->items[lags->count].number = strtoull(list, &rest, 10);
+        if (*rest != '=') {
+            return;
+        }
+        lags->items[lags->count++].ms = strtoll(rest + 1, &rest, 10);
+        list = *rest == ',' ? rest + 1 : NULL;
+    }
+}
+
 static void parse_voter_fields(struct server_state *state, const char *hlth)
 {
     parse_server_ids(find_value(hlth, "connected_voters\t"),
@@ -218,6 +236,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->clients_loopback_only =
         parse_number_field(hlth, "clients_loopback_only\t") == 1;
     parse_voter_fields(state, hlth);
+    parse_lags(&state->learner_lags, hlth);
     parse_recovery_fields(state, hlth);
     parse_wait_reason(state, hlth);
 }
@@ -228,7 +247,8 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr,
     const char *zxid = find_value(srvr, "Zxid: ");
     const char *latency = find_value(srvr, "Latency min/avg/max: ");
 
-    *state = (struct server_state){.lag = STATE_UNKNOWN};
+    *state =
+        (struct server_state){.lag = STATE_UNKNOWN, .lag_ms = STATE_UNKNOWN};
     state->answered = true;
     copy_token(find_value(srvr, "Mode: "), " \r\n", state->role,
                sizeof(state->role));

@@ -713,6 +713,7 @@ static void write_server_status(struct json *json, const struct server *server)
     write_text_or_null(json, "version", state->version);
     write_text_or_null(json, "zxid", zxid);
     write_number_or_null(json, "lag", state->lag);
+    write_number_or_null(json, "lag_ms", state->lag_ms);
     write_number_or_null(json, "voters", state->voters);
     write_number_or_null(json, "leader_uptime_ms", state->leader_uptime_ms);
     write_number_or_null(json, "connections", state->connections);

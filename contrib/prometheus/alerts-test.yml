@@ -79,6 +79,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="CorralSeveralLeaders", severity="critical"}', value: 1}
 
+  - name: a learner lags by a few large transactions
+    interval: 1m
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x20}
+      - {series: 'corral_peer_lag{job="corral", instance="1", peer="2"}', values: 100x20}
+      - {series: 'corral_peer_lag_seconds{job="corral", instance="1", peer="2"}', values: 1x10 60x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CorralLearnerBehind", severity="warning"}', value: 1}
+
   - name: replication falls behind, and elections repeat
     interval: 1m
     input_series:

@@ -71,7 +71,7 @@ groups:
             sync (synced followers: {{ $value }})
       - alert: CorralLearnerBehind
         # Advice: A follower or observer is lagging. Check its disk and network.
-        expr: corral_peer_lag > 10000
+        expr: corral_peer_lag > 10000 or (corral_peer_lag and corral_peer_lag_seconds > 10)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -195,6 +195,8 @@ void observer_master_forward_reply(struct replica *r,
                                    const struct peer_msg *msg);
 void observer_master_forward_digest(struct replica *r,
                                     const struct peer_msg *msg);
+/* Returns NULL unless this server is acting as an observer master. */
+const struct zab *observer_master_zab(const struct replica *r);
 zxid_t observer_master_purge_limit(const struct replica *r);
 /* Returns the number of synchronized observers that this follower serves. */
 unsigned observer_master_synced_count(const struct replica *r);

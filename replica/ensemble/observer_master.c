@@ -375,6 +375,11 @@ void observer_master_forward_digest(struct replica *r,
     }
 }
 
+const struct zab *observer_master_zab(const struct replica *r)
+{
+    return r->observer_master->zab;
+}
+
 zxid_t observer_master_purge_limit(const struct replica *r)
 {
     return r->observer_master->zab == NULL

@@ -24,6 +24,11 @@
 /* Collection pauses while the disk thread has an unwritten part for every this
  * many bytes of config.checkpoint_memory_max, and at least two parts. */
 #define MEMORY_PER_PART ((uint64_t)2 * 1024 * 1024)
+/* The log is retained for learners up to this size plus twice the size of a
+ * snapshot. If a learner is faster than the writers, they write less than the
+ * size of a snapshot while the learner receives it, so one snapshot suffices.
+ */
+#define RETAINED_BYTES_MIN ((uint64_t)1024 * 1024 * 1024)
 
 /* Returns true if the log has grown enough to require a checkpoint. The log is
  * purged only after a checkpoint, and could otherwise fill a small disk. */
@@ -113,6 +118,12 @@ static void encode_checkpoint_marker(struct replica *r, struct buf *list)
     record_put_marker(list, &marker);
 }
 
+static uint64_t snapshot_bytes(const struct replica *r)
+{
+    return tree_data_size(r->tree) + tree_acls_size(r->tree) +
+           RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions));
+}
+
 /* Completes and submits the operation for one part of a checkpoint. */
 static void send_part(struct replica *r, struct store_op op)
 {
@@ -125,9 +136,7 @@ static void send_part(struct replica *r, struct store_op op)
     }
     op.type = STORE_CHECKPOINT;
     op.zxid = r->zxid_delivered;
-    op.tree_bytes =
-        tree_data_size(r->tree) + tree_acls_size(r->tree) +
-        RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions));
+    op.tree_bytes = snapshot_bytes(r);
     if (!op.more) {
         cleanup_add_targets(r, &op);
     }
@@ -221,10 +230,12 @@ void checkpoint_on_store_result(struct replica *r,
     if (op.zxid > observer_master_purge_limit(r)) {
         op.zxid = observer_master_purge_limit(r);
     }
-    if (op.zxid > r->checkpoint.zxid) {
+    if (op.zxid >= r->checkpoint.zxid) {
         op.zxid = r->checkpoint.zxid;
+    } else {
+        op.retained_bytes_max = RETAINED_BYTES_MIN + 2 * snapshot_bytes(r);
     }
-    if (op.zxid > 0) {
+    if (r->checkpoint.zxid > 0) {
         cleanup_add_targets(r, &op);
         disk_submit_op(r, &op);
     }

@@ -339,6 +339,18 @@ static void print_dispute(struct admin_job *job, struct buf *out)
     }
 }
 
+static void print_lags(struct admin_job *job, struct buf *out)
+{
+    struct buf lags = {0};
+    uint64_t limit_ms = inspect_format_lags(job->view.replica, &lags);
+
+    if (lags.len > 0 && may_list_members(job)) {
+        print_optional_text(job, out, "learner_lag_ms", buf_text(&lags));
+        print_number_field(job, out, "lag_limit_ms", limit_ms);
+    }
+    buf_deinit(&lags);
+}
+
 /* Prints the evidence from which 'corral status' predicts whether a failover
  * would succeed. */
 static void print_voter_status(struct admin_job *job,
@@ -466,6 +478,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "members_absent",
                        count_absent_members(job, &server));
     print_voter_status(job, &server, out);
+    print_lags(job, out);
     print_differing_voters(job, out);
     print_data_position(job, &server, out);
     print_lock_wait(job, out);

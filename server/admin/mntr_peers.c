@@ -85,6 +85,7 @@ static void add_learner_metrics(const struct inspect_learner *learner,
     if (learner->up) {
         metric_peer(to, number, METRIC_corral_peer_lag,
                     learner_lag(learner, server));
+        metric_peer(to, number, METRIC_corral_peer_lag_ms, learner->lag_ms);
         metric_peer(to, number, METRIC_corral_peer_heard_ms, learner->heard_ms);
     }
 }

@@ -31,6 +31,7 @@ static const char *const classes[] = {
         /* Timeouts. */
     "tickTime initLimit syncLimit minSessionTimeout maxSessionTimeout "
     "leaderHeartbeatMs leaderTimeoutMs restartWaitMs readyWithoutVotersMs "
+    "limitObserverLag "
     "nio.sessionlessCnxnTimeout admin.idleTimeout "
     /* Behavior. */
     "standaloneEnabled reconfigEnabled leaderServes observerMasterPort "

@@ -114,6 +114,13 @@ void inspect_server(const struct replica *replica, struct inspect_server *view)
     view->commits = &fake.commits;
     view->steps = fake.steps;
 }
+uint64_t inspect_format_lags(const struct replica *replica, struct buf *out)
+{
+    (void)replica;
+    (void)out;
+    return 0;
+}
+
 bool inspect_learner(const struct replica *replica, size_t index,
                      struct inspect_learner *learner)
 {

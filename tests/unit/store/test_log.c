@@ -228,6 +228,28 @@ Test(store_log, purge_drops_whole_segments_below_the_checkpoint)
     expect_log(&bench, E1 + 25, E1 + 26, E1 + 40);
 }
 
+Test(store_log, retention_for_learners_is_limited_in_bytes)
+{
+    struct store_op op = {.type = STORE_PURGE, .retained_bytes_max = 10000000};
+    struct store_result result;
+
+    bench_open(&bench);
+    for (zxid_t i = 1; i <= 60; i++) {
+        put_sized(&bench, E1 + i, 100000);
+    }
+    cr_assert_eq(checkpoint(&bench, E1 + 45, 3), 0);
+    store_run(bench.store, &op, 1, &result);
+    cr_assert(has_file(&bench, SEGMENT));
+    op.retained_bytes_max = 2500000;
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_not(has_file(&bench, SEGMENT));
+    expect_log(&bench, E1 + 30, E1 + 31, E1 + 60);
+    op.retained_bytes_max = 1;
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_gt(result.zxid, E1 + 30);
+    expect_log(&bench, E1 + 45, E1 + 46, E1 + 60);
+}
+
 Test(store_log, log_can_be_truncated_in_the_middle_of_a_batch)
 {
     bench_open(&bench);

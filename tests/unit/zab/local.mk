@@ -21,6 +21,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_health.c \
 	tests/unit/zab/test_proposal_cache.c \
 	tests/unit/zab/test_hostile.c \
+	tests/unit/zab/test_lag.c \
 	tests/unit/zab/test_leader.c \
 	tests/unit/zab/test_learner.c \
 	tests/unit/zab/test_links.c \

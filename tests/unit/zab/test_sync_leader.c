@@ -662,7 +662,7 @@ Test(zab_sync_leader, leader_yields_in_proportion_to_a_voters_progress)
     fixture_finish(&f);
 }
 
-/* The learner responds, but its disk hangs. The log must not grow forever. */
+/* The voter responds, but its disk hangs. The log must not grow forever. */
 Test(zab_sync_leader, stuck_learner_delays_purging_only_temporarily)
 {
     struct fixture f;
@@ -676,14 +676,13 @@ Test(zab_sync_leader, stuck_learner_delays_purging_only_temporarily)
         fixture_write_all(&f);
         peer_ack(&f, 2, zxid);
     }
-    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 4));
     peer_ack(&f, 3, Z(4, 1));
-    fixture_heartbeats(&f, f.config.ticks_init_max, BIT(2) | BIT(3));
-    peer_ack(&f, 2, Z(4, 6));
-    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 5));
-    fixture_heartbeats(&f, 1, BIT(2) | BIT(3));
-    cr_assert_gt(zab_max_purgeable_zxid(f.zab), Z(4, 6));
+    fixture_heartbeats(&f, (unsigned)zab_lag_limit_ticks(f.zab),
+                       BIT(2) | BIT(3));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 1));
     cr_assert_null(fixture_dropped(&f, 3));
+    fixture_heartbeats(&f, 2 * f.config.ticks_init_max, BIT(2) | BIT(3));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 6));
     fixture_finish(&f);
 }
 

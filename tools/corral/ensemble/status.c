@@ -30,6 +30,15 @@ static void format_number(int64_t value, char text[32])
     }
 }
 
+static void format_lag(const struct server_state *state, char text[32])
+{
+    if (state->lag_ms >= 1000) {
+        (void)snprintf(text, 32, "%" PRId64 "s", state->lag_ms / 1000);
+    } else {
+        format_number(state->lag, text);
+    }
+}
+
 static void format_free_disk_space(const struct server_state *state,
                                    char text[32])
 {
@@ -129,7 +138,7 @@ static void print_server_table(const struct cli *cli,
         if (state->role[0] != '\0') {
             (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, state->zxid);
         }
-        format_number(state->lag, lag);
+        format_lag(state, lag);
         format_number(state->connections, clients);
         format_free_disk_space(state, disk);
         (void)snprintf(line, sizeof(line), ROW_FORMAT, width, name,

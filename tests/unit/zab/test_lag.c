@@ -1,0 +1,154 @@
+/* Tests the lag limit. Server 2 acknowledges every proposal at once, and server
+ * 3 replies to heartbeats but acknowledges late. */
+#include <criterion/criterion.h>
+
+#include "tests/unit/zab/fixture_leader.h"
+
+#define SECOND 50U
+#define LIMIT (10 * SECOND)
+#define BOTH (BIT(2) | BIT(3))
+
+static struct fixture f;
+
+static void finish(void)
+{
+    fixture_finish(&f);
+}
+
+TestSuite(zab_lag, .fini = finish);
+
+static void init(unsigned voters)
+{
+    fixture_init_leader(&f, voters, 3 - voters);
+    f.config.ticks_disk_max = SECOND;
+    f.config.ticks_init_max = 20 * SECOND;
+    fixture_add_epoch(&f, 3, 5);
+}
+
+/* Commits one proposal per second. */
+static void commit(unsigned seconds)
+{
+    for (unsigned i = 0; i < seconds; i++) {
+        zxid_t zxid = fixture_propose(&f, 10);
+
+        fixture_write_all(&f);
+        peer_ack(&f, 2, zxid);
+        fixture_heartbeats(&f, SECOND, BOTH);
+    }
+}
+
+static unsigned lag(void)
+{
+    struct zab_learner_status learner;
+
+    cr_assert(
+        zab_get_learner_status(f.zab, zab_member_index(f.zab, 3), &learner));
+    return (unsigned)learner.ticks_lag;
+}
+
+Test(zab_lag, progress_does_not_excuse_a_voter_that_falls_behind)
+{
+    init(3);
+    fixture_lead(&f, BOTH);
+    for (unsigned i = 1; i <= 9; i++) {
+        commit(2);
+        peer_ack(&f, 3, Z(4, i));
+    }
+    cr_assert_null(fixture_dropped(&f, 3));
+    commit(2);
+    cr_assert_str_eq(fixture_dropped(&f, 3)->why,
+                     "the learner lags too far behind");
+    cr_assert_null(fixture_dropped(&f, 2));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 9));
+    commit(20);
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 40));
+}
+
+Test(zab_lag, idle_time_and_uncommitted_proposals_are_not_lag)
+{
+    init(3);
+    fixture_lead(&f, BOTH);
+    fixture_heartbeats(&f, 2 * LIMIT, BOTH);
+    fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    fixture_heartbeats(&f, 2 * LIMIT, BOTH);
+    cr_assert_eq(lag(), 0);
+    commit(1);
+    cr_assert(lag() > 0 && lag() <= SECOND);
+    cr_assert_null(fixture_dropped(&f, 3));
+}
+
+Test(zab_lag, longer_sync_limit_raises_the_limit)
+{
+    init(3);
+    f.config.ticks_disk_max = 30 * SECOND;
+    fixture_lead(&f, BOTH);
+    commit(30);
+    cr_assert_null(fixture_dropped(&f, 3));
+    commit(1);
+    cr_assert_not_null(fixture_dropped(&f, 3));
+}
+
+Test(zab_lag, voter_that_the_quorum_needs_stays_but_is_not_counted_as_up)
+{
+    init(3);
+    fixture_lead(&f, BOTH);
+    commit(5);
+    peer_connect(&f, 2, false);
+    fixture_heartbeats(&f, LIMIT, BIT(3));
+    cr_assert_null(fixture_dropped(&f, 3));
+    cr_assert_eq(zab_role(f.zab), ZAB_LEADING);
+    cr_assert_eq(__builtin_popcountll(zab_get_voter_status(f.zab).up), 1);
+    peer_ack(&f, 3, Z(4, 5));
+    cr_assert_eq(__builtin_popcountll(zab_get_voter_status(f.zab).up), 2);
+}
+
+Test(zab_lag, returning_voter_serves_only_below_half_of_the_limit)
+{
+    struct learner_history has;
+
+    init(3);
+    fixture_lead(&f, BIT(2));
+    commit(20);
+    has = fixture_history(&f);
+    peer_connect(&f, 3, true);
+    peer_follower_info(&f, 3, has.epoch_current);
+    peer_ack_epoch(&f, 3, &has);
+    commit(1);
+    peer_ack(&f, 3, Z(4, 15));
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
+    peer_ack(&f, 3, Z(4, 17));
+    cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
+    cr_assert_null(fixture_dropped(&f, 3));
+}
+
+Test(zab_lag, observer_stays_and_its_lag_is_measured_at_every_age)
+{
+    const unsigned seconds = 600;
+
+    init(2);
+    fixture_lead(&f, BOTH);
+    for (unsigned i = 0; i < seconds; i++) {
+        commit(1);
+        cr_assert_null(fixture_dropped(&f, 3));
+        fixture_clear(&f);
+    }
+    for (unsigned i = 0; i < seconds; i++) {
+        unsigned exact = (seconds - i) * SECOND;
+
+        cr_assert(lag() <= exact && lag() >= exact * 4 / 5, "%u for %u", lag(),
+                  exact);
+        peer_ack(&f, 3, Z(4, i + 1));
+    }
+    cr_assert_eq(lag(), 0);
+    cr_assert_null(fixture_dropped(&f, 3));
+}
+
+Test(zab_lag, setting_applies_the_limit_to_observers)
+{
+    init(2);
+    f.config.limits_observer_lag = true;
+    fixture_lead(&f, BOTH);
+    commit(11);
+    cr_assert_not_null(fixture_dropped(&f, 3));
+}
