@@ -87,6 +87,7 @@ replica_libreplica_a_SOURCES = \
 	replica/ensemble/route.c \
 	replica/scheduler.c replica/scheduler.h \
 	replica/stats/slow.c \
+	replica/ensemble/snapshot_check.c \
 	replica/ensemble/status.c \
 	replica/clients/to_clients.c \
 	replica/ensemble/to_leader.c \

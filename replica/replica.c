@@ -97,6 +97,7 @@ static struct replica *create_replica(const struct replica_config *config,
     ring_init(&r->ordered_replies, sizeof(struct ordered_reply));
     waiting_init(r);
     route_init(r);
+    snapshot_check_init(r);
     write_timing_init(r);
     activity_init(r);
     observer_master_init(r);
@@ -196,6 +197,7 @@ void replica_destroy(struct replica *r)
     forwarded_deinit(r);
     identities_deinit(r);
     route_deinit(r);
+    snapshot_check_deinit(r);
     observer_master_deinit(r);
     write_timing_deinit(r);
     activity_deinit(r);
@@ -297,6 +299,8 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     space_update_limit(r);
     status_tick(r);
     dispute_tick(r);
+    digest_tick(r);
+    snapshot_check_release(r);
     backup_tick(r);
     if (cleanup_can_run(r)) {
         cleanup_tick(r, redactions_last_zxid(r));
@@ -455,6 +459,7 @@ static void handle_store_result(struct replica *r,
         return;
     }
     if (result->owner == STORE_FOR_OBSERVER_MASTER) {
+        snapshot_check_start(r, result);
         observer_master_on_disk_event(
             r, &(struct zab_input){.type = ZAB_IN_RESULT, .result = result});
         return;
@@ -478,6 +483,11 @@ static void handle_store_result(struct replica *r,
             if (result->type == STORE_READ_SNAP && result->last &&
                 r->role.leading) {
                 session_reset_all_authors(r->sessions);
+            }
+            if (result->type == STORE_READ_SNAP &&
+                result->reader_id != r->self_id) {
+                snapshot_check_on_chunk(r, result);
+                break;
             }
             replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESULT,
                                                     .result = result});

@@ -159,6 +159,7 @@ struct replica {
     struct status status;
     struct confirmations confirmations;
     struct digests digests;
+    struct snapshot_check snapshot_check;
     struct dispute dispute;
     struct observer_master *observer_master;
 

@@ -223,7 +223,7 @@ static bool committed_work_is_ready(const struct replica *r)
 {
     return job_allows_delivery(r) && r->drain != DRAIN_DISCONNECTING &&
            (can_process_queued_effect(r) || from_leader_reply_due(r) ||
-            checkpoint_due(r) || digest_check_due(r));
+            checkpoint_due(r));
 }
 
 /* Runs the next piece of work for TASK_COMMITTED. A due reply from the leader
@@ -233,8 +233,6 @@ static void run_committed_work(struct replica *r)
 {
     if (checkpoint_due(r)) {
         checkpoint_start(r);
-    } else if (digest_check_due(r)) {
-        digest_check_start(r);
     } else if (from_leader_reply_due(r)) {
         from_leader_process_reply(r);
     } else {
@@ -290,6 +288,8 @@ static bool task_is_ready(const struct replica *r, enum task task)
             return reply_memory_has_work(&r->conns.reply_memory);
         case TASK_UNWATCH:
             return r->conns.unwatched.count > 0;
+        case TASK_VERIFY:
+            return digest_check_due(r);
         case TASKS_COUNT:
             break;
     }
@@ -341,6 +341,10 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_UNWATCH:
             conns_remove_stale_watches(r);
+            break;
+        case TASK_VERIFY:
+            digest_check_continue(r);
+            snapshot_check_release(r);
             break;
         case TASKS_COUNT:
             UNREACHABLE();

@@ -31,6 +31,7 @@ enum task {
     TASK_RETAIN,    /* exempts a container from deletion */
     TASK_MEMORY,    /* prepares the memory for a large reply */
     TASK_UNWATCH,   /* removes the watches of closed connections */
+    TASK_VERIFY,    /* compares the tree with its running digest */
     TASKS_COUNT
 };
 

@@ -199,6 +199,7 @@ static void apply_set_data(struct apply_context *context, const struct txn *op,
     CHECK(node != NULL);
     bytes = (int64_t)op->set_data.data.len - node->data_len;
     budget_charge_bytes(tree->budget, op->set_data.data.len + node->data_len);
+    verify_znode(tree, node, path_digest);
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree_set_node_data(tree, node, op->set_data.data);
@@ -226,6 +227,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
     uint64_t path_digest = digest_path(path);
 
     CHECK(node != NULL);
+    verify_znode(tree, node, path_digest);
     tree->digest -= tree_stat_digest(tree, node, path_digest);
     dirty_drop_acl_copy(tree, node);
     acl_table_unref_deferred(&tree->acls, node->acl_id);

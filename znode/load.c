@@ -19,6 +19,7 @@ void tree_load_begin(struct tree *tree)
 
     CHECK(tree->work.txn == NULL);
     cursors_invalidate_all(tree);
+    tree->verification.active = false;
     retired->nodes = tree->nodes;
     retired->next = tree->retired;
     tree->retired = retired;

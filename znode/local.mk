@@ -9,6 +9,7 @@ znode_libznode_a_SOURCES = \
 	znode/first_children.c znode/first_children.h \
 	znode/cursor.c znode/cursor.h \
 	znode/digest.c znode/digest.h \
+	znode/verify.c znode/verify.h \
 	znode/dirty.c znode/dirty.h \
 	znode/ephemeral.c znode/ephemeral.h \
 	znode/fence.c znode/fence.h \

@@ -38,6 +38,7 @@ enum znode_flag {
     /* The znode was loaded from a record that contains a copy of the ACL, and
      * that record is still current (see acl_table_add_copy()). */
     ZNODE_ACL_COPY = 4096,
+    ZNODE_PARITY = 8192, /* inverted by each verification (see verify.h) */
 };
 
 struct znode {

@@ -66,18 +66,6 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           acl_table_digest(&tree->acls, node->acl_id));
 }
 
-uint64_t tree_recompute_digest(const struct tree *tree,
-                               const struct znode *node, struct buf *path)
-{
-    struct znode_record record;
-    uint64_t path_digest;
-
-    tree_fill_znode_record(tree, node, path, &record);
-    path_digest = digest_path(record.path);
-    return digest_of_data(path_digest, node) +
-           tree_stat_digest(tree, node, path_digest);
-}
-
 void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path)
 {
@@ -90,6 +78,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
         child_lists_add(&tree->child_lists, parent, node);
         fences_node_added(tree, node, path);
     }
+    node->flags |= tree->verification.parity;
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size += path.len + node->data_len;
@@ -375,6 +364,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     uint64_t path_digest = digest_path(path);
 
     CHECK(node->children_count == 0);
+    verify_znode(tree, node, path_digest);
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size -= path.len + node->data_len;
@@ -402,6 +392,7 @@ void tree_advance_child_counters(struct tree *tree, struct znode *node,
         return;
     }
     path_digest = digest_path(path);
+    verify_znode(tree, node, path_digest);
     tree->digest -= tree_stat_digest(tree, node, path_digest);
     if (sequence > node->sequence) {
         node->sequence = sequence;

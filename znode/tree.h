@@ -52,10 +52,6 @@ uint64_t tree_data_size(const struct tree *tree);
 uint64_t tree_memory(const struct tree *tree);
 /* Returns a checksum that is equal for trees with equal contents. */
 uint64_t tree_digest(const struct tree *tree);
-/* Recomputes the znode's part of tree_digest(), which is the sum of these
- * parts. Overwrites `path` with the znode's path. */
-uint64_t tree_recompute_digest(const struct tree *tree,
-                               const struct znode *node, struct buf *path);
 /* Returns the approximate size of the ACLs in a checkpoint. */
 uint64_t tree_acls_size(const struct tree *tree);
 

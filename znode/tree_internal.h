@@ -14,6 +14,7 @@
 #include "znode/node.h"
 #include "znode/quota.h"
 #include "znode/tree.h"
+#include "znode/verify.h"
 
 /* The progress of the transaction that is being applied, which is kept between
  * calls of tree_apply(). */
@@ -53,6 +54,7 @@ struct tree {
     struct fences fences;
     struct dirty dirty;
     struct list cursors; /* the open cursors (struct tree_cursor) */
+    struct verification verification;
     struct apply_work work;
     bool loading;
     size_t load_expected; /* the count from tree_load_reserve(), or 0 */

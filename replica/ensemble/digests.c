@@ -35,6 +35,15 @@ static void send_report(struct replica *r, zxid_t zxid, bool poll)
     }
 }
 
+void digest_tick(struct replica *r)
+{
+    if (r->digests.check == SELF_CHECK_FAILED && !r->role.leading &&
+        zab_role(r->zab) == ZAB_FOLLOWING && !dispute_is_open(&r->dispute) &&
+        ensemble_supports_version(r, PEER_VERSION_DISPUTES)) {
+        send_report(r, r->zxid_delivered, false);
+    }
+}
+
 static void answer_poll(struct replica *r)
 {
     struct digests *digests = &r->digests;

@@ -39,12 +39,9 @@ struct inspect_dispute inspect_dispute(const struct replica *r)
         .corrupt = voters_in(r, &r->dispute.servers.corrupt)};
 }
 
-/* Starts the self-check when a dispute becomes undecided. A failed check stays
- * valid until the tree is loaded again. */
+/* Starts the self-check when a dispute becomes undecided. */
 static void set_undecided(struct replica *r, bool undecided)
 {
-    enum self_check *check = &r->digests.check;
-
     if (undecided && !r->dispute.undecided) {
         struct buf parties = {0};
 
@@ -53,8 +50,8 @@ static void set_undecided(struct replica *r, bool undecided)
         replica_log(r, REPLICA_ERROR, "digest_disputed", "servers=\"%s\"",
                     buf_text(&parties));
         buf_deinit(&parties);
-        if (*check != SELF_CHECK_FAILED && zab_role(r->zab) != ZAB_OBSERVING) {
-            *check = SELF_CHECK_DUE;
+        if (zab_role(r->zab) != ZAB_OBSERVING) {
+            digest_check_request(r);
         }
     }
     r->dispute.undecided = undecided;
@@ -295,6 +292,13 @@ static bool may_decide(const struct replica *r)
     return r->role.leading && r->route.ends_queued == 0;
 }
 
+bool dispute_can_hand_over(const struct replica *r)
+{
+    return may_decide(r) && peers_support_version(r, PEER_VERSION_DISPUTES) &&
+           (present_voters(r) & zab_synced_learners(r->zab) &
+            ~voters_in(r, &r->dispute.servers.corrupt)) != 0;
+}
+
 static bool poll_may_begin(const struct replica *r)
 {
     return r->dispute.zxid == 0 ||
@@ -349,6 +353,9 @@ void dispute_tick(struct replica *r)
         dispute->undecided = false;
         dispute->zxid = 0;
         return;
+    }
+    if (r->digests.check == SELF_CHECK_FAILED) {
+        add_party(r, r->self_id);
     }
     if (poll_may_begin(r) && dispute_is_open(&r->dispute)) {
         begin_poll(r);

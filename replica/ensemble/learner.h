@@ -69,7 +69,12 @@ struct digests {
     bool confirmed; /* A quorum has confirmed the leader's digest. */
     zxid_t polled;  /* The zxid of a poll that is not answered yet, or 0. */
     enum self_check check;
-    uint64_t recomputed; /* The sum that a running check has reached. */
+};
+
+struct snapshot_check {
+    /* Until this time, a chunk belongs to a transfer that has had its check. */
+    int64_t transfer_until_ms;
+    struct ring delayed; /* The last chunks that wait for the check. */
 };
 
 /* A bitmap that is indexed by server ID. */
@@ -122,8 +127,6 @@ static inline bool dispute_is_open(const struct dispute *dispute)
 
     return !slice_is_zero(slice_make(parties->bits, sizeof(parties->bits)));
 }
-
-struct job;
 
 /* ---- to_peers.c */
 /* Records a server's protocol version when its link comes up. The version is
@@ -255,11 +258,24 @@ bool digest_record_latest(struct replica *r);
  * compares the digests with the leader's. */
 void digest_send_or_compare(struct replica *r);
 void digest_on_message(struct replica *r, const struct peer_msg *msg);
-/* Returns true if the self-check must start, which needs an exclusive job. */
+/* Makes a follower report a failed self-check, which opens a dispute. */
+void digest_tick(struct replica *r);
+/* Starts the self-check. A failed check stays valid until the tree is loaded
+ * again. */
+void digest_check_request(struct replica *r);
 bool digest_check_due(const struct replica *r);
-void digest_check_start(struct replica *r);
-/* Runs a slice of the self-check. Returns true when the check is complete. */
-bool digest_check_continue(struct replica *r, struct job *job);
+void digest_check_continue(struct replica *r);
+
+/* ---- snapshot_check.c */
+void snapshot_check_init(struct replica *r);
+void snapshot_check_deinit(struct replica *r);
+/* Starts the self-check if this read for a learner begins a snapshot. */
+void snapshot_check_start(struct replica *r, const struct store_result *read);
+/* Passes a chunk of a learner's snapshot to zab, now or after the check. */
+void snapshot_check_on_chunk(struct replica *r,
+                             const struct store_result *read);
+/* Passes on the delayed chunks that need not wait any longer. */
+void snapshot_check_release(struct replica *r);
 
 /* ---- dispute.c */
 /* Queues the leader's DIGEST for a learner, and returns the message. */
@@ -271,6 +287,8 @@ void dispute_on_leader_digest(struct replica *r, const struct peer_msg *msg);
 void dispute_on_report(struct replica *r, uint64_t server_id,
                        const struct peer_msg *msg);
 void dispute_tick(struct replica *r);
+/* Returns true if this server leads, and would hand over if it were corrupt. */
+bool dispute_can_hand_over(const struct replica *r);
 
 /* ---- from_leader.c */
 void from_leader_handle_message(struct replica *r, const struct peer_msg *msg);

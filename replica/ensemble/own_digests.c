@@ -1,6 +1,7 @@
 /* Records the digests of this server's tree and sessions, and verifies the
  * running digests against the data. */
 #include "replica/replica_internal.h"
+#include "znode/verify.h"
 
 void digest_record_current(struct replica *r)
 {
@@ -31,46 +32,34 @@ bool digest_record_latest(struct replica *r)
 
 /* ---- The self-check */
 
+void digest_check_request(struct replica *r)
+{
+    if (r->digests.check != SELF_CHECK_FAILED) {
+        r->digests.check = SELF_CHECK_DUE;
+    }
+}
+
 bool digest_check_due(const struct replica *r)
 {
-    return r->digests.check == SELF_CHECK_DUE && r->job.type == JOB_NONE &&
-           !r->load.active && !restore_is_staged(r);
+    return r->digests.check == SELF_CHECK_DUE && !r->load.active;
 }
 
-void digest_check_start(struct replica *r)
+void digest_check_continue(struct replica *r)
 {
-    r->job.type = JOB_DIGEST;
-    r->job.exclusive = true;
-    r->job.root = r->job.at = tree_find(r->tree, SLICE_LITERAL("/"));
-    r->digests.recomputed = 0;
-}
+    uint64_t difference;
 
-bool digest_check_continue(struct replica *r, struct job *job)
-{
-    struct digests *digests = &r->digests;
-    bool intact;
-
-    do {
-        digests->recomputed +=
-            tree_recompute_digest(r->tree, job->at, &job->bytes);
-        budget_charge(&r->budget, 1);
-        budget_charge_bytes(&r->budget,
-                            job->bytes.len + znode_data(job->at).len);
-        job->at = znode_walk_next(job->root, job->at);
-    } while (job->at != NULL && !budget_exhausted(&r->budget));
-    if (job->at != NULL) {
-        return false;
+    if (!tree_verify(r->tree, &difference)) {
+        return;
     }
-    intact =
-        digests->recomputed == tree_digest(r->tree) &&
-        session_recompute_digest(r->sessions) == session_digest(r->sessions);
-    digests->check = intact ? SELF_CHECK_PASSED : SELF_CHECK_FAILED;
-    if (!intact) {
-        replica_log(r, REPLICA_ERROR, "tree_corrupt",
-                    "zxid=0x%llx tree=%016llx recomputed=%016llx",
-                    (unsigned long long)r->zxid_delivered,
-                    (unsigned long long)tree_digest(r->tree),
-                    (unsigned long long)digests->recomputed);
+    if (difference == 0 &&
+        session_recompute_digest(r->sessions) == session_digest(r->sessions)) {
+        r->digests.check = SELF_CHECK_PASSED;
+        return;
     }
-    return true;
+    r->digests.check = SELF_CHECK_FAILED;
+    replica_log(r, REPLICA_ERROR, "tree_corrupt",
+                "zxid=0x%llx tree=%016llx recomputed=%016llx",
+                (unsigned long long)r->zxid_delivered,
+                (unsigned long long)tree_digest(r->tree),
+                (unsigned long long)(tree_digest(r->tree) - difference));
 }

@@ -94,7 +94,7 @@ static bool job_lists_only_names(const struct job *job)
 bool job_may_begin(const struct replica *r)
 {
     return r->job.type == JOB_NONE && r->route.before_next_job == 0 &&
-           !checkpoint_due(r) && !digest_check_due(r);
+           !checkpoint_due(r);
 }
 
 bool job_allows_delivery(const struct replica *r)
@@ -221,8 +221,6 @@ static bool continue_job_by_type(struct replica *r, struct job *job)
     switch (job->type) {
         case JOB_CHECKPOINT:
             return checkpoint_continue(r, job);
-        case JOB_DIGEST:
-            return digest_check_continue(r, job);
         case JOB_NAMES:
             return continue_standalone_list(r, job);
         case JOB_EPHEMERALS:
@@ -301,7 +299,6 @@ static void send_job_reply(struct replica *r, struct job *job)
             send_collected_reply(r, job);
             break;
         case JOB_CHECKPOINT:
-        case JOB_DIGEST:
         case JOB_NONE:
             UNREACHABLE();
     }

@@ -42,7 +42,6 @@ struct delivery {
 enum job_type {
     JOB_NONE,
     JOB_CHECKPOINT,
-    JOB_DIGEST,     /* the self-check (ensemble/own_digests.c) */
     JOB_NAMES,      /* a list of children (child_list.c) */
     JOB_PAGE,       /* childrenPage and firstChildren */
     JOB_EPHEMERALS, /* getEphemerals with a long list */

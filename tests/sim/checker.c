@@ -425,7 +425,7 @@ void checker_look(struct checker *c, unsigned server,
     }
     s->steps++;
     if (s->steps % LOOK_WHOLE_STEPS == 0 && view->point.whole &&
-        view->point.zxid == runs_last(&c->committed)) {
+        !view->corrupt && view->point.zxid == runs_last(&c->committed)) {
         look_whole(c, server, view);
     }
 }
@@ -440,6 +440,7 @@ void checker_step(struct checker *c, unsigned server,
                                 .epoch = zab_epoch(zab),
                                 .committed = zab_committed(zab),
                                 .leader_id = zab_leader_id(zab),
+                                .corrupt = sim_tree_is_corrupt(c->sim, server),
                                 .replica = replica};
 
     inspect_point(replica, &view.point);

@@ -123,6 +123,7 @@ struct checker_view {
     zxid_t committed; /* last committed zxid by its zab */
     uint64_t leader_id;
     struct inspect_point point;
+    bool corrupt;                  /* See sim_corrupt_znode(). */
     const struct replica *replica; /* NULL in tests */
 };
 

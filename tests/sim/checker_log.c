@@ -347,6 +347,9 @@ void checker_log_delivered(struct checker *c, unsigned server,
     if (entry == NULL) {
         return; /* reported already, if it is not 0 */
     }
+    if (view->corrupt) {
+        return;
+    }
     if (!entry->digested) {
         entry->digested = true;
         entry->tree_digest = point->tree_digest;

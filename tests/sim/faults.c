@@ -7,6 +7,7 @@
 #include "tests/sim/sim_internal.h"
 #include "tests/support/peer_text.h"
 #include "zab/zab_internal.h"
+#include "znode/tree.h"
 
 #define LAG_PURGE_US (400 * SIM_MS)
 #define DAY_MS INT64_C(86400000)
@@ -510,9 +511,36 @@ void faults_digest(struct sim *sim, const struct server *server,
     msg->digest.tree ^= 1;
 }
 
+void sim_corrupt_znode(struct sim *sim, unsigned server, const char *path)
+{
+    const struct replica *replica = sim_replica(sim, server);
+    struct slice data =
+        znode_data(tree_find(inspect_tree(replica), slice_from_text(path)));
+    struct inspect_point point;
+
+    CHECK(data.len > 0 && quorum_decides(sim));
+    *(uint8_t *)(uintptr_t)data.ptr ^= 1;
+    inspect_point(replica, &point);
+    sim->corrupt = server;
+    sim->corrupt_loads = point.loads;
+    sim_trace(sim, server, "! a bit of %s changes", path);
+}
+
+bool sim_tree_is_corrupt(const struct sim *sim, unsigned server)
+{
+    struct inspect_point point;
+
+    if (server != sim->corrupt || !sim_up(sim, server)) {
+        return false;
+    }
+    inspect_point(sim_replica(sim, server), &point);
+    return point.loads == sim->corrupt_loads;
+}
+
 void faults_diverged(struct sim *sim, const struct server *server)
 {
-    if (quorum_decides(sim) && server->id != sim->differing) {
+    if (quorum_decides(sim) && server->id != sim->differing &&
+        !sim_tree_is_corrupt(sim, server->id)) {
         sim_fail(sim, "Majority: server %u gives up correct data", server->id);
     }
     sim->differing = 0;

@@ -260,7 +260,8 @@ static bool has_committed_tree(struct sim *sim, const struct server *server,
     inspect_server(server->replica, &summary);
     inspect_point(server->replica, &point);
     *zxid = point.zxid;
-    return summary.serving && point.whole && point.zxid != 0 &&
+    return summary.serving && !sim_tree_is_corrupt(sim, server->id) &&
+           point.whole && point.zxid != 0 &&
            point.zxid == replica_applied_zxid(server->replica) &&
            point.zxid <= model_zxid(checker_model(sim->checker));
 }

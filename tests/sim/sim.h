@@ -178,6 +178,10 @@ void sim_isolate(struct sim *sim, unsigned server); /* from all servers */
 void sim_join(struct sim *sim, unsigned a, unsigned b);
 void sim_disk_hold(struct sim *sim, unsigned server,
                    bool hold); /* while it is held no disk op completes */
+/* Changes a bit of a znode's data in the server's memory. Until the server
+ * loads its tree again, only the final checks apply to that tree. */
+void sim_corrupt_znode(struct sim *sim, unsigned server, const char *path);
+bool sim_tree_is_corrupt(const struct sim *sim, unsigned server);
 void sim_resign(struct sim *sim, unsigned server);
 /* Changes of members for scenarios. A spare machine starts with an empty disk,
  * with a new number or in a member's place; it follows without a vote. */

@@ -123,6 +123,26 @@ def test_alarm_ends_without_writes_once_a_quorum_agrees() -> None:
         equal(diverged(servers), [sick.id])
 
 
+def test_leader_sends_no_snapshot_with_an_unnoticed_wrong_bit() -> None:
+    with Ensemble().running() as servers:
+        leader, late = servers.leader(), servers.followers()[0]
+        late.stop()
+        late.wipe()
+        with zkwire.open_session(leader.address) as conn:
+            conn.must('create', path='/value', data=VALUE)
+            flip_bit(leader)
+            # A new child causes the next checkpoint to contain the parent.
+            conn.must('create', path='/value/child', data=b'')
+            # Fill several log segments, so that the first one is purged.
+            for _ in range(80):
+                conn.must('setData', path='/', data=bytes(1000000))
+        late.start()
+        check_recovery(servers, leader)
+        for member in servers.servers:
+            with zkwire.open_session(member.address) as conn:
+                equal(conn.must('getData', path='/value').body['data'], VALUE)
+
+
 def test_damaged_leader() -> None:
     check_only_the_damaged_server_resynchronizes('leader')
 

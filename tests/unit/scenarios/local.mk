@@ -4,6 +4,7 @@ check_PROGRAMS += tests/unit-scenarios
 TESTS += tests/unit-scenarios
 tests_unit_scenarios_SOURCES = \
 	tests/unit/scenarios/scenario.c tests/unit/scenarios/scenario.h \
+	tests/unit/scenarios/test_corruption.c \
 	tests/unit/scenarios/test_elections.c \
 	tests/unit/scenarios/test_failover.c \
 	tests/unit/scenarios/test_observer_master.c \

@@ -137,6 +137,7 @@ Test(server_admin, only_the_leader_reports_learner_metrics)
     expect_has("mntr", "zk_corral_peer_2_stage\tsynced\n"
                        "zk_corral_peer_2_synced\t1\n"
                        "zk_corral_peer_2_lag\t3\n"
+                       "zk_corral_peer_2_lag_ms\t0\n"
                        "zk_corral_peer_2_heard_ms\t40\n"
                        "zk_corral_peer_9_stage\taway\n"
                        "zk_corral_peer_9_synced\t0\n");

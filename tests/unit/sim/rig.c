@@ -324,3 +324,10 @@ struct blob *rig_delete(struct rig *rig, uint64_t session, int32_t xid,
     txn.remove.path = slice_from_text(path);
     return rig_txn(rig, &txn);
 }
+
+bool sim_tree_is_corrupt(const struct sim *sim, unsigned server)
+{
+    (void)sim;
+    (void)server;
+    return false;
+}

@@ -21,6 +21,7 @@ tests_unit_znode_SOURCES = \
 	tests/unit/znode/test_quota.c \
 	tests/unit/znode/test_replay.c \
 	tests/unit/znode/test_tree.c \
+	tests/unit/znode/test_verify.c \
 	tests/unit/znode/test_watch.c
 tests_unit_znode_CFLAGS = $(test_cflags)
 tests_unit_znode_LDADD = $(znode_libs) $(unit_libs)
