@@ -194,6 +194,12 @@ static const char *follow_checkpoint(struct store_oracle *oracle,
                  "latest";
 }
 
+/* A store that lacks space may purge the records that only learners need. */
+static zxid_t purge_limit(const struct store_op *op)
+{
+    return op->retained_bytes_max != 0 ? UINT64_MAX : op->zxid;
+}
+
 /* Purges the model up to floor, which must not be beyond limit. */
 static const char *follow_purge(struct store_oracle *oracle, zxid_t floor,
                                 zxid_t limit)
@@ -246,7 +252,7 @@ static const char *check_result(struct store_oracle *oracle,
         return NULL;
     }
     if (op->type == STORE_PURGE && result->err == 0) {
-        return follow_purge(oracle, result->zxid, op->zxid);
+        return follow_purge(oracle, result->zxid, purge_limit(op));
     }
     wrong = apply(oracle, op, &expected);
     if (wrong == NULL && result->err != expected.err) {
@@ -385,7 +391,7 @@ static const char *follow_recovery(struct store_oracle *oracle,
     wrong = follow_checkpoint(oracle, store);
     return wrong != NULL ? wrong
                          : follow_purge(oracle, store->log.floor,
-                                        purging ? ops[0].zxid : 0);
+                                        purging ? purge_limit(ops) : 0);
 }
 
 static const char *follow_quarantine(struct store_oracle *oracle,
