@@ -78,7 +78,8 @@ class Linked(Ensemble):
 
 
 def lag_ms(leader: Member, learner: Member) -> int:
-    return int(leader.metrics().get('zk_corral_peer_%d_lag_ms' % learner.id, 0))
+    name = 'zk_corral_peer_%d_lag_ms' % learner.id
+    return int(leader.metrics().get(name, 0))
 
 
 def test_voter_stops_serving_and_observer_continues() -> None:
