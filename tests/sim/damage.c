@@ -263,7 +263,9 @@ static bool is_repaired(const struct sim *sim)
             return false;
         }
     }
-    return leader != NULL;
+    /* A reverted sole voter can still repeat a later epoch that it has led. */
+    return leader != NULL &&
+           zab_epoch(leader) >= checker_highest_epoch(sim->checker);
 }
 
 static bool owes_durability(struct sim *sim)
