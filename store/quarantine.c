@@ -677,7 +677,7 @@ static int preserve_data(struct store *store, const char *data, const char *log)
     return err;
 }
 
-void store_keep_diverged_data(struct store *store)
+int store_keep_diverged_data(struct store *store)
 {
     struct store_fs *fs = &store->fs;
     char data[STORE_PATH_SIZE], log[STORE_PATH_SIZE];
@@ -693,12 +693,16 @@ void store_keep_diverged_data(struct store *store)
     } else if (!has_free_space(store, DIVERGED_SPACE_FACTOR * size)) {
         log_text(&line, "error", "too little free disk space");
     } else if (preserve_data(store, data, log) != 0) {
+        if (fs->sync_failed) {
+            return ERR_IO;
+        }
         log_text(&line, "error", fs->failure);
         fs->err = 0;
         fs->failure[0] = '\0';
     }
     log_text(&line, "dir", data);
     log_end(&line);
+    return 0;
 }
 
 int store_quarantine_lost_txns(struct store *store)

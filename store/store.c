@@ -289,8 +289,8 @@ static int begin_snapshot(struct store *store, const struct store_op *op)
     if (op->lost_txns && store_quarantine_lost_txns(store) != 0) {
         return ERR_IO;
     }
-    if (op->diverged) {
-        store_keep_diverged_data(store);
+    if (op->diverged && store_keep_diverged_data(store) != 0) {
+        return ERR_IO;
     }
     return store_check_snapshot_space(
         store, checkpoint_stage_begin(&store->checkpoint));

@@ -211,6 +211,7 @@ static int sync_and_measure(struct store_fs *fs, int fd, const char *path,
     }
     begun = clock_monotonic_us();
     if (call(fd) != 0) {
+        fs->sync_failed = true;
         return store_fs_report_errno(fs, "sync", path);
     }
     us = (uint64_t)(clock_monotonic_us() - begun);

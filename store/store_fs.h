@@ -33,6 +33,7 @@ struct store_fs {
     /* The first error message, or an empty string. */
     char failure[STORE_ERROR_SIZE];
     int err; /* The code of the first error, or 0. */
+    bool sync_failed; /* If true, the error must not be ignored. */
     /* Receives each finding during verification. If NULL, verification stops at
      * the first corruption. */
     store_finding_fn *found;

@@ -95,8 +95,9 @@ uint64_t store_last_quarantine_number(const struct store *store);
  * operation may be running. Returns 0 or ERR_IO. */
 int store_quarantine_lost_txns(struct store *store);
 /* Keeps the checkpoint and the log in the subdirectory "diverged", unless that
- * directory exists or space is short. A failure is only logged. */
-void store_keep_diverged_data(struct store *store);
+ * directory exists or space is short. Returns ERR_IO if a sync fails, and only
+ * logs other failures. */
+int store_keep_diverged_data(struct store *store);
 /* Returns the N of the newest directory lost.N if it contains data, and
  * otherwise 0. */
 uint64_t store_last_lost_number(const struct store *store);
