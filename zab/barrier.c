@@ -80,6 +80,17 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
     leader_advance(zab, effects);
 }
 
+/* Returns true if the learner's PONG proves that it has promised no later
+ * epoch. As in discovery, that requires its ACK_EPOCH but not our history, so a
+ * voter with intact data qualifies while it catches up, which can take minutes.
+ */
+static bool can_confirm_leadership(const struct zab_peer *learner)
+{
+    return learner_counts_in_quorum(learner) ||
+           (learner->sync.voting && !learner->sync.fresh &&
+            learner->sync.stage >= LEARNER_SNAP);
+}
+
 /* Returns how a quorum has confirmed our leadership since the barrier was
  * requested, or PROOF_NONE if it has not. */
 static enum proof find_leadership_proof(const struct zab *zab,
@@ -94,7 +105,7 @@ static enum proof find_leadership_proof(const struct zab *zab,
         return PROOF_ACK;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (!learner_counts_in_quorum(&zab->peers[i])) {
+        if (!can_confirm_leadership(&zab->peers[i])) {
             continue;
         }
         if (zab->leader.acked[i] > barrier->zxid) {
@@ -183,12 +194,29 @@ static bool ping_round_is_complete(const struct zab *zab)
     uint64_t answered = zab_bit(zab->self);
 
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (learner_counts_in_quorum(&zab->peers[i]) &&
+        if (can_confirm_leadership(&zab->peers[i]) &&
             zab->peers[i].ping.answered >= zab->rounds.sent) {
             answered |= zab_bit(i);
         }
     }
     return quorum_reached(&zab->quorum, answered);
+}
+
+/* Returns the voters that take part in a PING round. Those that are catching up
+ * take part only if the synchronized voters are not a quorum. */
+static uint64_t ping_round_voters(const struct zab *zab)
+{
+    uint64_t all = 0, synced = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (can_confirm_leadership(&zab->peers[i])) {
+            all |= zab_bit(i);
+            synced |=
+                zab->peers[i].sync.stage == LEARNER_SYNCED ? zab_bit(i) : 0;
+        }
+    }
+    return quorum_reached(&zab->quorum, synced | zab_bit(zab->self)) ? synced
+                                                                     : all;
 }
 
 /* Drives the PING rounds that confirm our leadership for pending barriers. At
@@ -197,7 +225,7 @@ static bool ping_round_is_complete(const struct zab *zab)
 void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
 {
     const struct zab_barrier *last = NULL;
-    uint64_t peers = 0;
+    uint64_t voters, peers = 0;
 
     if (zab->barriers.count > 0) {
         last = ring_at(&zab->barriers, zab->barriers.count - 1);
@@ -226,10 +254,11 @@ void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
     if (zab->rounds.done == zab->rounds.sent) {
         return;
     }
+    voters = ping_round_voters(zab);
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *learner = &zab->peers[i];
 
-        if (learner->sync.voting && learner->sync.stage == LEARNER_SYNCED &&
+        if ((voters & zab_bit(i)) != 0 &&
             learner->ping.round < zab->rounds.sent) {
             learner->ping.round = zab->rounds.sent;
             peers |= zab_bit(i);

@@ -101,6 +101,24 @@ def test_voter_stops_serving_and_observer_continues() -> None:
         keep_going(servers)
 
 
+def test_follower_rejoins_while_the_other_one_catches_up() -> None:
+    named_tests.require_long()
+    with Linked(config=CONFIG).running() as servers:
+        leader = servers.leader()
+        slow, healthy = servers.followers()
+        with servers.slow(slow):
+            with zkwire.open_session(leader.address) as conn:
+                for _ in range(600):  # The link needs 200 s for these values.
+                    conn.must('setData', path='/', data=VALUE)
+            wait_for(lambda: not slow.mode() and lag_ms(leader, slow) > 11000,
+                     'the lag', 60)
+            healthy.kill()
+            healthy.start().wait_serving()
+            assert not slow.mode()
+        servers.status(0, '--wait', '60s')
+        keep_going(servers)
+
+
 def test_key_applies_the_limit_to_an_observer() -> None:
     named_tests.require_long()
     with Linked(observers=1,

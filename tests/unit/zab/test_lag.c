@@ -122,6 +122,59 @@ Test(zab_lag, returning_voter_serves_only_below_half_of_the_limit)
     cr_assert_null(fixture_dropped(&f, 3));
 }
 
+/* Connects server 3 with a large lag, and disconnects server 2. Returns true if
+ * the leader can then complete a barrier. */
+static bool confirms_with_lagging_voter(bool has_data)
+{
+    struct learner_history has = {0};
+    const struct fixture_event *ping;
+
+    init(3);
+    fixture_lead(&f, BIT(2));
+    commit(20);
+    peer_connect(&f, 3, true);
+    if (has_data) {
+        has = fixture_history(&f);
+        peer_follower_info(&f, 3, has.epoch_current);
+    } else {
+        peer_follower_info_recovering(&f, 3);
+    }
+    peer_ack_epoch(&f, 3, &has);
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
+    cr_assert_null(fixture_dropped(&f, 3));
+    peer_connect(&f, 2, false);
+    fixture_clear(&f);
+    fixture_next_barrier(&f);
+    cr_assert_eq(fixture_find(&f, ZAB_BARRIER_DONE, 0), SIZE_MAX);
+    ping = fixture_sent(&f, PEER_PING, 3);
+    if (ping != NULL) {
+        peer_pong(&f, 3, ping->msg.ping.number);
+    }
+    return fixture_find(&f, ZAB_BARRIER_DONE, 0) != SIZE_MAX;
+}
+
+Test(zab_lag, voter_confirms_the_leader_while_it_catches_up)
+{
+    cr_assert(confirms_with_lagging_voter(true));
+}
+
+Test(zab_lag, voter_without_data_does_not_confirm_the_leader)
+{
+    cr_assert_not(confirms_with_lagging_voter(false));
+}
+
+/* Until its ACK_EPOCH, the voter may be bound to a later epoch. */
+Test(zab_lag, needed_voter_is_not_pinged_before_its_promise)
+{
+    init(3);
+    fixture_lead(&f, BIT(2));
+    peer_connect(&f, 3, true);
+    peer_follower_info(&f, 3, 3);
+    peer_connect(&f, 2, false);
+    fixture_next_barrier(&f);
+    cr_assert_null(fixture_sent(&f, PEER_PING, 3));
+}
+
 Test(zab_lag, observer_stays_and_its_lag_is_measured_at_every_age)
 {
     const unsigned seconds = 600;
