@@ -34,6 +34,20 @@ static struct znode *znode_from_link(struct hash_link *link)
                                     offsetof(struct znode, link));
 }
 
+/* Aborts if a memory error has changed the znode's path. A leader would
+ * otherwise miss the znode and propose to create it again, and no intact server
+ * could apply that transaction. */
+static void check_path_is_intact(const struct tree *tree,
+                                 const struct znode *node)
+{
+    size_t len = node_path_len(node);
+    struct buf path = {0};
+
+    node_write_path(node, buf_extend(&path, len), len);
+    CHECK(hash_path(tree, buf_bytes(&path)) == node->link.hash);
+    buf_deinit(&path);
+}
+
 static struct znode *find_by_hash(const struct tree *tree, struct slice path,
                                   uint32_t hash)
 {
@@ -44,9 +58,13 @@ static struct znode *find_by_hash(const struct tree *tree, struct slice path,
 
         /* Prefetch the rest of the znode, which the caller will read next. */
         prefetch((const char *)link + CACHE_LINE, EXPECTED_SIZE - CACHE_LINE);
-        if (link->hash == hash && node_has_path(node, path)) {
+        if (link->hash != hash) {
+            continue;
+        }
+        if (node_has_path(node, path)) {
             return node;
         }
+        check_path_is_intact(tree, node);
     }
     return NULL;
 }

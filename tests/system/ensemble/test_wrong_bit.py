@@ -64,6 +64,12 @@ def diverged(servers: Ensemble) -> List[int]:
             if 'event=diverged ' in member.log_text()]
 
 
+def check_value(servers: Ensemble, path: str, value: bytes) -> None:
+    for member in servers.servers:
+        with zkwire.open_session(member.address) as conn:
+            equal(conn.must('getData', path=path).body['data'], value)
+
+
 def check_recovery(servers: Ensemble, sick: Member) -> None:
     sick.wait_log('event=diverged_data_kept')
     servers.wait_serving()
@@ -138,9 +144,33 @@ def test_leader_sends_no_snapshot_with_an_unnoticed_wrong_bit() -> None:
                 conn.must('setData', path='/', data=bytes(1000000))
         late.start()
         check_recovery(servers, leader)
-        for member in servers.servers:
-            with zkwire.open_session(member.address) as conn:
-                equal(conn.must('getData', path='/value').body['data'], VALUE)
+        check_value(servers, '/value', VALUE)
+
+
+def test_leader_with_a_damaged_name_does_not_create_the_znode_again() -> None:
+    path = '/' + VALUE.decode()
+    with Ensemble().running() as servers:
+        leader, follower = servers.leader(), servers.followers()[0]
+        with zkwire.open_session(follower.address) as conn:
+            conn.must('create', path=path, data=b'first')
+            # Keep the leader from sending a damaged copy of the proposal.
+            check_value(servers, path, b'first')
+            flip_bit(leader)
+            conn.send_request(2, 'create', path=path, data=b'second')
+            leader.wait_exit()
+        assert 'in=check_path_is_intact' in leader.log_text()
+
+        def restart() -> bool:
+            """The first start fails if the name has reached the checkpoint."""
+            if not leader.alive():
+                leader.start()
+            return bool(leader.mode())
+
+        wait_for(restart, 'the former leader to serve', 60)
+        servers.wait_serving()
+        check_value(servers, path, b'first')
+        os.truncate(leader.log_path, 0)
+        keep_going(servers)
 
 
 def test_damaged_leader() -> None:
