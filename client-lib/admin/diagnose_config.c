@@ -61,6 +61,18 @@ static bool waits_for_links(const struct server_state *state)
            !state->quorum_crl_expired;
 }
 
+/* Returns true if the refusals by these peers can be why the server waits. A
+ * synchronizing server needs only its link to the leader. */
+static bool explains_wait(const struct server_state *state,
+                          const struct server_ids *peers,
+                          const struct server_state *leader)
+{
+    if (state->wait_code == WAIT_CODE_SYNCING && leader != NULL) {
+        return contains(peers, leader->number);
+    }
+    return peers->count > 0;
+}
+
 static void report_mismatch(struct server_state *state,
                             const struct server_ids *peers, size_t mismatch)
 {
@@ -82,6 +94,8 @@ static void report_mismatch(struct server_state *state,
 
 void diagnose_refused_handshakes(struct server_state *states, size_t count)
 {
+    const struct server_state *leader = diagnose_find_leader(states, count);
+
     for (size_t i = 0; i < count; i++) {
         for (size_t mismatch = 0;
              mismatch < STATE_MISMATCHES_COUNT && waits_for_links(&states[i]);
@@ -89,7 +103,7 @@ void diagnose_refused_handshakes(struct server_state *states, size_t count)
             struct server_ids peers =
                 find_peers(&states[i], states, count, mismatch);
 
-            if (peers.count > 0) {
+            if (explains_wait(&states[i], &peers, leader)) {
                 report_mismatch(&states[i], &peers, mismatch);
                 break;
             }

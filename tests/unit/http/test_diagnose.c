@@ -383,6 +383,24 @@ Test(server_diagnosis, a_refusal_that_only_the_peer_reports_is_named)
     cr_expect_str_eq(states[1].problem, "");
 }
 
+Test(server_diagnosis, only_the_leaders_refusal_explains_a_synchronization)
+{
+    struct server_state states[3];
+
+    diagnose_parse_replies(&states[0], "Mode: leader\n", NULL,
+                           "server\t1\ndisk_free_bytes\t9\n");
+    diagnose_parse_replies(&states[1], "", NULL,
+                           "server\t2\ndisk_free_bytes\t9\nwait_code\tsyncing\n"
+                           "wait_message\tsynchronizing\n");
+    diagnose_parse_replies(&states[2], "", NULL,
+                           "server\t3\ndisk_free_bytes\t9\nwait_code\tsyncing\n"
+                           "port_mismatch_servers\t1, 2\n");
+    cr_expect(diagnose_ensemble(states, 3));
+    diagnose_refused_handshakes(states, 3);
+    cr_expect_str_eq(states[1].problem, "synchronizing");
+    cr_expect_not_null(strstr(states[2].problem, "ports are swapped"));
+}
+
 Test(server_diagnosis, an_imported_server_keeps_its_advice_despite_a_refusal)
 {
     struct server_state state;
