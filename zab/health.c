@@ -25,7 +25,9 @@
 #define LAG_MS 1100U
 #define LAG_REPEATED_MS 300U
 /* A leader hands over if its disk lags, or if its disk is slow and a quorum has
- * been FASTER_FACTOR times as fast for SLOWER_TICKS. */
+ * been FASTER_FACTOR times as fast for SLOWER_TICKS. From a latency of
+ * URGENT_MS, LAG_TICKS suffice, because a recipe waits for several syncs. */
+#define URGENT_MS 100U
 #define FASTER_FACTOR 4U
 #define SLOWER_TICKS (2000U / ZAB_TICK_MS)
 /* The age of a sync from which a server no longer tries to become leader. */
@@ -338,13 +340,17 @@ static bool hand_over(struct zab *zab, uint64_t candidates, uint32_t sync_ms)
 
 void health_check_leader(struct zab *zab)
 {
+    unsigned wait_ticks =
+        zab->health.slow_syncs == SLOW_SYNCS && zab->health.sync_ms >= URGENT_MS
+            ? LAG_TICKS
+            : SLOWER_TICKS;
     uint64_t better;
 
     if (!zab_is_established(zab) || zab->leader.resigned_to != 0) {
         return;
     }
     if (health_disk_lags(zab) ||
-        (zab_disk_is_slow(zab) && zab->health.lagging_ticks >= SLOWER_TICKS)) {
+        (zab_disk_is_slow(zab) && zab->health.lagging_ticks >= wait_ticks)) {
         /* Compare the current sync, because our estimate may be outdated. Skip
          * learners that are limited by the send window, because their syncs are
          * short only for writing less. */

@@ -188,6 +188,17 @@ Test(zab_health, a_leader_hands_over_during_a_stall_of_two_seconds)
     finish();
 }
 
+Test(zab_health, a_leader_with_syncs_of_200_ms_hands_over_after_about_a_second)
+{
+    unsigned old = start(3, 1);
+
+    set_sync_time(old, SECOND / 5);
+    run(SECOND * 15 / 10, 2);
+    cr_assert_neq(net_leader(&net), old);
+    expect_fast_write();
+    finish();
+}
+
 Test(zab_health, the_leader_stays_if_all_disks_are_slow)
 {
     start(3, 1);
