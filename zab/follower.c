@@ -12,15 +12,24 @@ static bool can_accept_proposals(const struct zab *zab)
            zab->snap.state != SNAP_RECEIVING;
 }
 
+/* Returns true if a COMMIT takes effect although NEW_LEADER has not arrived. A
+ * lagging learner can wait indefinitely for NEW_LEADER, and cannot purge its
+ * log without delivering it. */
+static bool delivers_while_catching_up(const struct zab *zab, zxid_t zxid)
+{
+    return zxid_epoch(zxid) == zab->link.epoch && !zab->link.ack_leader_due &&
+           !zab->link.new_leader_acked && zab->snap.state == SNAP_NONE &&
+           !zab_is_recovering(zab) && !zab_is_fresh_import(zab);
+}
+
 const char *follower_on_commit(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects)
 {
     if (!can_accept_proposals(zab) || zxid_epoch(zxid) > zab->link.epoch) {
         return "unexpected COMMIT";
     }
-    if (!zab->link.up_to_date) {
-        /* Only remember the commit, because nothing from this epoch may be
-         * delivered before UP_TO_DATE. */
+    if (!zab->link.up_to_date && !delivers_while_catching_up(zab, zxid)) {
+        /* Only remember the commit, which takes effect with UP_TO_DATE. */
         ZAB_MARK(zab, SYNC_COMMIT_BEFORE_UP_TO_DATE);
         if (zab->link.serve_from < zxid) {
             zab->link.serve_from = zxid;

@@ -2,11 +2,12 @@
 """Gives a learner a link that is slower than the writers."""
 
 import contextlib
+import glob
 import json
 import os
 import socket
 import time
-from typing import Any, Callable, Dict, Iterator
+from typing import Any, Callable, Dict, Iterator, Set
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
@@ -127,6 +128,27 @@ def test_key_applies_the_limit_to_an_observer() -> None:
         with servers.slow(observer):
             servers.write_until(lambda: not observer.mode(), 'the limit')
         assert 'lags too far behind' in servers.leader().log_text()
+        servers.status(0, '--wait', '60s')
+        keep_going(servers)
+
+
+def test_lagging_voter_does_not_fill_its_own_disk() -> None:
+    named_tests.require_long()
+    with Linked(config=CONFIG + 'diskReserve=1M\nhistoryBytes=0').running() \
+            as servers:
+        slow = servers.followers()[0]
+        snapshots = servers.leader().metrics()['zk_snap_count']
+
+        def segments() -> Set[str]:
+            return set(glob.glob(os.path.join(slow.data_dir, 'log.*.*')))
+
+        with servers.slow(slow):
+            servers.write_until(lambda: not slow.mode(), 'the limit')
+            old = segments()
+            assert old
+            servers.write_until(lambda: not old & segments(), 'a purge')
+            assert not slow.mode()
+        equal(servers.leader().metrics()['zk_snap_count'], snapshots)
         servers.status(0, '--wait', '60s')
         keep_going(servers)
 

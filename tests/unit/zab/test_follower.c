@@ -156,6 +156,18 @@ Test(zab_follower, commits_during_sync_are_delivered_after_up_to_date)
     fixture_finish(f);
 }
 
+Test(zab_follower, lagging_learner_delivers_commits_but_does_not_serve)
+{
+    fixture_init_follower(f, 0);
+    run_to_sync(f, 5);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
+    fixture_settle(f);
+    cr_assert_eq(f->delivered, Z(5, 1));
+    cr_assert_eq(zab_role(f->zab), ZAB_LOOKING);
+    fixture_finish(f);
+}
+
 /* Early ACKs advance the leader's send window, but count toward a quorum only
  * from ACK_NEW_LEADER onward (ZOOKEEPER-4685). */
 Test(zab_follower,
