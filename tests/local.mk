@@ -124,6 +124,10 @@ EXTRA_DIST += \
 	tests/chaos/member_faults.py \
 	tests/chaos/nemesis.py \
 	tests/chaos/netns.py \
+	tests/chaos/porcupine/__init__.py \
+	tests/chaos/porcupine/go.mod \
+	tests/chaos/porcupine/go.sum \
+	tests/chaos/porcupine/main.go \
 	tests/chaos/powercut.py \
 	tests/chaos/recipe_campaign.py \
 	tests/chaos/recipes.py \
@@ -141,6 +145,7 @@ EXTRA_DIST += \
 	tests/chaos/store_mutants.py \
 	tests/chaos/test_continuity.py \
 	tests/chaos/test_continuity_check.py \
+	tests/chaos/test_porcupine.py \
 	tests/chaos/trees.py \
 	tests/chaos/workload.py \
 	tests/chaos/workload_actors.py \

@@ -28,6 +28,7 @@ import checkers  # noqa: E402
 import cluster as clusters  # noqa: E402
 import nemesis as nemeses  # noqa: E402
 import netns  # noqa: E402
+import porcupine  # noqa: E402
 import trees  # noqa: E402
 import workload as workloads  # noqa: E402
 from harness.programs import SHIM  # noqa: E402
@@ -95,6 +96,10 @@ def run(args, directory, log):
         violations, counts = checkers.check(histories, final,
                                             strict=args.kind == 'corral')
         findings += [str(v) for v in violations] + end(cluster)
+        if args.porcupine:
+            violations, counts['accepted by Porcupine'] = \
+                porcupine.check(histories)
+            findings += violations
         if not counts.get('ops'):
             findings.append('no operation of any client was answered')
         summary(args, rounds, nemesis, counts, log)
@@ -159,6 +164,9 @@ def main():
     parser.add_argument('--without', action='append', default=[],
                         help='network, disk, repair, clock or members')
     parser.add_argument('--directory', help='where its directory is made')
+    parser.add_argument('--porcupine', action='store_true',
+                        help='also check the histories with Porcupine, which '
+                        'Go downloads')
     parser.add_argument('--quiet', action='store_true')
     parser.add_argument('--keep', action='store_true')
     parser.add_argument('--schedule', type=int, metavar='ROUNDS',
@@ -175,10 +183,14 @@ def main():
     if abilities(args, None) & {'disk', 'clock'} and not os.path.exists(SHIM):
         parser.error('disk and clock faults need %s (run ./runtests build)'
                      % SHIM)
+    if args.porcupine:
+        porcupine.download()
     if 'network' not in args.without:
         netns.enter()
     command = 'chaos.py --servers %d --observers %d --seconds %d --seed %d' % (
         args.servers, args.observers, args.seconds, args.seed)
+    if args.porcupine:
+        command += ' --porcupine'
     directory = tempfile.mkdtemp(prefix='chaos-', dir=args.directory)
     log = Log(directory, args.quiet)
     log.say(command)

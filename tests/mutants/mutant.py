@@ -94,13 +94,14 @@ def make_words(build: str, cc: str, words: str) -> List[str]:
 
 @contextlib.contextmanager
 def built(build: str, number: int, programs: List[str],
-          cc: str = '') -> Iterator[str]:
+          cc: str = '', prefix: str = 'mutant') -> Iterator[str]:
     """A directory with these programs of a build directory, with the bug.
 
     Only the files that the patch changes are compiled. They are linked before
     the archives, whose own objects of that name are then not wanted. The
-    directory has the same name each time, so that ccache knows the files."""
-    directory = os.path.join(build, 'mutant-%d' % number)
+    directory has the same name each time, so that ccache knows the files.
+    Tests that may build the same bug at once need different prefixes."""
+    directory = os.path.join(build, '%s-%d' % (prefix, number))
     shutil.rmtree(directory, ignore_errors=True)
     try:
         compiler = make_words(build, cc, '$(COMPILE)')

@@ -333,8 +333,8 @@ class Table:
             # Each job begins with a different third of the kinds of faults.
             test('chaos-%d+%d' % (servers, observers),
                  'chaos.py --quiet %s --servers %d --observers %d --seed %d '
-                 '--seconds {90}' % (directory, servers, observers,
-                                     self.seed + 11 * third),
+                 '--seconds {90} --porcupine' % (
+                     directory, servers, observers, self.seed + 11 * third),
                  long_only=third > 0)
 
         directory = '--directory ' + shlex.quote(OUT)
@@ -397,6 +397,7 @@ class Table:
         test('recipes-campaign-checker', 'test_campaign_check.py', targets=[])
         test('chaos-checkers', 'test_checkers.py ' + self.size('', '--long'),
              targets=[], cases='', background=True)
+        test('chaos-porcupine', 'test_porcupine.py')
         test('store-mutants', 'store_mutants.py ' +
              self.mutant_options('store-mutants', '--tries 1'))
 
