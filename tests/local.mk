@@ -116,6 +116,7 @@ EXTRA_DIST += \
 	tests/chaos/continuity/events.py \
 	tests/chaos/continuity/expected.txt \
 	tests/chaos/continuity/producer.py \
+	tests/chaos/continuity/sick.py \
 	tests/chaos/continuity/trial.py \
 	tests/chaos/continuity/verdict.py \
 	tests/chaos/history.py \

@@ -18,6 +18,7 @@ receiver: its packets leave and reach nobody, no error comes back. This needs
 no packet filter in the kernel. Latency and loss come about in the same way, by
 an address where slowlink.py listens."""
 
+import contextlib
 import itertools
 import os
 import subprocess
@@ -145,6 +146,22 @@ class Network:
             if not self.slow[node].stdout.readline():
                 raise RuntimeError('slowlink.py does not run')
         self._tell({(node, other) for other in self.nodes if other != node})
+
+    @contextlib.contextmanager
+    def throttled(self, node, bytes_per_s):
+        """Limits the bandwidth of the node's link in both directions. Needs the
+        kernel's token bucket filter (tbf)."""
+        def tc(verb, *words):
+            for where, device in (node, 'eth0'), (CLIENT, 'port%d' % node):
+                run(self.prefix(where) +
+                    ['tc', 'qdisc', verb, 'dev', device, 'root', *words])
+
+        tc('add', 'tbf', 'rate', '%dbps' % bytes_per_s, 'burst', '4k',
+           'latency', '300ms')
+        try:
+            yield
+        finally:
+            tc('del')
 
     def close(self):
         for process in self.slow.values():

@@ -28,7 +28,8 @@ import netns  # noqa: E402
 from continuity import applications, verdict  # noqa: E402
 from continuity.cells import CELLS, CLIENTS, FIGURES  # noqa: E402
 from continuity.events import EVENTS  # noqa: E402
-from continuity.trial import Trial  # noqa: E402
+from continuity.sick import SickTrial  # noqa: E402
+from continuity.trial import ROAMING, Trial  # noqa: E402
 from harness import named_tests, releases  # noqa: E402
 
 # The releases before 0.5.0 have no proxy.
@@ -36,7 +37,9 @@ TARGETS = ['current', 'zookeeper',
            *(version for version in releases.COMMITS if version >= '0.5.0')]
 # The events of --sample and their clients. kazoo and Curator use the most CPU.
 SAMPLE = {'follower-frozen': CLIENTS, 'all-down': ['libcorral', 'cli'],
-          'application-killed': ['libcorral', 'cli']}
+          'application-killed': ['libcorral', 'cli'],
+          'sick-leader-stalls': ['libcorral', 'kazoo'],
+          'sick-follower-wrong-bit': ['libcorral', 'dropin']}
 TIMEOUT_S = 10
 PACE_MS, BENCHMARK_PACE_MS = 500, 100
 
@@ -50,13 +53,15 @@ def run_events(args: argparse.Namespace, name: str, top: str,
     for event in args.events:
         directory, start = os.path.join(top, event), time.monotonic()
         os.mkdir(directory)
-        cells = [cell for cell in CELLS
+        sick = EVENTS[event].sick
+        cells = [cell for cell in CELLS if not sick or cell != ROAMING
                  if not args.sample or cell.client in SAMPLE[event]
                  if not args.tls or cell.client not in ('kazoo', 'curator')]
         try:
             with contextlib.ExitStack() as stack:
-                trial = Trial(stack, target, event, cells, directory,
-                              args.timeout, pace_ms, args.tls)
+                trial = (SickTrial if sick else Trial)(
+                    stack, target, event, cells, directory, args.timeout,
+                    pace_ms, args.tls)
                 for cell, figures in trial.run().items():
                     table['%s %s' % (event, cell)] = figures
         except Exception:
@@ -98,7 +103,7 @@ def parse_arguments() -> argparse.Namespace:
     add('--against', metavar='TARGET', action='append', default=[],
         help='also list the cells that are worse than with this target')
     add('--benchmark', action='store_true',
-        help='print the figures instead of checking them')
+        help='print the figures instead of applying expected.txt')
     add('--timeout', type=int, default=TIMEOUT_S, metavar='SECONDS',
         help='the session timeout of a benchmark, from 2 to 40')
     add('--tls', action='store_true', help='connect to the servers with TLS, '
@@ -145,8 +150,10 @@ def main() -> int:
         print_all('XFAIL', failing)
         findings += verdict.check_limits(table, rules) + passing
     for name in args.against:
-        worse = verdict.worse_cells(table,
-                                    get_table(args, name, top, findings))
+        other = get_table(args, name, top, findings)
+        if args.benchmark and name == 'zookeeper':
+            findings += verdict.check_sick_pauses(table, other)
+        worse = verdict.worse_cells(table, other)
         print_all('WORSE', worse)
         print('%d cells are worse than with %s' % (len(worse), name))
     print_all('VIOLATION', findings)

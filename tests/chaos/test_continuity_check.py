@@ -94,5 +94,14 @@ def test_a_comparison_ignores_only_noise() -> None:
         'frozen cli writer busy: pause=7 instead of 4, lost=1 instead of 0'])
 
 
+def test_a_sick_follower_or_disk_is_compared_with_zookeeper() -> None:
+    for event, pause, count in (('sick-follower-slow-link', 2.5, 0),
+                                ('sick-follower-slow-link', 2.6, 1),
+                                ('sick-leader-stalls', 2.6, 1),
+                                ('sick-leader-slow-link', 9, 0)):
+        equal(len(verdict.check_sick_pauses(
+            table(event, pause=pause), table(event, pause=1))), count, event)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

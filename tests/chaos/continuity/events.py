@@ -1,4 +1,4 @@
-"""The events, which nemesis.py injects."""
+"""The events, which nemesis.py and sick.py inject."""
 
 import signal
 import socket
@@ -13,9 +13,10 @@ PAUSE_S = 3
 
 
 class Event(NamedTuple):
-    fault: str   # a do_ method of Injector
-    server: str  # the role of the server that the applications connect to
+    fault: str   # a do_ method of Injector, or a method of SickTrial
+    server: str  # the role of the server that the fault affects
     all_servers: bool = False
+    sick: bool = False  # The applications connect to a healthy follower.
 
 
 SERVER_FAULTS = {'stopped': 'stop', 'killed': 'kill', 'frozen': 'pause',
@@ -31,6 +32,9 @@ EVENTS = {
     'dns-down': Event('dns-down', 'follower'),
     'application-paused': Event('client-pause', 'follower'),
     'application-killed': Event('client-kill', 'follower'),
+    **{'sick-%s-%s' % (role, fault): Event(fault, role, sick=True)
+       for fault in ('slow-disk', 'stalls', 'slow-link', 'wrong-bit')
+       for role in ('leader', 'follower')},
 }
 
 

@@ -34,6 +34,8 @@ START_S = 90     # the deadline for steps that involve no fault
 RECOVERY_S = 15  # in addition to the session timeout
 DRAIN_S = 3      # the deadline for the last job and the last watch event
 CONTAINER = 4    # the create flag
+# This cell opens new sessions for each round, on any server.
+ROAMING = Cell('cli', 'barrier', 'busy')
 
 
 def make_cluster(target: Target, directory: str, network: Any) -> Any:
@@ -110,8 +112,12 @@ class Trial:
         self.cluster.start()
         self.victim = next(node for node in self.cluster.nodes if
                            node.member.wait_serving() == self.event.server)
-        self.others = [n for n in self.cluster.nodes if n is not self.victim]
-        self.witness = self.others[0].member
+        healthy = [n for n in self.cluster.nodes if n is not self.victim]
+        # The server that the applications connect to.
+        self.home = self.victim if not self.event.sick else next(
+            n for n in healthy if n.member.wait_serving() == 'follower')
+        self.others = [n for n in self.cluster.nodes if n is not self.home]
+        self.witness = next(n for n in healthy if n is not self.home).member
         self.rig = campaign_clients.Rig(self.cluster, directory)
         self.rig.admin = stack.enter_context(Kazoo(
             self.witness.hosts, timeout=40, connection_retry=RETRY,
@@ -162,22 +168,21 @@ class Trial:
         return left
 
     def check_placement(self) -> Set[Tuple[str, str, int]]:
-        """Checks that every application is connected to the event's server,
-        and returns the connections. The busy barrier of the CLI is exempt,
-        because it opens new sessions for each round."""
+        """Checks that every application except ROAMING is connected to the
+        intended server, and returns the connections."""
         proxied = [c for c in self.apps.cells if c.client.endswith('-proxy')]
         owners = [([proxy.pid], [c for c in proxied if c.load == load])
                   for load, proxy in self.proxies.items()]
         owners += [(process_tree(program.process.pid),
                     [c for c in program.cells if c not in proxied])
                    for program in self.apps.workers
-                   if program.cells != [Cell('cli', 'barrier', 'busy')]]
+                   if program.cells != [ROAMING]]
         established, placed = connections(), set()
         for pids, group in owners:
             own = {c for c in established
-                   if c[2] in pids and c[1] == self.victim.member.host}
+                   if c[2] in pids and c[1] == self.home.member.host}
             assert len(own) >= len(group), \
-                'not connected to the faulty server: one of %s' % group
+                'not connected to the intended server: one of %s' % group
             placed |= own
         assert self.victim.member.wait_serving() == self.event.server, \
             'the leader changed before the event'

@@ -11,6 +11,9 @@ EXPECTED = os.path.join(os.path.dirname(__file__), 'expected.txt')
 # A measured figure is worse if it exceeds the other by a quarter plus this
 # amount. Any increase of a count is worse.
 NOISE = {'pause': 1.0, 'cpu': 5.0}
+# In these events, a pause may exceed ZooKeeper's by at most SICK_MARGIN_S.
+SICK_EVENTS = 'sick-follower-', 'sick-leader-slow-disk', 'sick-leader-stalls'
+SICK_MARGIN_S = 1.5
 
 Table = Dict[str, Figures]  # The keys are "EVENT CLIENT APPLICATION LOAD".
 
@@ -82,6 +85,13 @@ def check_expected_failures(table: Table,
                 passing.append('%s: an expected failure passes, so remove '
                                '"XFAIL %s"' % (group, rule.missing))
     return failing, passing
+
+
+def check_sick_pauses(table: Table, zookeeper: Table) -> List[str]:
+    return ['%s: pause=%g, but %g with ZooKeeper' % (
+        cell, table[cell]['pause'], zookeeper[cell]['pause'])
+        for cell in table if cell.startswith(SICK_EVENTS) and cell in zookeeper
+        if table[cell]['pause'] > zookeeper[cell]['pause'] + SICK_MARGIN_S]
 
 
 def worse_cells(table: Table, other: Table) -> List[str]:
