@@ -156,8 +156,9 @@ class Network:
                 run(self.prefix(where) +
                     ['tc', 'qdisc', verb, 'dev', device, 'root', *words])
 
+        # The long queue delays packets instead of dropping them.
         tc('add', 'tbf', 'rate', '%dbps' % bytes_per_s, 'burst', '4k',
-           'latency', '300ms')
+           'latency', '30s')
         try:
             yield
         finally:

@@ -82,7 +82,8 @@ def check_failover(build: str, voters: int) -> List[str]:
         follower.wait_serving()
         work()
         assert load.stop(), load.log_text()
-        return porcupine.check(load.directory)[0]
+        violations, _ = porcupine.check(load.directory)
+    return violations
 
 
 def test_correct_histories_are_accepted() -> None:

@@ -383,6 +383,9 @@ class Table:
              long_only=True, alone=True)
         test('continuity', 'test_continuity.py ' + directory +
              self.size(' --sample', ''), cases='')
+        test('continuity-zookeeper', 'test_continuity.py sick-* --benchmark '
+             '--against zookeeper ' + directory, cases='', long_only=True,
+             alone=True)
 
         # The remaining jobs test the tests.
         test('continuity-checker', 'test_continuity_check.py', targets=[])

@@ -10,7 +10,7 @@ from harness import wrong_bit, zkwire
 SLOW_SYNC_US = 250000
 STALLS, STALL_S = 4, 2.5
 # The test writes up to five times as much as the slow link can carry, so that
-# a follower's lag exceeds syncLimit well before the fault ends.
+# a follower can neither keep up nor catch up until the fault ends.
 LINK_BYTES_PER_S, LINK_S = 125000, 30
 BULK_BYTES, BULK_PACE_S = 12500, 0.02
 PATH = '/sick'
