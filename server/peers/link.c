@@ -11,7 +11,8 @@
 #include "server/peers/peers_internal.h"
 
 #define LENGTH_SIZE 4U
-#define LONG_FRAME ((size_t)256 * 1024)
+/* On a slow link, a longer frame may take more than the leader timeout. */
+#define LONG_FRAME ((size_t)4 * 1024)
 /* Minimum interval between reports of a partial frame. It is well below the
  * minimum leaderTimeoutMs of 100. */
 #define PARTIAL_MS 40

@@ -18,17 +18,19 @@ from harness.programs import CORRAL, SHIM
 from harness.proxy import Proxy
 from harness.shim_disk import NO_LIMIT, ShimDisk
 
-SLOW_BYTES_PER_S = 300000
 VALUE = os.urandom(100000)
 CONFIG = 'tickTime=2000\npreAllocSize=1024\n'
 
 
 class Link(Proxy):
     slow = False
+    bytes_per_s = 300000
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
-        if self.slow:
-            time.sleep(len(data) / SLOW_BYTES_PER_S)
+        while self.slow and way == 'down' and data:
+            part, data = data[:8192], data[8192:]
+            time.sleep(len(part) / self.bytes_per_s)
+            sink.sendall(part)
         return super()._pass(data, sink, way)
 
 
@@ -100,6 +102,16 @@ def test_voter_stops_serving_and_observer_continues() -> None:
         assert 'You can stop 1' in servers.status(0, '--wait', '60s')
         equal(leader.metrics()['zk_snap_count'], snapshots)
         keep_going(servers)
+
+
+def test_proposal_may_take_longer_than_the_leader_timeout() -> None:
+    with Linked(observers=1, config=CONFIG).running() as servers:
+        leader, observer = servers.leader(), servers.observers[0]
+        servers.links[observer, leader].bytes_per_s = len(VALUE) * 2 // 3
+        with servers.slow(observer), \
+                zkwire.open_session(observer.address) as conn:
+            conn.must('setData', path='/', data=VALUE)
+        assert 'not responding' not in observer.log_text()
 
 
 def test_follower_rejoins_while_the_other_one_catches_up() -> None:
