@@ -27,6 +27,7 @@ jobs:
       - name: Test
         run: |
           git config --global --add safe.directory "$PWD"
+          tests/real/delegate-memory.sh
           .ci/run
       - uses: actions/upload-artifact@v4
         if: failure()

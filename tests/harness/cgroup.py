@@ -25,6 +25,10 @@ class Cgroup:
             parent = '/sys/fs/cgroup' + os.path.dirname(ours[''])
             self.used, self.limit = 'memory.current', 'memory.max'
             self.swap, self.events = 'memory.swap.max', 'memory.events'
+            with open(parent + '/cgroup.subtree_control') as controllers:
+                if 'memory' not in controllers.read().split():
+                    raise OSError('the memory controller is not delegated to '
+                                  'the children of ' + parent)
         self.path = tempfile.mkdtemp(prefix='corral-test-', dir=parent)
         self.enter = ['sh', '-c', 'echo $$ >"$0"/cgroup.procs && exec "$@"',
                       self.path]

@@ -34,3 +34,7 @@ EXTRA_DIST += \
 	tests/real/zookeeper/zkEnv.sh \
 	tests/real/zookeeper_image.py \
 	tests/real/zookeeper_statefulset.py
+EXTRA_DIST += \
+	tests/real/delegate-memory.sh \
+	tests/real/test_cgroup_v2.py \
+	tests/real/virtual_machine.py
