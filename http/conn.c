@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "http/http_internal.h"
+#include "io/socket.h"
 
 enum {
     IN_MAX = 64 * 1024,   /* limit on received bytes that are not yet parsed */
@@ -393,6 +394,7 @@ static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
     if (conn->in.len == 0) {
         buf_deinit(&conn->in);
     }
+    conn->kernel_bytes = socket_memory(conn->stream.fd);
     http_account_conn_memory(conn);
     if (conn->failed) {
         http_conn_destroy(conn);

@@ -102,6 +102,7 @@ struct http_conn {
     struct buf in, out;
     size_t out_at; /* number of bytes of out that have been sent */
     size_t held;   /* bytes that this connection contributes to http->held */
+    size_t kernel_bytes; /* the part of held that is in socket buffers */
     struct http_request *request;
 };
 

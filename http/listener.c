@@ -20,7 +20,8 @@ enum {
     BACKLOG = 4096,   /* the kernel caps this at its own limit */
     ACCEPTS_MAX = 64, /* connections accepted per wake-up */
     POSTS_MAX = 64,   /* posted callbacks run per wake-up */
-    SWEEP_MS = 500,   /* interval between timeout checks */
+    KERNEL_UNSENT_MAX = 256 * 1024,
+    SWEEP_MS = 500, /* interval between timeout checks */
     SHUTDOWN_GRACE_MS = 1000,
     /* Number of HTTP_PRIORITY_LOW callbacks to run before polling for new
        events. */
@@ -77,6 +78,8 @@ static int bind_port(const struct http_settings *settings, struct buf *why)
     }
     if (fd < 0) {
         buf_append_text(why, errno_text(-fd));
+    } else {
+        socket_limit_unsent(fd, KERNEL_UNSENT_MAX);
     }
     return fd;
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "http/http_internal.h"
+#include "io/socket.h"
 
 /* When choosing which connection to close to free memory, a connection that was
  * active within the last MOVING_MS counts with only 1/MOVING_SHARE of its
@@ -14,6 +15,23 @@
  * it. */
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
+
+/* Updates the recorded usage, because the kernel's buffers drain unnoticed. */
+static void measure_all_conns(struct http *http)
+{
+    LIST_EACH (&http->conns, at, after) {
+        struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
+
+        if (conn->kernel_bytes > 0) {
+            /* The difference wraps around if the memory has shrunk. */
+            size_t added = socket_memory(conn->stream.fd) - conn->kernel_bytes;
+
+            conn->kernel_bytes += added;
+            conn->held += added;
+            http->held += added;
+        }
+    }
+}
 
 static size_t conn_memory_usage(const struct http_conn *conn)
 {
@@ -67,6 +85,9 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 
     http->held = http->held - *counted + held;
     *counted = held;
+    if (more && http->held > http->settings.memory_max) {
+        measure_all_conns(http);
+    }
     while (more && http->held > http->settings.memory_max) {
         size_t all;
         struct http_conn *largest = find_largest_conn(http, &all);
@@ -77,6 +98,7 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
             return;
         }
         log_memory_eviction(largest);
+        socket_discard_unsent_on_close(largest->stream.fd);
         largest->failed = true;
         http_conn_wake(largest);
     }
@@ -85,7 +107,8 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 void http_account_conn_memory(struct http_conn *conn)
 {
     update_memory_usage(conn->http, &conn->held,
-                        conn->in.capacity + conn->out.capacity);
+                        conn->in.capacity + conn->out.capacity +
+                            conn->kernel_bytes);
 }
 
 void http_account_request_memory(struct http_request *request)

@@ -10,6 +10,14 @@
 
 #include "base/check.h"
 
+/* Older C libraries lack these options of Linux 4.12 and 5.15. */
+#ifndef SO_MEMINFO
+#define SO_MEMINFO 55
+#endif
+#ifndef SO_BUF_LOCK
+#define SO_BUF_LOCK 72
+#endif
+
 /* Sets an integer socket option. Ignores errors, because the socket also works
  * without the option. */
 static void set_option(int fd, int level, int name, int value)
@@ -79,14 +87,65 @@ uint32_t socket_queued_bytes(int fd)
     return ioctl(fd, TIOCOUTQ, &bytes) == 0 ? (uint32_t)bytes : 0;
 }
 
-void socket_limit_buffers(int fd, int unsent_max, int receive_max)
+uint32_t socket_memory(int fd)
 {
-    if (unsent_max != 0) {
-        set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, unsent_max);
+    enum { RMEM_ALLOC = 0, WMEM_QUEUED = 5, FIELDS }; /* See sock_diag(7). */
+    uint32_t info[FIELDS] = {0};
+    socklen_t len = sizeof(info);
+
+    if (getsockopt(fd, SOL_SOCKET, SO_MEMINFO, info, &len) != 0) {
+        return socket_queued_bytes(fd);
     }
-    if (receive_max != 0) {
-        set_option(fd, SOL_SOCKET, SO_RCVBUF, receive_max);
+    return info[RMEM_ALLOC] + info[WMEM_QUEUED];
+}
+
+void socket_limit_unsent(int fd, size_t bytes)
+{
+    set_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, (int)bytes);
+}
+
+size_t socket_receive_buffer(int fd)
+{
+    int size = 0;
+    socklen_t len = sizeof(size);
+
+    (void)getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, &len);
+    return (size_t)size;
+}
+
+bool socket_resume_autotuning(int fd)
+{
+    const int locks = 0;
+
+    return setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &locks, sizeof(locks)) == 0;
+}
+
+/* Without autotuning, the handshake would choose a window scale that is too
+ * small for a larger buffer. The kernel doubles the value of SO_RCVBUF. */
+void socket_set_initial_receive_buffer(int listener, size_t size)
+{
+    if (socket_resume_autotuning(listener)) {
+        set_option(listener, SOL_SOCKET, SO_RCVBUF, (int)(size / 2));
+        (void)socket_resume_autotuning(listener);
     }
+}
+
+size_t socket_resize_receive_buffer(int fd, size_t size)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof(info);
+    size_t old = socket_receive_buffer(fd), min;
+
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0) {
+        return 0;
+    }
+    /* A sender waits for a timer if the window shrinks below one segment. */
+    min = 2 * (size_t)info.tcpi_advmss + 4096;
+    min = min < old ? min : old;
+    set_option(fd, SOL_SOCKET, SO_RCVBUF, (int)((size > min ? size : min) / 2));
+    size = socket_receive_buffer(fd);
+    set_option(fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, (int)size);
+    return size;
 }
 
 void socket_discard_unsent_on_close(int fd)

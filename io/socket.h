@@ -36,9 +36,23 @@ bool socket_peer_has_closed(int fd);
 void socket_discard_unsent_on_close(int fd);
 /* Returns the number of written bytes that the peer has not acknowledged. */
 uint32_t socket_queued_bytes(int fd);
-/* Limits the data that the kernel buffers before sending it, and the receive
- * buffer. 0 keeps the default. Accepted sockets inherit the limits. */
-void socket_limit_buffers(int fd, int unsent_max, int receive_max);
+/* Returns the kernel's memory for the data in both buffers of a socket. */
+uint32_t socket_memory(int fd);
+/* Limits the data that the kernel buffers before sending it, but not the data
+ * in flight. 0 selects the default. Accepted sockets inherit the limit. */
+void socket_limit_unsent(int fd, size_t bytes);
+
+/* The usual initial size of a receive buffer (net.ipv4.tcp_rmem). Like the
+ * following sizes, it includes the kernel's overhead. */
+#define SOCKET_RECEIVE_DEFAULT ((size_t)128 * 1024)
+size_t socket_receive_buffer(int fd);
+/* Sets the size with which accepted sockets start. Needs Linux 5.15. */
+void socket_set_initial_receive_buffer(int listener, size_t size);
+/* Stops the autotuning of a connection's receive buffer, and resizes the buffer
+ * as far as possible. Returns the new size, or 0 if the protocol is not TCP. */
+size_t socket_resize_receive_buffer(int fd, size_t size);
+/* Returns false before Linux 5.15. */
+bool socket_resume_autotuning(int fd);
 
 /* Creates a listening socket with SO_REUSEADDR. */
 int socket_listen(const void *address, socklen_t len, unsigned options,

@@ -233,7 +233,10 @@ static void check_memory(struct loop *loop, int64_t now_ms)
 
     net_client_get_memory_usage(loop->clients, &clients);
     counts.client_bytes = clients.held;
-    counts.kernel_bytes = clients.kernel;
+    if (now_ms >= loop->memory.measure_due_ms) {
+        counts.kernel_bytes =
+            clients.kernel + net_peer_socket_memory(loop->peers);
+    }
     counts.connection_bytes = clients.connections;
     counts.catching_up = inspect_is_catching_up(loop->replica);
     memory_monitor_update(&loop->memory, &counts, now_ms);

@@ -40,7 +40,7 @@ struct memory_monitor {
 /* The usage that the server counts itself. */
 struct memory_counts {
     uint64_t tree_bytes, client_bytes;
-    uint64_t kernel_bytes;     /* The part of client_bytes in the kernel. */
+    uint64_t kernel_bytes;     /* The socket buffers of clients and peers. */
     uint64_t connection_bytes; /* Excludes pending TLS handshakes. */
     size_t sockets;
     bool catching_up; /* True if the tree may be incomplete. */

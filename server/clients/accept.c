@@ -12,7 +12,6 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
-#include "server/config/memory.h"
 
 #define ACCEPTS_MAX 64 /* maximum connections accepted per wake-up */
 #define ACCEPT_PAUSE_MS 100
@@ -181,7 +180,6 @@ static int add_listeners(struct net_client *net,
                          const struct net_endpoint *endpoint,
                          enum client_socket_protocol protocol)
 {
-    struct memory_budget budget = memory_budget_get(net->config);
     int fds[NET_LISTENERS_MAX];
     uint16_t port;
     int count = net_listen_open(endpoint, fds, &port);
@@ -189,8 +187,6 @@ static int add_listeners(struct net_client *net,
     for (int i = 0; i < count; i++) {
         struct net_listener *listener = &net->listeners[net->listeners_count++];
 
-        socket_limit_buffers(fds[i], (int)budget.socket_send,
-                             (int)budget.socket_receive);
         listener->net = net;
         listener->protocol = protocol;
         CHECK(event_assign(&listener->event, net->base, fds[i],

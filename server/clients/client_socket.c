@@ -89,6 +89,7 @@ static void expire_stalled_output(struct client_sockets *sockets,
         if (sock->lingers && client_socket_has_lingered(sock)) {
             client_socket_close(sock, sock->why);
         } else if (now_ms - sock->since_ms >= most_ms) {
+            socket_discard_unsent_on_close(sock->stream.fd);
             client_socket_refuse(sock, "client is not reading its responses");
             if (++closes == SWEEP_CLOSES_MAX) {
                 return;
@@ -116,6 +117,14 @@ void client_sockets_lock(struct client_sockets *sockets)
     }
 }
 
+static void enforce_memory_limit(struct client_sockets *sockets)
+{
+    socket_buffers_measure_if_due(sockets);
+    if (sockets->deliver != NULL && client_memory_exceeded(sockets->total)) {
+        sockets->deliver(sockets->arg, &(struct message){.type = CONN_MEMORY});
+    }
+}
+
 static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
 {
     struct client_sockets *sockets = arg;
@@ -126,6 +135,9 @@ static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
     client_sockets_lock(sockets);
     expire_handshakes(sockets, now_ms);
     expire_stalled_output(sockets, now_ms);
+    sockets->sweeps++;
+    socket_buffers_measure(sockets);
+    enforce_memory_limit(sockets);
     client_sockets_free_closed(sockets);
 }
 
@@ -133,6 +145,7 @@ void client_sockets_init(struct client_sockets *sockets, uint64_t hash_seed)
 {
     static const struct timeval every = {0, SWEEP_MS * 1000L};
 
+    list_init(&sockets->watched);
     list_init(&sockets->silent);
     list_init(&sockets->stuck);
     list_init(&sockets->dirty);
@@ -183,6 +196,7 @@ struct client_socket *client_socket_create(int fd)
     struct client_socket *sock = MEM_NEW(struct client_socket);
 
     sock->stream.fd = fd;
+    list_init(&sock->buffers.link);
     list_init(&sock->timed);
     list_init(&sock->dirty);
     list_init(&sock->ready);
@@ -212,22 +226,6 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size)
                                     memory_order_relaxed);
 }
 
-/* Counts the kernel's send buffer as the client's memory while the buffer is
- * full. */
-static void count_send_buffer(struct client_socket *sock, bool full)
-{
-    if (full && sock->kernel_bytes == 0 &&
-        sock->sockets->total->counts_kernel) {
-        sock->kernel_bytes = socket_queued_bytes(sock->stream.fd);
-        sock->sockets->total->kernel += sock->kernel_bytes;
-        client_socket_add_memory(sock, sock->kernel_bytes);
-    } else if (!full && sock->kernel_bytes > 0) {
-        sock->sockets->total->kernel -= sock->kernel_bytes;
-        client_socket_sub_memory(sock, sock->kernel_bytes);
-        sock->kernel_bytes = 0;
-    }
-}
-
 static void release_socket_resources(struct client_socket *sock)
 {
     if (sock->stream.fd < 0) {
@@ -238,7 +236,7 @@ static void release_socket_resources(struct client_socket *sock)
     client_socket_detach(sock);
     client_socket_end_handshake(sock);
     client_socket_sub_memory(sock, sock->encrypted);
-    count_send_buffer(sock, false);
+    socket_buffers_release(sock);
     stream_close(&sock->stream);
 }
 
@@ -248,13 +246,6 @@ void client_socket_free(struct client_socket *sock)
     mem_free(sock->id);
     mem_free(sock->key);
     mem_free(sock);
-}
-
-static void enforce_memory_limit(struct client_sockets *sockets)
-{
-    if (sockets->deliver != NULL && client_memory_exceeded(sockets->total)) {
-        sockets->deliver(sockets->arg, &(struct message){.type = CONN_MEMORY});
-    }
 }
 
 /* Queues a readable socket. A short wait in the queue costs no system call. The
@@ -310,7 +301,7 @@ void client_socket_update_events(struct client_socket *sock)
         }
         sock->reads = reads;
         sock->writes = writes;
-        count_send_buffer(sock, writes);
+        socket_buffers_watch(sock);
         if (reads || writes) {
             CHECK(event_assign(&sock->event, sock->sockets->base,
                                sock->stream.fd, what, on_socket_ready,
@@ -497,7 +488,7 @@ static void handle_message(struct client_socket *sock,
             client_socket_update_events(sock);
             break;
         case SOCKET_BREAK:
-            if (sock->kernel_bytes > 0) {
+            if (sock->buffers.bytes > 0 || sock->writes) {
                 /* The kernel would keep the buffer after the close. */
                 socket_discard_unsent_on_close(sock->stream.fd);
             }

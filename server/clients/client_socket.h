@@ -47,9 +47,12 @@ struct net_address {
 struct net_total {
     atomic_size_t held;   /* memory held for clients (see memory.c) */
     atomic_size_t unsent; /* output that has not been sent yet */
-    atomic_size_t kernel; /* the part of `held` that is in send buffers */
+    atomic_size_t kernel; /* the part of `held` that is in socket buffers */
     atomic_size_t held_max;
-    bool counts_kernel;      /* full send buffers count toward `held` */
+    /* The initial size of a receive buffer, or 0 if the kernel's buffers are
+     * neither counted nor limited. */
+    atomic_size_t receive_base;
+    atomic_size_t granted, busy_sockets; /* totals of struct socket_buffers */
     uint32_t multi_read_max; /* the size limit of a multiRead request */
     /* While `unsent` exceeds this limit, the server does not read from
      * connections that have unsent output, and starts no new admin dump. */
@@ -109,6 +112,19 @@ struct frame_position {
     uint8_t length_bytes; /* bytes of the length field consumed so far */
 };
 
+/* The state of the kernel's buffers for one socket. */
+struct socket_buffers {
+    struct list link; /* in sockets->watched */
+    uint32_t bytes;   /* the last measurement, included in net_total.kernel */
+    uint32_t granted; /* the size of the receive buffer above receive_base */
+    uint32_t sent, received; /* recent traffic in bytes */
+    /* The values of sockets->sweeps when data last arrived, and when the socket
+     * was last busy. */
+    uint32_t received_sweep, busy_sweep;
+    bool busy;
+    bool fixed; /* the kernel's autotuning is off */
+};
+
 enum client_socket_protocol {
     SOCKET_PLAIN,
     SOCKET_TLS,
@@ -138,8 +154,8 @@ struct client_socket {
     struct list ready; /* in sockets->readable, handshaking or waiting */
     struct list unfinished; /* in sockets->unfinished */
     struct buf input;       /* an incomplete frame or four-letter command */
-    uint32_t skipped;      /* bytes of a rejected frame still to be discarded */
-    uint32_t kernel_bytes; /* included in net_total.kernel */
+    uint32_t skipped; /* bytes of a rejected frame still to be discarded */
+    struct socket_buffers buffers;
     struct socket_output output;
     struct frame_position encrypting;
     size_t encrypted; /* memory used by encrypted output that is still unsent */
@@ -197,9 +213,12 @@ struct client_sockets {
         *block; /* payloads of the messages of the current wake-up */
     struct message_block *free_blocks; /* unused message blocks */
     struct event sweep;
-    struct list silent; /* sockets awaiting their first frame, oldest first */
-    struct list stuck;  /* sockets that have unsent output or are closing */
-    struct list dirty;  /* sockets to write at the end of this wake-up */
+    uint32_t sweeps;     /* the number of times that `sweep` has fired */
+    struct list watched; /* sockets whose kernel buffers may contain data */
+    size_t traffic;      /* bytes transferred since the last measurement */
+    struct list silent;  /* sockets awaiting their first frame, oldest first */
+    struct list stuck;   /* sockets that have unsent output or are closing */
+    struct list dirty;   /* sockets to write at the end of this wake-up */
     /* Sockets that the last flush had no time to write. Their queued frames
      * have been copied into their output buffers. */
     struct round_robin late;
@@ -280,6 +299,19 @@ void client_socket_mark_established(struct client_socket *sock);
  * client, which counts toward the client memory limit. */
 void client_socket_add_memory(struct client_socket *sock, size_t size);
 void client_socket_sub_memory(struct client_socket *sock, size_t size);
+
+/* ---- socket_buffers.c: the kernel's buffers ---- */
+
+/* Includes the socket in the measurements until its buffers are empty. */
+void socket_buffers_watch(struct client_socket *sock);
+void socket_buffers_count_sent(struct client_socket *sock, size_t bytes);
+/* Also resizes the receive buffer if the socket is busy. */
+void socket_buffers_count_received(struct client_socket *sock, size_t bytes);
+/* Updates the memory usage of the watched sockets. */
+void socket_buffers_measure(struct client_sockets *sockets);
+/* Does the same if much data has been transferred since the last time. */
+void socket_buffers_measure_if_due(struct client_sockets *sockets);
+void socket_buffers_release(struct client_socket *sock);
 
 /* ---- socket_io.c: low-level I/O and TLS ---- */
 

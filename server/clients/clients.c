@@ -24,7 +24,6 @@ int net_client_listen(struct event_base *base, const struct config *config,
     made->loop = loop;
     made->count_max =
         min_size(descriptors_get_limits(config).clients, NET_SLOTS_MAX);
-    net_memory_init(made);
     made->random.used = sizeof(made->random.bytes);
     CHECK(getrandom(&made->hash_seed, sizeof(made->hash_seed), 0) ==
           sizeof(made->hash_seed));
@@ -45,6 +44,7 @@ int net_client_listen(struct event_base *base, const struct config *config,
         *net = NULL;
         return err;
     }
+    net_memory_init(made);
     io_threads_open(made, secure);
     *net = made;
     return 0;

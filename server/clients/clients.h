@@ -15,6 +15,7 @@
 struct arena;
 struct certificates;
 struct loop;
+struct memory_budget;
 struct net_client;
 struct thread_pulse;
 struct event_base;
@@ -106,6 +107,9 @@ size_t net_client_count(const struct net_client *net);
 /* Returns true if the client ports refuse new connections because of maxCnxns,
  * the memory limit or the file descriptor limit. */
 bool net_client_is_full(const struct net_client *net);
+/* Applies the clients' share of a budget, and the sizes of socket buffers. */
+void net_client_set_budget(struct net_client *net,
+                           const struct memory_budget *budget);
 /* Sets the limits on the memory that is held for clients and on the fixed
  * memory of their connections. maxCnxns overrides the second limit. */
 void net_client_set_memory_limits(struct net_client *net, size_t held_max,

@@ -13,6 +13,7 @@ server_clients_sources = \
 	server/clients/socket_io.c \
 	server/clients/io_threads.c \
 	server/clients/client_socket.c server/clients/client_socket.h \
+	server/clients/socket_buffers.c \
 	server/clients/socket_input.c \
 	server/clients/socket_output.c \
 	server/clients/four_letter.c

@@ -4,6 +4,7 @@
  * are closed, with a preference for idle ones. */
 #include "server/config/memory.h"
 #include "base/clock.h"
+#include "io/socket.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -92,13 +93,30 @@ static void set_held_max(struct net_client *net, size_t held_max)
     net->total.unsent_max = min_size(held_max / 2, UNSENT_MAX);
 }
 
+void net_client_set_budget(struct net_client *net,
+                           const struct memory_budget *budget)
+{
+    size_t base = budget->socket_receive;
+
+    for (size_t i = 0; base != 0 && i < net->listeners_count; i++) {
+        int fd = event_get_fd(&net->listeners[i].event);
+
+        socket_limit_unsent(fd, budget->socket_send);
+        /* A large server keeps a default that the administrator has raised. */
+        if (base < SOCKET_RECEIVE_DEFAULT || socket_receive_buffer(fd) < base) {
+            socket_set_initial_receive_buffer(fd, base);
+        }
+    }
+    net->total.receive_base = base;
+    net->full_share = budget->clients;
+}
+
 void net_memory_init(struct net_client *net)
 {
     struct memory_budget budget = memory_budget_get(net->config);
 
     net->total.multi_read_max = net_multi_read_limits(net->config).request_max;
-    net->total.counts_kernel = budget.socket_send != 0;
-    net->full_share = budget.clients;
+    net_client_set_budget(net, &budget);
     net->fixed_bytes_max = SIZE_MAX;
     set_held_max(net, net->full_share);
 }

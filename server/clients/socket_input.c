@@ -418,6 +418,7 @@ size_t client_socket_read(struct client_socket *sock)
     if (got > 0) {
         struct slice bytes = slice_make(sock->sockets->buffer, (size_t)got);
 
+        socket_buffers_count_received(sock, bytes.len);
         if (sock->lingers) {
             sock->awaits_close = true;
         } else if (sock->speaks_frames ||

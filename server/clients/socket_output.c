@@ -240,6 +240,7 @@ static bool write_chunks(struct client_socket *sock)
         if (sent < 0) {
             return errno == EAGAIN || errno == EINTR;
         }
+        socket_buffers_count_sent(sock, (size_t)sent);
         drop_sent_bytes(sock, (size_t)sent);
         record_activity(sock, clock_monotonic_ms());
         if ((size_t)sent < wanted) {
@@ -325,6 +326,7 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
     if (sent < 0) {
         return 0; /* The socket's own thread will retry and handle the error. */
     }
+    socket_buffers_count_sent(sock, (size_t)sent);
     sock->output.queued += (size_t)sent;
     return (size_t)sent;
 }
@@ -442,6 +444,7 @@ static bool write_queued_frames(struct client_socket *sock)
             }
             sent = 0;
         }
+        socket_buffers_count_sent(sock, (size_t)sent);
         if ((size_t)sent == g.bytes) {
             sock->output.first_item = g.next;
         } else {
@@ -517,5 +520,6 @@ void client_sockets_flush(struct client_sockets *sockets)
         flush_within_budget(link, &budget);
     }
     sockets->items_count = 0;
+    socket_buffers_measure_if_due(sockets);
     client_sockets_free_closed(sockets);
 }

@@ -60,7 +60,7 @@ struct memory_budget memory_budget_get(const struct config *config)
         .socket_send =
             limit_sockets && total < LARGE_SERVER_BYTES ? total / 2048 : 0,
         .socket_receive =
-            limit_sockets && total < LARGE_SERVER_BYTES / 2 ? total / 1024 : 0,
+            limit_sockets ? clamp(total / 8192, MIB / 64, MIB / 8) : 0,
         .http =
             key_or(config->http_memory_max, clamp(total / 8, reply, UNLIMITED)),
         .writes = clamp(total / 32, MIB, UNLIMITED),

@@ -20,8 +20,8 @@ struct memory_budget {
     uint64_t clients; /* Requests, replies, watches and subscriptions. */
     uint64_t clients_min; /* The part of `clients` that is always available. */
     uint64_t connections; /* Sockets, sessions and TLS state. */
-    /* The kernel's buffers for each client socket, which cgroup v2 counts. 0
-     * selects the kernel's default, which is several megabytes. */
+    /* For each client socket, the unsent data in the kernel and the initial
+     * receive buffer. 0 selects the kernel's default. */
     uint64_t socket_send, socket_receive;
     uint64_t http;
     uint64_t writes;     /* The uncommitted writes of the whole ensemble. */

@@ -7,10 +7,12 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "io/socket.h"
 #include "proto/restore_part.h"
 #include "proto/server_id.h"
 #include "proto/wait_reason.h"
@@ -722,4 +724,20 @@ bool net_peer_info(const struct net_peer *net, size_t member_index,
     info->connects = member->connects;
     info->refused = member->refused;
     return true;
+}
+
+size_t net_peer_socket_memory(const struct net_peer *net)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; net != NULL && i < net->members_count; i++) {
+        const struct peer_member *member = &net->members[i];
+
+        for (size_t link = 0; link < ARRAY_SIZE(member->links); link++) {
+            if (member->links[link] != NULL) {
+                bytes += socket_memory(member->links[link]->stream.fd);
+            }
+        }
+    }
+    return bytes;
 }

@@ -94,6 +94,8 @@ void net_peer_work(struct net_peer *net);
 /* Returns the longest round-trip time to a connected voter, or 0 if there is no
  * such voter. */
 uint32_t net_peer_round_trip_ms(const struct net_peer *net);
+/* Returns the kernel's memory for the data on all links. net may be NULL. */
+size_t net_peer_socket_memory(const struct net_peer *net);
 /* Fills in the link statistics of a member. Returns false if there is no such
  * member. */
 bool net_peer_info(const struct net_peer *net, size_t member_index,
