@@ -163,6 +163,8 @@ bool http_is_cross_site(const struct http_request *request);
 void http_set_handler_memory(struct http_request *request, size_t bytes);
 /* Returns the value of http_settings.memory_max that is in effect. */
 size_t http_memory_max(const struct http *http);
+/* Changes that value. Can be called from any thread. */
+void http_set_memory_max(struct http *http, size_t bytes);
 /* Marks the request as long-lived, meaning that the response continues until
  * the client disconnects. Returns false if long-lived requests already use half
  * of the connection limit, in which case the handler must reject the

@@ -10,6 +10,7 @@
 
 #include <event2/event.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/list.h"
 #include "http/csrf.h"
@@ -54,8 +55,9 @@ struct http {
     struct list conns;    /* list of struct http_conn */
     struct list orphans;  /* unanswered requests of disconnected clients */
     size_t conns_count;
-    size_t bodies; /* total body size of all active requests */
-    size_t held;   /* memory used by all connections and requests */
+    atomic_size_t memory_max; /* the limit for held */
+    size_t bodies;            /* total body size of all active requests */
+    size_t held;              /* memory used by all connections and requests */
     /* Number of requests that handlers are processing, excluding HTTP_ANY_NAME
      * routes. */
     size_t in_handler;

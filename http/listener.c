@@ -237,6 +237,7 @@ int http_open(const struct http_settings *settings, struct http **opened,
     http = MEM_NEW(struct http);
     http->settings = *settings;
     set_defaults(&http->settings);
+    http->memory_max = http->settings.memory_max;
     http->fd = fd;
     http->port = socket_port(fd);
     csrf_init(&http->csrf, settings->names, clock_monotonic_ms());

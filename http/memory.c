@@ -72,7 +72,7 @@ static void log_memory_eviction(const struct http_conn *conn)
              "most memory");
     log_text(&line, "address", conn->client);
     log_int(&line, "bytes", (int64_t)conn_memory_usage(conn));
-    log_int(&line, "limit", (int64_t)conn->http->settings.memory_max);
+    log_int(&line, "limit", (int64_t)conn->http->memory_max);
     log_end(&line);
 }
 
@@ -85,14 +85,14 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 
     http->held = http->held - *counted + held;
     *counted = held;
-    if (more && http->held > http->settings.memory_max) {
+    if (more && http->held > http->memory_max) {
         measure_all_conns(http);
     }
-    while (more && http->held > http->settings.memory_max) {
+    while (more && http->held > http->memory_max) {
         size_t all;
         struct http_conn *largest = find_largest_conn(http, &all);
 
-        if (largest == NULL || all <= http->settings.memory_max) {
+        if (largest == NULL || all <= http->memory_max) {
             /* Close no more connections, because the memory above the limit
              * belongs to connections that are already closing. */
             return;
@@ -126,5 +126,10 @@ void http_set_handler_memory(struct http_request *request, size_t bytes)
 
 size_t http_memory_max(const struct http *http)
 {
-    return http->settings.memory_max;
+    return http->memory_max;
+}
+
+void http_set_memory_max(struct http *http, size_t bytes)
+{
+    http->memory_max = bytes;
 }

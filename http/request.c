@@ -162,8 +162,7 @@ static bool can_admit_request(const struct http *http)
 {
     size_t max = http->settings.connections_max;
 
-    return http->in_handler < max - max / 4 &&
-           http->held <= http->settings.memory_max;
+    return http->in_handler < max - max / 4 && http->held <= http->memory_max;
 }
 
 static bool host_is_allowed(const struct http_request *request)

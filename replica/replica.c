@@ -295,6 +295,9 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     role_tick(r, input->ticks_late);
     lock_wait_tick(r);
     update_disk_state(r);
+    if (input->memory != NULL) {
+        space_set_memory(r, input->memory);
+    }
     space_set_pressure(r, input->pressure_limit);
     space_update_limit(r);
     status_tick(r);

@@ -27,6 +27,12 @@ struct multi_read_limits {
     uint32_t reply_max, keeper_reply_max; /* outside and in Keeper mode */
 };
 
+/* New values for the memory limits in struct replica_config. */
+struct replica_memory {
+    uint64_t tree, restore, writes, backlog, checkpoint, replay, missed_events;
+    struct multi_read_limits multi_read;
+};
+
 /* The members follow the order of the keys, and a replica has only one copy. */
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct replica_config {
@@ -216,6 +222,8 @@ struct replica_input {
     /* For REPLICA_TICK, the limit on the tree's memory while the process is
      * short of memory, and otherwise 0. */
     uint64_t pressure_limit;
+    /* For REPLICA_TICK, the limits if they have changed, or NULL. Borrowed. */
+    const struct replica_memory *memory;
     bool checkpoint_blocked; /* For REPLICA_TICK, as in struct zab_input. */
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */

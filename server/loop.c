@@ -223,27 +223,6 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
-/* Measures the memory, and adjusts the clients' limits to the result. */
-static void check_memory(struct loop *loop, int64_t now_ms)
-{
-    struct memory_counts counts = {.tree_bytes =
-                                       inspect_tree_memory(loop->replica),
-                                   .sockets = net_client_count(loop->clients)};
-    struct net_memory clients;
-
-    net_client_get_memory_usage(loop->clients, &clients);
-    counts.client_bytes = clients.held;
-    if (now_ms >= loop->memory.measure_due_ms) {
-        counts.kernel_bytes =
-            clients.kernel + net_peer_socket_memory(loop->peers);
-    }
-    counts.connection_bytes = clients.connections;
-    counts.catching_up = inspect_is_catching_up(loop->replica);
-    memory_monitor_update(&loop->memory, &counts, now_ms);
-    net_client_set_memory_limits(loop->clients, loop->memory.clients_max,
-                                 loop->memory.connections_max);
-}
-
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
  * missed while the process was stopped are reported in ticks_late. */
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -257,8 +236,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     detect_suspend(loop, now_ms);
     input.ticks_suspended = take_suspended_ticks(loop);
     input.checkpoint_blocked = watchdog_checkpoint_is_blocked(loop->watchdog);
-    check_memory(loop, now_ms);
-    input.pressure_limit = loop->memory.tree_max;
+    loop_check_memory(loop, &input, now_ms);
     input.round_trip_ms = net_peer_round_trip_ms(loop->peers);
     if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =

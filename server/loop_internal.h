@@ -61,6 +61,7 @@ struct loop {
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* the most recent clock readings */
     struct memory_monitor memory;
+    struct replica_memory replica_memory; /* borrowed by a tick */
     struct step_timer steps;
     struct suspend_state suspend;
     struct waiting waiting;
@@ -85,5 +86,9 @@ void loop_end_timed_section(struct loop *loop);
 /* Works like loop_run_effects(). If may_hold_appends is true, the caller must
  * call disk_sync_inline() before the loop sleeps. */
 void loop_run_effects_or_hold(struct loop *loop, bool may_hold_appends);
+
+/* Adjusts the memory limits, and stores those of the replica in the tick. */
+void loop_check_memory(struct loop *loop, struct replica_input *tick,
+                       int64_t now_ms);
 
 #endif

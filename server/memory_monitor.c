@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
  * free memory, so a server with ample memory rarely measures. */
 #define GROWTH_BYTES_PER_MS (UINT64_C(4) << 20)
 #define MEASURE_MS_MAX 1000
+#define LIMIT_CHECK_MS 250
 /* The heap is trimmed when the tree has shrunk by 1/TRIM_SHARE of its limit, or
  * by half plus TRIM_BYTES. */
 #define TRIM_SHARE 8
@@ -49,6 +51,7 @@ void memory_monitor_init(struct memory_monitor *monitor,
                          const struct config *config)
 {
     *monitor = (struct memory_monitor){.budget = memory_budget_get(config)};
+    monitor->checkpoint_max = monitor->budget.checkpoint;
     monitor->fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
     if (monitor->fd < 0) {
         log_event(LOG_WARN, "memory_not_measured",
@@ -63,6 +66,33 @@ void memory_monitor_deinit(struct memory_monitor *monitor)
         (void)close(monitor->fd); /* The file was only read. */
         monitor->fd = -1;
     }
+}
+
+bool memory_monitor_follow_limit(struct memory_monitor *monitor,
+                                 const struct config *config, int64_t now_ms)
+{
+    /* The limit may have changed while the server was starting. */
+    bool first = monitor->limit_due_ms == 0;
+    struct memory_budget budget;
+
+    if (now_ms < monitor->limit_due_ms) {
+        return false;
+    }
+    monitor->limit_due_ms = now_ms + LIMIT_CHECK_MS;
+    budget = memory_budget_get(config);
+    if (budget.total == monitor->budget.total) {
+        return first;
+    }
+    log_event(LOG_INFO, "memory_limit_changed",
+              "from=%" PRIu64 " to=%" PRIu64 " treeMemoryMax=%" PRIu64,
+              monitor->budget.total, budget.total, budget.tree);
+    /* The disk and history threads size their buffers only at startup. */
+    budget.checkpoint = lesser(budget.checkpoint, monitor->checkpoint_max);
+    budget.history_index = monitor->budget.history_index;
+    budget.history_queries = monitor->budget.history_queries;
+    monitor->budget = budget;
+    monitor->measure_due_ms = monitor->trim_due_ms = now_ms;
+    return true;
 }
 
 /* Returns the memory that the kernel cannot reclaim, or 0 if it is unknown. */

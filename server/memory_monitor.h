@@ -20,7 +20,8 @@ enum memory_pressure {
 struct memory_monitor {
     struct memory_budget budget;
     int fd; /* /proc/self/statm, or -1 if the file is not available. */
-    int64_t measure_due_ms, trim_due_ms;
+    int64_t measure_due_ms, trim_due_ms, limit_due_ms;
+    uint64_t checkpoint_max; /* The size for which the store was opened. */
     uint64_t tree_peak; /* The largest size of the tree since the last trim. */
     uint64_t used_min;  /* The lowest value of `used` since the last trim. */
     /* Under pressure, the size up to which the tree may grow again. */
@@ -49,6 +50,10 @@ struct memory_counts {
 void memory_monitor_init(struct memory_monitor *monitor,
                          const struct config *config);
 void memory_monitor_deinit(struct memory_monitor *monitor);
+/* Reads the available memory again if that is due. Returns true if the budget
+ * has changed, in which case the caller must apply the new shares. */
+bool memory_monitor_follow_limit(struct memory_monitor *monitor,
+                                 const struct config *config, int64_t now_ms);
 /* Computes the other results from monitor->used. */
 void memory_monitor_derive_limits(struct memory_monitor *monitor,
                                   const struct memory_counts *counts);

@@ -542,6 +542,16 @@ void web_work(struct web *web)
     }
 }
 
+void web_set_memory_max(struct web *web, uint64_t bytes)
+{
+    if (web != NULL && web->main != NULL) {
+        http_set_memory_max(web->main, bytes);
+    }
+    if (web != NULL && web->metrics != NULL) {
+        http_set_memory_max(web->metrics, bytes);
+    }
+}
+
 void web_reload(struct web *web)
 {
     if (web != NULL) {

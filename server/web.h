@@ -30,6 +30,7 @@ void web_stop(struct web *web);
 /* Returns the web console's URL for a browser on this machine, or "" if there
  * is no console. */
 const char *web_console_url(const struct web *web);
+void web_set_memory_max(struct web *web, uint64_t bytes);
 bool web_has_work(const struct web *web);
 void web_work(struct web *web);
 /* Reloads the certificates in the background. New connections use them once

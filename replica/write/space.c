@@ -12,6 +12,23 @@
 #define CEILING_SHARE 8
 #define CEILING_EXTRA_BYTES ((uint64_t)1024 * 1024)
 
+void space_set_memory(struct replica *r, const struct replica_memory *memory)
+{
+    struct replica_config *config = &r->config;
+
+    config->tree_memory_max = memory->tree;
+    config->restore_memory_max = memory->restore;
+    config->writes_memory_max = memory->writes;
+    config->backlog_max = memory->backlog;
+    config->checkpoint_memory_max = memory->checkpoint;
+    config->replay_bytes = (uint32_t)memory->replay;
+    config->missed_events_memory_max = memory->missed_events;
+    /* Keep request_max, which has been advertised to clients. */
+    config->multi_read.reply_max = memory->multi_read.reply_max;
+    config->multi_read.keeper_reply_max = memory->multi_read.keeper_reply_max;
+    r->status.urgent = true;
+}
+
 void space_set_pressure(struct replica *r, uint64_t limit)
 {
     r->status.urgent |= limit != r->space.pressure_limit;

@@ -21,6 +21,7 @@ struct space {
     int64_t logged_ms; /* The time at which a rejection was last logged. */
 };
 
+void space_set_memory(struct replica *r, const struct replica_memory *memory);
 /* Lowers this server's limit because the process is short of memory. The value
  * 0 restores the configured limit. */
 void space_set_pressure(struct replica *r, uint64_t limit);

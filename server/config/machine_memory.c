@@ -2,6 +2,7 @@
 #include "server/config/machine_memory.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,8 +17,16 @@ static uint64_t min_limit(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+/* Returns the limit for a file that could not be opened. A lack of resources
+ * must not be mistaken for the removal of a limit. */
+static uint64_t limit_after_error(void)
+{
+    return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? 0
+                                                                 : UINT64_MAX;
+}
+
 /* Reads a limit from a cgroup file. Returns UINT64_MAX if the file is missing
- * or contains "max". */
+ * or contains "max", and 0 if the limit cannot be read at the moment. */
 static uint64_t read_limit(const char *name)
 {
     FILE *file = fopen(name, "re");
@@ -26,7 +35,7 @@ static uint64_t read_limit(const char *name)
     char *end;
 
     if (file == NULL) {
-        return UINT64_MAX;
+        return limit_after_error();
     }
     (void)!fgets(text, sizeof(text), file); /* On failure, text stays empty. */
     (void)fclose(file);                     /* The file was only read. */
@@ -89,7 +98,7 @@ uint64_t memory_cgroup_max(const char *root)
     (void)snprintf(line, sizeof(line), "%s/proc/self/cgroup", root);
     file = fopen(line, "re");
     if (file == NULL) {
-        return max;
+        return limit_after_error();
     }
     while (fgets(line, sizeof(line), file) != NULL) {
         max = min_limit(max, cgroup_line_limit(root, line));
@@ -100,6 +109,8 @@ uint64_t memory_cgroup_max(const char *root)
 
 uint64_t memory_usable(void)
 {
+    static atomic_uint_least64_t last_cgroup_max = UINT64_MAX;
+    uint64_t cgroup_max = memory_cgroup_max("");
     uint64_t max =
         (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     struct rlimit limit;
@@ -111,5 +122,8 @@ uint64_t memory_usable(void)
         limit.rlim_cur != RLIM_INFINITY) {
         max = min_limit(max, limit.rlim_cur);
     }
-    return min_limit(max, memory_cgroup_max(""));
+    if (cgroup_max != 0) {
+        last_cgroup_max = cgroup_max;
+    }
+    return min_limit(max, last_cgroup_max);
 }

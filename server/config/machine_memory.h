@@ -6,8 +6,9 @@
 #include <stdint.h>
 
 uint64_t memory_usable(void); /* Returns the usable memory in bytes. */
-/* Returns the cgroup memory limit, or UINT64_MAX if there is none. root is the
- * prefix for /proc and /sys, which is "" except in tests. */
+/* Returns the cgroup memory limit, UINT64_MAX if there is none, or 0 if it
+ * cannot be read at the moment. root is the prefix for /proc and /sys, which is
+ * "" except in tests. */
 uint64_t memory_cgroup_max(const char *root);
 
 #endif
