@@ -35,6 +35,7 @@ server_libserver_a_SOURCES = \
 	server/log/log_writer.c server/log/log_writer.h \
 	server/loop.c server/loop.h server/loop_input.h \
 	server/loop_internal.h server/loop_status.c \
+	server/heap.c server/heap.h \
 	server/loop_memory.c \
 	server/memory_monitor.c server/memory_monitor.h \
 	server/members.c server/members.h \

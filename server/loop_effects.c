@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/portable.h"
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
 #include "server/disk.h"
@@ -43,7 +42,8 @@ static void set_serving(struct loop *loop, bool on)
         net_client_start_accepting(loop->clients);
     }
     if (on && loop->ready != NULL) {
-        portable_trim_heap(); /* release the memory used to load the tree */
+        /* Release the memory that was used to load the tree. */
+        (void)heap_trim_step(&loop->memory.trim);
         loop->ready(loop->ready_arg, net_client_port(loop->clients),
                     web_console_url(loop->web));
         loop->ready = NULL;

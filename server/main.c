@@ -23,8 +23,8 @@
 #include "server/boot.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
-#include "server/config/machine_memory.h"
 #include "server/deleter.h"
+#include "server/heap.h"
 #include "server/import/import.h"
 #include "server/join/join.h"
 #include "server/log/audit.h"
@@ -67,19 +67,6 @@ static void raise_fd_limit(void)
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
         limit.rlim_cur = limit.rlim_max;
         (void)setrlimit(RLIMIT_NOFILE, &limit); /* a lower limit also works */
-    }
-}
-
-/* Configures malloc with two arenas, one for the event loop and one for the
- * disk threads. Blocks of up to 1 MB stay on the heap after they are freed,
- * because frames and replies of that size recur. A very small server cannot
- * afford the resulting fragmentation. */
-static void tune_malloc(void)
-{
-    if (memory_usable() < (uint64_t)200 * 1024 * 1024) {
-        portable_tune_heap(2, 512 * 1024, 2 * 1024 * 1024);
-    } else {
-        portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
     }
 }
 
@@ -446,7 +433,7 @@ int main(int argc, char **argv)
         return status;
     }
     raise_fd_limit();
-    tune_malloc();
+    heap_init();
     log_set_sink(buffer_log_line, &held);
     log_set_flush(print_buffered_log);
     status = check_hash_algorithms() &&

@@ -62,6 +62,7 @@ void memory_monitor_init(struct memory_monitor *monitor,
 
 void memory_monitor_deinit(struct memory_monitor *monitor)
 {
+    heap_trim_cancel(&monitor->trim);
     if (monitor->fd >= 0) {
         (void)close(monitor->fd); /* The file was only read. */
         monitor->fd = -1;
@@ -143,7 +144,11 @@ static void limit_tree(struct memory_monitor *monitor,
     bool grew = tree > monitor->tree_low &&
                 available + margin / 12 < monitor->available_at_low;
 
-    if (available >= margin) {
+    /* Wait for the result of a trim, because free pages must not cause a
+     * rejection. */
+    if (available >= margin ||
+        (monitor->trim.phase != HEAP_IDLE && available >= margin / 4 * 3 &&
+         monitor->pressure == MEMORY_PRESSURE_NONE)) {
         monitor->pressure = MEMORY_PRESSURE_NONE;
         monitor->tree_max = 0;
         return;
@@ -213,6 +218,26 @@ void memory_monitor_derive_limits(struct memory_monitor *monitor,
     limit_tree(monitor, counts, available);
 }
 
+static void trim_heap(struct memory_monitor *monitor,
+                      const struct memory_counts *counts, int64_t now_ms)
+{
+    int64_t began_us = clock_monotonic_us();
+    bool complete;
+
+    if (monitor->trim.phase == HEAP_IDLE) {
+        monitor->tree_peak = counts->tree_bytes;
+        monitor->trim_us = 0;
+    }
+    complete = heap_trim_step(&monitor->trim);
+    monitor->trim_us += clock_monotonic_us() - began_us;
+    monitor->used = measure(monitor, counts);
+    if (complete) {
+        monitor->used_min = monitor->used;
+        monitor->trim_due_ms = now_ms + TRIM_PAUSE_MS +
+                               TRIM_PAUSE_FACTOR * monitor->trim_us / 1000;
+    }
+}
+
 void memory_monitor_update(struct memory_monitor *monitor,
                            const struct memory_counts *counts, int64_t now_ms)
 {
@@ -226,15 +251,14 @@ void memory_monitor_update(struct memory_monitor *monitor,
     }
     monitor->used = measure(monitor, counts);
     monitor->used_min = lesser(monitor->used_min, monitor->used);
-    if (must_trim(monitor, counts->tree_bytes, now_ms)) {
-        portable_trim_heap();
-        monitor->trim_due_ms =
-            now_ms + TRIM_PAUSE_MS +
-            TRIM_PAUSE_FACTOR * (clock_monotonic_ms() - now_ms);
-        monitor->tree_peak = counts->tree_bytes;
-        monitor->used = monitor->used_min = measure(monitor, counts);
+    if (monitor->trim.phase != HEAP_IDLE ||
+        must_trim(monitor, counts->tree_bytes, now_ms)) {
+        trim_heap(monitor, counts, now_ms);
     }
     memory_monitor_derive_limits(monitor, counts);
+    if (monitor->trim.phase != HEAP_IDLE) {
+        return; /* Continue at the next tick. */
+    }
     spare = subtract_or_zero(monitor->budget.total - monitor->budget.margin,
                              monitor->used);
     monitor->measure_due_ms =

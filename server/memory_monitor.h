@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include "server/config/memory.h"
+#include "server/heap.h"
 
 /* How close the measured memory of the process is to memoryMax. */
 enum memory_pressure {
@@ -22,6 +23,8 @@ struct memory_monitor {
     int fd; /* /proc/self/statm, or -1 if the file is not available. */
     int64_t measure_due_ms, trim_due_ms, limit_due_ms;
     uint64_t checkpoint_max; /* The size for which the store was opened. */
+    struct heap_trim trim;
+    int64_t trim_us;    /* The time that the current trim has used. */
     uint64_t tree_peak; /* The largest size of the tree since the last trim. */
     uint64_t used_min;  /* The lowest value of `used` since the last trim. */
     /* Under pressure, the size up to which the tree may grow again. */
