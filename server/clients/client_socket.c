@@ -512,6 +512,12 @@ static void handle_message(struct client_socket *sock,
 void client_sockets_handle_message(struct client_sockets *sockets,
                                    const struct message *message)
 {
+    /* The loop may receive CONN_CLOSED much later, and must not deduct the
+     * freed memory a second time until then. */
+    size_t freed = message->type == SOCKET_BREAK
+                       ? atomic_exchange(&message->sock->closing_bytes, 0)
+                       : 0;
+
     if (message->type == SOCKET_FREE) {
         /* Free the socket later, because callers up the stack may still use
          * it. */
@@ -522,6 +528,9 @@ void client_sockets_handle_message(struct client_sockets *sockets,
                                   message->bytes.len);
     } else if (message->sock->stream.fd >= 0) {
         handle_message(message->sock, message);
+    }
+    if (freed > 0) {
+        sockets->total->closing -= freed;
     }
 }
 

@@ -49,6 +49,7 @@ struct net_total {
     atomic_size_t unsent; /* output that has not been sent yet */
     atomic_size_t kernel; /* the part of `held` that is in socket buffers */
     atomic_size_t held_max;
+    atomic_size_t closing; /* the total of client_socket.closing_bytes */
     /* The initial size of a receive buffer, or 0 if the kernel's buffers are
      * neither counted nor limited. */
     atomic_size_t receive_base;
@@ -183,6 +184,8 @@ struct client_socket {
     bool writes : 1;
     /* These fields are atomic because the loop thread also reads them. */
     atomic_size_t memory; /* bytes allocated for input and output buffers */
+    /* The memory that a pending SOCKET_BREAK will free. */
+    atomic_size_t closing_bytes;
     atomic_int_least64_t last_io_ms; /* when bytes were last received or sent */
     /* A copy of client_conn.identity, which the loop thread writes. */
     atomic_uint_least64_t identity;

@@ -43,7 +43,7 @@ struct client_conn {
     struct net_word *word;
     size_t subscription_bytes; /* memory of its change feed subscriptions */
     /* Memory that the connection held when it was closed because of the memory
-     * limit. */
+     * limit, excluding the memory of the socket. */
     size_t closing_bytes;
     /* output bytes queued since the socket last reported how much is unsent */
     size_t unreported_output;
@@ -59,6 +59,7 @@ struct client_conn {
     bool stopped : 1;
     /* SOCKET_FINISH or SOCKET_BREAK was sent, so no more packets may follow. */
     bool closing : 1;
+    bool evicted : 1;      /* it is closing because of the memory limit */
     bool input_paused : 1; /* SOCKET_PAUSE was sent */
 };
 
@@ -138,6 +139,7 @@ struct net_client {
     size_t fixed_bytes, fixed_bytes_max;
     size_t opened_bytes; /* fixed_bytes without the pending TLS handshakes */
     size_t full_share;   /* the value of total.held_max while memory is ample */
+    size_t in_flight_max;   /* limits the packets in flight to all threads */
     size_t operators_count; /* included in count, but exempt from count_max */
     struct map addresses;
     /* connections with buffered frames ready for the replica */

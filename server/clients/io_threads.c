@@ -3,14 +3,15 @@
  *
  * In each wake-up, a thread handles the loop's messages, reads its readable
  * sockets, sends the received frames to the loop, and then writes. Neither
- * side blocks on the other. If the loop falls behind, the thread stops reading
- * its sockets. If the thread falls behind with writing, the loop stops
+ * side normally waits for the other. If the loop falls behind, the thread stops
+ * reading its sockets. If the thread falls behind with writing, the loop stops
  * processing that thread's frames. Messages without a payload are never held
  * back. */
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
 #include "server/clients/clients_internal.h"
@@ -25,6 +26,8 @@
  * often than this. */
 #define CHECK_INTERVAL_MS 250
 #define STALLED_CHECKS_MAX 2
+#define WAIT_MS_MAX 50
+#define WAIT_STEP_US 100
 
 struct net_thread {
     struct io_thread *io_thread;
@@ -366,6 +369,35 @@ static void try_send_from_loop_thread(struct io_thread *io_thread)
     }
 }
 
+/* Returns the bytes in flight to the threads that are not stalled. */
+static size_t bytes_in_flight(const struct net_client *net)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 1; i < net->io_threads_count; i++) {
+        const struct io_thread *io_thread = net->io_threads[i];
+
+        bytes += io_thread->stalled_checks == 0 ? io_thread->down.in_flight : 0;
+    }
+    return bytes;
+}
+
+/* Waits briefly if the packets in flight endanger the memory limit. Holding
+ * back frames is not enough, because the replica also answers the reads that it
+ * has queued, and closing connections would not free these packets. */
+static void wait_for_threads(struct net_client *net)
+{
+    int64_t until_ms = clock_monotonic_ms() + WAIT_MS_MAX;
+
+    do {
+        (void)usleep(WAIT_STEP_US);
+        for (size_t i = 1; i < net->io_threads_count; i++) {
+            channel_reclaim(&net->io_threads[i]->down);
+        }
+    } while (bytes_in_flight(net) > net->in_flight_max &&
+             clock_monotonic_ms() < until_ms);
+}
+
 void io_threads_flush(struct net_client *net, struct arena **bytes)
 {
     struct io_thread *own = net->io_threads[0];
@@ -385,6 +417,9 @@ void io_threads_flush(struct net_client *net, struct arena **bytes)
             *bytes = fresh;
         }
         channel_send(down, block);
+    }
+    if (block != NULL && bytes_in_flight(net) > net->in_flight_max) {
+        wait_for_threads(net);
     }
     update_local_message_queuing(own, true);
     if (client_sockets_have_work(&own->sockets)) {

@@ -24,6 +24,8 @@
  * request or reply in transit is normal. */
 #define ACTIVE_MS 1000
 #define ACTIVE_DIVISOR 16
+/* The packets in flight to all threads may use this fraction of memoryMax. */
+#define IN_FLIGHT_SHARE 64
 
 /* Returns the memory held for a client by its socket, its connection and the
  * replica. */
@@ -107,6 +109,7 @@ void net_client_set_budget(struct net_client *net,
             socket_set_initial_receive_buffer(fd, base);
         }
     }
+    net->in_flight_max = budget->total / IN_FLIGHT_SHARE;
     net->total.receive_base = base;
     net->full_share = budget->clients;
 }
@@ -125,10 +128,11 @@ void net_memory_init(struct net_client *net)
  * already being closed to free it. */
 static size_t total_client_memory(const struct net_client *net)
 {
+    size_t closing = net->closing_bytes + net->total.closing;
     size_t held = atomic_load_explicit(&net->total.held, memory_order_relaxed) +
                   loop_total_client_memory(net->loop);
 
-    return held > net->closing_bytes ? held - net->closing_bytes : 0;
+    return held > closing ? held - closing : 0;
 }
 
 /* Returns true if the connection may be closed to free memory. A connection in
@@ -136,8 +140,7 @@ static size_t total_client_memory(const struct net_client *net)
  * another thread. The operator is exempt in order to diagnose the shortage. */
 static bool can_close_for_memory(const struct client_conn *conn)
 {
-    return conn != NULL && conn->closing_bytes == 0 && conn->opened &&
-           !conn->is_operator;
+    return conn != NULL && !conn->evicted && conn->opened && !conn->is_operator;
 }
 
 /* Returns the highest size class such that closing it and all higher classes
@@ -169,14 +172,18 @@ static size_t close_for_memory(struct net_client *net, struct client_conn *conn,
 {
     static const char why[] = "clientMemoryMax was reached and this connection "
                               "is among the largest consumers";
+    size_t in_socket = min_size(conn->sock->memory, held);
 
     net->closed_for_memory++;
     net_log_too_big("client_memory", &conn->sock->from,
                     &(struct net_size){why, (int64_t)held,
                                        (int64_t)net->total.held_max,
                                        "clientMemoryMax"});
-    conn->closing_bytes = held;
-    net->closing_bytes += held;
+    net->total.closing += in_socket;
+    conn->sock->closing_bytes = in_socket;
+    conn->closing_bytes = held - in_socket;
+    net->closing_bytes += conn->closing_bytes;
+    conn->evicted = true;
     conn->closing = true;
     client_conn_send(conn, &(struct message){.type = SOCKET_BREAK, .why = why});
     return held;
