@@ -87,6 +87,13 @@ uint32_t socket_queued_bytes(int fd)
     return ioctl(fd, TIOCOUTQ, &bytes) == 0 ? (uint32_t)bytes : 0;
 }
 
+uint32_t socket_unread_bytes(int fd)
+{
+    int bytes = 0;
+
+    return ioctl(fd, FIONREAD, &bytes) == 0 ? (uint32_t)bytes : 0;
+}
+
 uint32_t socket_memory(int fd)
 {
     enum { RMEM_ALLOC = 0, WMEM_QUEUED = 5, FIELDS }; /* See sock_diag(7). */
@@ -113,9 +120,9 @@ size_t socket_receive_buffer(int fd)
     return (size_t)size;
 }
 
-bool socket_resume_autotuning(int fd)
+bool socket_set_autotuning(int fd, bool on)
 {
-    const int locks = 0;
+    const int locks = on ? 0 : 2; /* SOCK_RCVBUF_LOCK */
 
     return setsockopt(fd, SOL_SOCKET, SO_BUF_LOCK, &locks, sizeof(locks)) == 0;
 }
@@ -124,9 +131,9 @@ bool socket_resume_autotuning(int fd)
  * small for a larger buffer. The kernel doubles the value of SO_RCVBUF. */
 void socket_set_initial_receive_buffer(int listener, size_t size)
 {
-    if (socket_resume_autotuning(listener)) {
+    if (socket_set_autotuning(listener, true)) {
         set_option(listener, SOL_SOCKET, SO_RCVBUF, (int)(size / 2));
-        (void)socket_resume_autotuning(listener);
+        (void)socket_set_autotuning(listener, true);
     }
 }
 

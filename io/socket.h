@@ -36,6 +36,7 @@ bool socket_peer_has_closed(int fd);
 void socket_discard_unsent_on_close(int fd);
 /* Returns the number of written bytes that the peer has not acknowledged. */
 uint32_t socket_queued_bytes(int fd);
+uint32_t socket_unread_bytes(int fd);
 /* Returns the kernel's memory for the data in both buffers of a socket. */
 uint32_t socket_memory(int fd);
 /* Limits the data that the kernel buffers before sending it, but not the data
@@ -51,8 +52,9 @@ void socket_set_initial_receive_buffer(int listener, size_t size);
 /* Stops the autotuning of a connection's receive buffer, and resizes the buffer
  * as far as possible. Returns the new size, or 0 if the protocol is not TCP. */
 size_t socket_resize_receive_buffer(int fd, size_t size);
-/* Returns false before Linux 5.15. */
-bool socket_resume_autotuning(int fd);
+/* Turns the autotuning of the receive buffer on or off. Returns false before
+ * Linux 5.15. */
+bool socket_set_autotuning(int fd, bool on);
 
 /* Creates a listening socket with SO_REUSEADDR. */
 int socket_listen(const void *address, socklen_t len, unsigned options,

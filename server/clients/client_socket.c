@@ -354,6 +354,7 @@ void client_sockets_read(struct client_sockets *sockets)
 
 static void open_socket(struct client_socket *sock)
 {
+    socket_buffers_open(sock);
     sock->since_ms = clock_monotonic_ms();
     list_push_back(&sock->sockets->silent, &sock->timed);
     client_socket_update_events(sock);

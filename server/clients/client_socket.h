@@ -305,6 +305,7 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size);
 
 /* ---- socket_buffers.c: the kernel's buffers ---- */
 
+void socket_buffers_open(struct client_socket *sock);
 /* Includes the socket in the measurements until its buffers are empty. */
 void socket_buffers_watch(struct client_socket *sock);
 void socket_buffers_count_sent(struct client_socket *sock, size_t bytes);

@@ -65,14 +65,15 @@ static void resize_busy_socket(struct client_socket *sock)
     if (size > allowed) {
         size = socket_resize_receive_buffer(fd, allowed);
         buffers->fixed = true;
-    } else if (size + size / 2 <= allowed &&
-               (buffers->fixed || size < SOCKET_RECEIVE_DEFAULT)) {
+    } else if (size + size / 2 <= allowed && buffers->fixed) {
         size_t wanted = min_size(size * GROWTH_FACTOR, allowed);
 
         /* Only the kernel's autotuning can exceed net.core.rmem_max. */
         size = socket_resize_receive_buffer(fd, wanted);
-        buffers->fixed = size + 1 >= wanted || !socket_resume_autotuning(fd);
+        buffers->fixed = size + 1 >= wanted || !socket_set_autotuning(fd, true);
     }
+    /* A reduced buffer may still contain more than its size. */
+    size = max_size(size, socket_unread_bytes(fd));
     set_grant(sock, size - min_size(size, base), true);
 }
 
@@ -90,6 +91,15 @@ static void resize_idle_socket(struct client_socket *sock)
         kept = 0;
     }
     set_grant(sock, kept, false);
+}
+
+/* Turns autotuning off, provided that the kernel can turn it on again. */
+void socket_buffers_open(struct client_socket *sock)
+{
+    int fd = sock->stream.fd;
+
+    sock->buffers.fixed = sock->sockets->total->receive_base != 0 &&
+                          socket_set_autotuning(fd, false);
 }
 
 void socket_buffers_watch(struct client_socket *sock)

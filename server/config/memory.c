@@ -58,7 +58,7 @@ struct memory_budget memory_budget_get(const struct config *config)
         .clients_min = key_or(config->client_memory_max, margin / 3),
         .connections = clamp(total / 16, 0, margin / 3),
         .socket_send =
-            limit_sockets && total < LARGE_SERVER_BYTES ? total / 2048 : 0,
+            limit_sockets && total < 4 * LARGE_SERVER_BYTES ? total / 2048 : 0,
         .socket_receive =
             limit_sockets ? clamp(total / 8192, MIB / 64, MIB / 8) : 0,
         .http =
