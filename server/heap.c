@@ -73,6 +73,10 @@ static bool collect_blocks(struct heap_trim *trim, int64_t until_us)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE);
 
+    /* The disk thread can run the event loop, but may use the other arena. */
+    if (portable_gettid() != getpid()) {
+        return false;
+    }
     for (size_t size = BLOCK_MAX; size > page - page / SIZE_STEP;
          size -= size / SIZE_STEP) {
         while (collect_block(trim, size, page)) {

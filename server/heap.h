@@ -15,8 +15,7 @@ struct heap_trim {
 
 /* Call this function before starting any thread. */
 void heap_init(void);
-/* Begins or continues a trim, and returns true when the trim is complete. Only
- * the main thread may call this function. */
+/* Begins or continues a trim, and returns true when the trim is complete. */
 bool heap_trim_step(struct heap_trim *trim);
 void heap_trim_cancel(struct heap_trim *trim);
 
