@@ -233,34 +233,21 @@ static void propose_close_session_txn(struct replica *r,
     propose_txn(r, &txn);
 }
 
-/* Returns true if the server that has set the tree's limit is short of memory.
- * Such a server reports a restore limit of 1. */
-static bool limit_is_due_to_pressure(const struct replica *r)
-{
-    if (r->space.limited_by == r->self_id) {
-        return r->space.pressure_limit != 0;
-    }
-    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if (r->space.reported_restore[i] == 1 &&
-            zab_member_id(r->zab, i) == r->space.limited_by) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns true if the request adds data and must be rejected while disk space
  * or memory is low. Deletes, checks, setACL and closeSession remain allowed. So
- * does creating a session, because a client needs one in order to delete. */
+ * does creating a session, because a client needs one in order to delete.
+ * *values accumulates the sizes of the new values in a multi. */
 static bool adds_data(const struct replica *r,
-                      const struct client_request *request, bool disk_low)
+                      const struct client_request *request, bool disk_low,
+                      size_t *values)
 {
     const struct client_op *op = client_op_find(request->op);
 
     /* Every setData needs disk space, but only the tree shows whether it grows
-     * a znode. Under pressure, even the buffers for its value may not fit. */
+     * a znode. Under pressure, the buffers for large values may not fit. */
     if (request->op == ZK_OP_SET_DATA && !disk_low) {
-        return request->set_data.data.len > 0 && limit_is_due_to_pressure(r);
+        *values += request->set_data.data.len;
+        return r->space.any_pressure && *values > SPACE_PRESSURE_VALUES_MAX;
     }
     return op != NULL && op->use == ZK_OP_ADDS;
 }
@@ -271,11 +258,13 @@ static size_t first_op_adding_data(const struct replica *r,
                                    const struct client_request *request,
                                    bool disk_low)
 {
+    size_t values = 0;
+
     if (request->op != ZK_OP_MULTI) {
-        return adds_data(r, request, disk_low) ? 0 : SIZE_MAX;
+        return adds_data(r, request, disk_low, &values) ? 0 : SIZE_MAX;
     }
     for (size_t i = 0; i < request->multi.count; i++) {
-        if (adds_data(r, &request->multi.ops[i], disk_low)) {
+        if (adds_data(r, &request->multi.ops[i], disk_low, &values)) {
             return i;
         }
     }

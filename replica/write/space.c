@@ -73,11 +73,16 @@ void space_update_limit(struct replica *r)
     space->requests_max = requests_share(r);
     space->limit = space_local_limit(r);
     space->limited_by = r->self_id;
+    space->any_pressure = space->pressure_limit != 0;
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         uint64_t limit = space->reported[i];
 
-        if ((synced >> i & 1) != 0 && zab_member_is_voter(r->zab, i) &&
-            limit != 0 && (space->limit == 0 || limit < space->limit)) {
+        if ((synced >> i & 1) == 0 || !zab_member_is_voter(r->zab, i)) {
+            continue;
+        }
+        /* See space_local_restore_limit(). */
+        space->any_pressure |= space->reported_restore[i] == 1;
+        if (limit != 0 && (space->limit == 0 || limit < space->limit)) {
             space->limit = limit;
             space->limited_by = zab_member_id(r->zab, i);
         }

@@ -7,6 +7,9 @@
 #include "replica/replica.h"
 #include "znode/tree.h"
 
+/* The bytes that one request may overwrite under memory pressure. */
+#define SPACE_PRESSURE_VALUES_MAX 4096
+
 /* All limits are in bytes, and 0 means that there is no limit. */
 struct space {
     /* On the leader, the limit in each learner's last STATUS, by member
@@ -16,6 +19,7 @@ struct space {
     /* The limit that is in effect, and the ID of the server that has set it. */
     uint64_t limit, limited_by;
     uint64_t pressure_limit; /* The limit that memory pressure has imposed. */
+    bool any_pressure;       /* True if a connected voter is short of memory. */
     /* This server's share of the memory for uncommitted writes. Never 0. */
     size_t requests_max;
     int64_t logged_ms; /* The time at which a rejection was last logged. */

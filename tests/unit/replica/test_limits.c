@@ -417,14 +417,20 @@ Test(replica_limits, a_full_tree_checks_every_update_of_a_multi)
     cr_assert_not(fits(client, request_multi(ZK_OP_MULTI, ops, count)));
 }
 
-Test(replica_limits, memory_pressure_admits_only_updates_that_empty_a_znode)
+Test(replica_limits, memory_pressure_admits_only_small_updates)
 {
     struct test_client *client = serve();
+    char data[SPACE_PRESSURE_VALUES_MAX + 2] = "";
+    struct client_request ops[2];
 
-    rig_make(&rig, client, "/a", "1234");
+    memset(data, 'x', sizeof(data) - 1);
+    ops[0] = ops[1] = request_set("/a", data + 1, -1);
+    rig_make(&rig, client, "/a", data);
     rig_step(&rig, &(struct replica_input){.type = REPLICA_TICK,
                                            .pressure_limit = 1});
-    cr_assert_not(fits(client, request_set("/a", "abcd", -1)));
+    cr_assert_not(fits(client, request_set("/a", data, -1)));
+    cr_assert_not(fits(client, request_multi(ZK_OP_MULTI, ops, 2)));
+    cr_assert(fits(client, ops[0]));
     cr_assert(fits(client, request_set("/a", "", -1)));
 }
 

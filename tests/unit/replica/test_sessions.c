@@ -641,6 +641,21 @@ static void say_restore_limit(uint64_t from, uint64_t limit)
                                  .status.restore_memory_max = limit});
 }
 
+Test(replica_sessions, pressure_counts_although_another_voter_sets_the_limit)
+{
+    char data[SPACE_PRESSURE_VALUES_MAX + 2] = "";
+    struct test_client *client;
+
+    memset(data, 'x', sizeof(data) - 1);
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    rig_ask(rig, client, request_create("/a", data, ZK_PERSISTENT));
+    say_restore_limit(2, 1);
+    say_memory_limit(3, 1);
+    rig_ask(rig, client, request_set("/a", data, -1));
+    rig_expect(client, "1 create z2 /a\n2 setData z2 -1\n");
+}
+
 Test(replica_sessions,
      restore_fails_if_it_exceeds_the_lower_memory_limit_of_another_voter)
 {
