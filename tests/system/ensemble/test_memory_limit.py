@@ -7,6 +7,7 @@ import itertools
 import os
 import re
 import resource
+import socket
 import ssl
 import zlib
 from pathlib import Path
@@ -25,6 +26,7 @@ LARGE = 1000000
 DEADLINE_S = 120
 # These settings only keep a busy machine from causing timeouts.
 CONFIG = 'leaderTimeoutMs=10000\nsyncLimit=15\nmaxSessionTimeout=600000\n'
+CLIENT_MEMORY = 'client_memory_bytes'
 NUMBERS = itertools.count()
 
 
@@ -300,12 +302,59 @@ def large_acl(number: int) -> List[Any]:
     return [(31, b'world', b'anyone'), (1, b'digest', b'%02000d:x' % number)]
 
 
-def kernel_send_bytes(port: int) -> int:
-    """Returns the size of the send queues of a local port's sockets."""
+def kernel_bytes(port: int) -> int:
+    """Returns the size of both queues of a local port's sockets."""
     rows = [line.split() for table in Path('/proc/net').glob('tcp*')
             for line in table.read_text().splitlines()[1:]]
-    return sum(int(row[4].split(':')[0], 16) for row in rows
+    return sum(int(size, 16) for row in rows for size in row[4].split(':')
                if row[1].endswith(':%04X' % port))
+
+
+def check_stalled_readers(config: str, rounds: int) -> None:
+    """The leader's replies to the syncs release all reads at once."""
+    with limited(3, 128, config) as group:
+        path = group.fill(LARGE // 2)[0]
+        follower = group.ensemble.followers()[0]
+        for _ in range(rounds):
+            with contextlib.ExitStack() as stack:
+                conns = [stack.enter_context(connect(follower))
+                         for _ in range(100)]
+                follower.pause()
+                for conn in conns:
+                    conn.send(zkwire.request(1, 'sync', path='/') +
+                              zkwire.request(2, 'getData', path=path) * 16)
+                follower.resume()
+                for conn in conns:
+                    with contextlib.suppress(ConnectionError):
+                        conn.sock.recv(1)
+                group.check('stalled readers')
+
+
+def check_trim(size: int, total: int) -> float:
+    """Deletes 60% of a tree, and waits for the release of the memory. Returns
+    the most CPU time that the event loop used during one request."""
+    def cpu_s() -> float:
+        text = Path('/proc/%d/schedstat' % server.pid).read_text()
+        return int(text.split()[0]) / 1e9
+
+    def is_released() -> bool:
+        conn.must('exists', path='/')
+        times.append(cpu_s())
+        return bool(server.rss_bytes() < full - total * 0.3)
+
+    with limited(1, total * 7 // 4 // MB, 'historyBytes=0\n') as group:
+        server = group.servers[0]
+        paths = [path for i, path in enumerate(group.fill(size, total))
+                 if i % 5 < 3]
+        full, times = server.rss_bytes(), [cpu_s()]
+        for at in range(0, len(paths), 500):
+            group.delete(paths[at:at + 500])
+            times.append(cpu_s())
+        with connect(server) as conn:
+            wait_for(is_released, 'the release of the memory', DEADLINE_S)
+        group.fill(size, 10 * MB)
+        group.check('a trim')
+    return max(after - before for before, after in zip(times, times[1:]))
 
 
 def test_three_small_servers_survive_all_loads() -> None:
@@ -335,8 +384,86 @@ def test_slow_readers_hold_little_kernel_memory() -> None:
                 for _ in range(8):
                     conn.send_request(conn.next_xid(), 'getData', path='/a')
         server.wait_log('event=client_memory')
-        assert 0 < kernel_send_bytes(server.address[1]) < 8 * MB
+        assert 0 < kernel_bytes(server.address[1]) < 8 * MB
         conns[0].must('setData', path='/a', data=b'')
+
+
+def test_delayed_writers_stay_connected_and_within_the_limit() -> None:
+    def write(conn: zkwire.Conn) -> None:
+        for _ in range(30):
+            conn.send_request(conn.next_xid(), 'setData', path=path, data=data)
+        for _ in range(30):
+            equal(conn.read_reply().err, 0)
+
+    def is_done() -> bool:
+        assert kernel_bytes(server.address[1]) < 24 * MB
+        return all(job.done() for job in jobs)
+
+    with limited(1, 128) as group, contextlib.ExitStack() as stack, \
+            concurrent.futures.ThreadPoolExecutor(400) as pool:
+        server, path = group.servers[0], group.fill(10000, 50 * MB)[0]
+        data = value_of(path, 10000)
+        conns = [stack.enter_context(connect(server)) for _ in range(400)]
+        server.pause()
+        jobs = [pool.submit(write, conn) for conn in conns]
+        server.resume()
+        wait_for(is_done, 'the replies', 3 * DEADLINE_S)
+        for job in jobs:
+            job.result()
+        group.check('delayed writers')
+
+
+def test_replies_that_fit_into_the_kernel_count_as_client_memory() -> None:
+    with limited(1, 1024) as group:
+        server, path = group.servers[0], group.fill(400000, 1)[0]
+        with connect(server) as conn:
+            conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+            conn.send_request(1, 'getData', path=path)
+            wait_for(lambda: metric(server, CLIENT_MEMORY) > 200000,
+                     'the measurement')
+            equal(conn.read_reply().err, 0)
+            wait_for(lambda: metric(server, CLIENT_MEMORY) < 10000,
+                     'an empty buffer')
+
+
+def test_a_follower_survives_a_burst_of_stalled_readers() -> None:
+    for config in '', 'clientThreads=2\n':
+        check_stalled_readers(config, 45 if os.environ.get('LONG') else 3)
+
+
+def test_the_ensemble_follows_the_changed_limit_of_a_follower() -> None:
+    def resize(size_mb: int) -> None:
+        cgroup.write(cgroup.limit, size_mb * MB)
+        wait_for(lambda: metric(follower, 'corral_memory_max_bytes') ==
+                 size_mb * MB, 'the new limit')
+
+    with limited(3, 512) as group:
+        leader, follower = (group.ensemble.leader(),
+                            group.ensemble.followers()[0])
+        cgroup = group.cgroups[group.servers.index(follower)]
+        state = group.fill(1000, 1)[0]
+        resize(128)
+        assert 55 < len(group.fill(LARGE)) < 70
+        group.check('a lower limit')
+        resize(256)
+        wait_for(lambda: group.fill(LARGE, 20 * MB), 'an accepted write')
+        resize(144)  # The data now exceeds the tree's share.
+        follower.wait_log('event=memory_limit_changed')
+        assert 'memory_low\t1' in follower.word('hlth')
+        wait_for(lambda: not group.fill(LARGE, 1), 'a rejected write')
+        with connect(leader) as conn:
+            conn.must('setData', path=state, data=value_of(state, 1000))
+        group.check('a limit below the size of the data')
+
+
+def test_a_heap_that_needs_several_steps_is_trimmed() -> None:
+    check_trim(20000, 160 * MB)
+
+
+def test_trimming_a_large_heap_does_not_stall_the_event_loop() -> None:
+    named_tests.require_long()
+    longest_s = check_trim(10000, 2700 * MB)
+    assert longest_s < 0.1, longest_s
 
 
 def test_a_backup_may_be_much_larger_than_its_tree() -> None:

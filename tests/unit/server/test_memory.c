@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -73,6 +74,19 @@ Test(server_memory, container_limit_is_read_from_the_cgroup_root)
     put("proc/self/cgroup", "0::/\n");
     put("sys/fs/cgroup/memory.max", "134217728\n");
     cr_assert_eq(memory_cgroup_max(root), 134217728);
+}
+
+Test(server_memory, a_lack_of_descriptors_does_not_remove_the_limit)
+{
+    struct rlimit old;
+    uint64_t max;
+
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &old), 0);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, old.rlim_max}),
+                 0);
+    max = memory_cgroup_max("");
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &old), 0);
+    cr_assert_eq(max, 0);
 }
 
 Test(server_memory, usable_memory_does_not_exceed_physical_memory)
@@ -153,6 +167,15 @@ Test(server_memory, deleted_znodes_can_be_replaced_unless_the_process_grows)
     cr_assert_not(may_grow(30, 117), "half of the margin must stay free");
     cr_assert(may_grow(30, 114));
     cr_assert(may_grow(60, 100));
+}
+
+Test(server_memory, mild_pressure_waits_for_the_result_of_a_trim)
+{
+    set_budget(128, 0);
+    monitor.trim.phase = HEAP_COLLECTING;
+    cr_assert(may_grow(50, 108));
+    cr_assert_not(may_grow(50, 112));
+    cr_assert_not(may_grow(50, 108));
 }
 
 Test(server_memory, a_partly_loaded_tree_does_not_determine_the_limit)
