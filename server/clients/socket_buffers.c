@@ -105,7 +105,7 @@ void socket_buffers_open(struct client_socket *sock)
 void socket_buffers_watch(struct client_socket *sock)
 {
     if (list_empty(&sock->buffers.link) && sock->established &&
-        sock->sockets->total->receive_base != 0) {
+        sock->stream.fd >= 0 && sock->sockets->total->receive_base != 0) {
         list_push_back(&sock->sockets->watched, &sock->buffers.link);
     }
 }
