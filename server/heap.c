@@ -1,9 +1,9 @@
 /* Trims a large heap in steps.
  *
- * malloc_trim() makes a system call for every free block, and another thread
- * cannot do that work because it would hold the allocator's lock. A trim
+ * glibc's trim makes a system call for every free block, and another thread
+ * cannot do that work because it would hold the allocator's lock. This file
  * therefore allocates the free blocks, largest first, and discards their pages.
- * malloc_trim() then has little left to do, and the blocks are freed again. */
+ * glibc's trim then has little left to do, and the blocks are freed again. */
 #include "server/heap.h"
 
 #include <stdlib.h>

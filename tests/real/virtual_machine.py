@@ -1,5 +1,5 @@
 """Runs shell commands on Debian's kernel under QEMU. The guest has cgroup v2,
-no network except loopback, and a copy-on-write view of this machine's files."""
+no network except loopback, and a copy-on-write view of the host's files."""
 
 import os
 import platform
@@ -68,7 +68,7 @@ def build_initramfs(root: Path, commands: str) -> None:
         # A module that is built into the kernel has no file.
         for path in KERNEL.rglob(name + '.ko*') if name not in added else ():
             code = subprocess.check_output(['xz', '-dcf', str(path)])
-            needs = re.findall(rb'depends=([^\0]*)', code)[0].decode()
+            needs: str = re.findall(rb'depends=([^\0]*)', code)[0].decode()
             for other in filter(None, needs.split(',')):
                 add_module(other)
             added.append(name)
