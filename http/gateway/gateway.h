@@ -32,6 +32,8 @@ struct gateway_ensemble {
     /* If true, Basic credentials are used for SASL, unless the Corral-Login
      * header selects digest authentication. */
     bool sasl;
+    /* A static message with which Basic credentials are refused, or NULL. */
+    const char *password_refusal;
     /* If the server runs in this process, the file with the operator
      * credentials. They are used to query the other servers on behalf of
      * callers who are administrators on this server. If this is NULL, each

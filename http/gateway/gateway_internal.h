@@ -45,6 +45,7 @@ struct ensemble {
     void *arg;
     /* Use SASL for Basic credentials, unless a request selects digest. */
     bool sasl;
+    const char *password_refusal; /* see struct gateway_ensemble */
     char *operator_file; /* the file with the operator credentials, or NULL */
     struct values_queue values_queue;
     /* The following fields belong to ensemble.c. */

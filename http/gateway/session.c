@@ -222,6 +222,11 @@ static bool parse_credentials(struct http_request *request,
     if (authorization == NULL) {
         return true;
     }
+    if (ensemble->password_refusal != NULL) {
+        http_error(request, 403, "RESTRICTED", "%s",
+                   ensemble->password_refusal);
+        return false;
+    }
     if (strncasecmp(authorization, "Basic ", 6) == 0 &&
         base64_decode(user, slice_from_text(authorization + 6))) {
         colon = memchr(buf_text(user), ':', user->len);

@@ -115,6 +115,9 @@ struct cli {
     /* Path of the configuration file if its credentials or TLS settings were
      * ignored because they are for other servers. Otherwise NULL. */
     const char *unused_config;
+    /* True if connections are unencrypted although the configuration file asks
+     * for TLS. See cli_check_password(). */
+    bool refuses_passwords;
     char *error_prefix;   /* Owned "FILE:LINE: " for error messages, or NULL. */
     uint64_t expirations; /* the expirations of client that were reported */
     bool read_only, no_early_moves, renew_session, json, quiet;

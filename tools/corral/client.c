@@ -18,6 +18,7 @@
 #include "proto/operator_socket.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
+#include "tools/corral/settings.h"
 #include "tools/guard/reaper.h"
 
 enum { WHY_SIZE = 256 + 4, POLL_INTERVAL_MS = 100, NOTICE_AFTER_MS = 600 };
@@ -102,6 +103,9 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     sigset_t all, before;
     int code;
 
+    if (cli_check_passwords(cli) != CLI_OK) {
+        return NULL;
+    }
     if (cli->operator_link == NULL) {
         security_prompt_for_password(&cli->access);
     }

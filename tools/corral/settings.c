@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -64,6 +65,7 @@ struct cli_settings {
     unsigned lines[KEY_COUNT];
     int timeout_ms;
     bool has_applied_credentials;
+    bool asks_for_tls;
 };
 
 /* ---- parsing ---- */
@@ -215,6 +217,42 @@ static const char *check_permissions(const struct stat *info)
                  "ignore it)";
 }
 
+/* Returns true if the text enables TLS. The text may contain errors. */
+static bool asks_for_tls(struct slice text)
+{
+    struct slice line;
+    bool found = false;
+
+    while (text_next_line(&text, &line)) {
+        struct slice key = slice_trim(parse_field(&line, '='));
+
+        if (slice_equal_text(key, "tls")) {
+            return !slice_equal_text(slice_trim(line), "off");
+        }
+        found |= slice_starts_with(key, SLICE_LITERAL("tls-"));
+    }
+    return found;
+}
+
+/* Inspects the file for a command that does not use its settings, and that
+ * must therefore work even if the file is invalid. */
+static bool unused_file_asks_for_tls(void)
+{
+    bool required, found;
+    char *path = cli_config_file_path(&required);
+    struct buf text = {0};
+    struct stat info;
+    const char *why;
+
+    found = path != NULL && stat(path, &info) == 0 &&
+            (S_ISREG(info.st_mode) || check_permissions(&info) == NULL) &&
+            text_file_read(path, FILE_SIZE_MAX, &text, &why) == 0 &&
+            asks_for_tls(buf_bytes(&text));
+    buf_wipe(&text);
+    mem_free(path);
+    return found;
+}
+
 static int read_file(struct cli *cli)
 {
     struct cli_settings *settings = cli->settings;
@@ -244,6 +282,7 @@ static int read_file(struct cli *cli)
                            settings->path, why);
     }
     rest = buf_bytes(&text);
+    settings->asks_for_tls = asks_for_tls(rest);
     for (unsigned number = 1; status == CLI_OK && text_next_line(&rest, &line);
          number++) {
         line = slice_trim(line);
@@ -355,6 +394,12 @@ static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
     return status;
 }
 
+/* Returns true if TLS is off although the user has not turned it off. */
+static bool defaults_to_plaintext(const struct cli *cli)
+{
+    return cli->access.options.tls == CORRAL_TLS_OFF && !cli->access.tls_chosen;
+}
+
 int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
 {
     struct cli_settings *settings = cli->settings;
@@ -377,6 +422,8 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
                          settings->path);
     }
     if (use == CLI_SETTINGS_NONE) {
+        cli->refuses_passwords =
+            defaults_to_plaintext(cli) && unused_file_asks_for_tls();
         return CLI_OK;
     }
     settings = cli->settings = MEM_NEW(struct cli_settings);
@@ -391,9 +438,34 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
         /* The operator socket may belong to other servers than the file's. */
         if (!cli->operator_requested) {
             status = apply_security_settings(cli, use);
+            cli->refuses_passwords =
+                defaults_to_plaintext(cli) && settings->asks_for_tls;
         }
     }
     set_error_location(cli, 0);
+    return status;
+}
+
+int cli_check_password(const struct cli *cli, const char *scheme)
+{
+    return cli->refuses_passwords && strcmp(scheme, "ip") != 0
+               ? cli_error(cli, CLI_USAGE, CLI_PASSWORD_REFUSAL)
+               : CLI_OK;
+}
+
+int cli_check_passwords(const struct cli *cli)
+{
+    const char *sasl = cli_client_options(cli).sasl;
+    int status = CLI_OK;
+
+    /* An eavesdropper can guess the password from a DIGEST-MD5 exchange. */
+    if (sasl != NULL && strcasecmp(sasl, "DIGEST-MD5") == 0) {
+        status = cli_check_password(cli, "sasl");
+    }
+    for (size_t i = cli->auths_first; i < cli->auths_count && status == CLI_OK;
+         i++) {
+        status = cli_check_password(cli, cli->auths[i].scheme);
+    }
     return status;
 }
 

@@ -8,6 +8,11 @@
 
 #include "tools/corral/cli.h"
 
+#define CLI_PASSWORD_REFUSAL                                                \
+    "cannot send a password unencrypted: corral's configuration file asks " \
+    "for TLS, but does not apply to these servers (specify --tls-dir or "   \
+    "another TLS option, or set CORRAL_TLS=off to allow plaintext)"
+
 /* Describes how a command uses the connection settings. */
 enum cli_settings_use {
     CLI_SETTINGS_ALL,
@@ -23,6 +28,13 @@ enum cli_settings_use {
  * reads the file, and later calls fail if the settings in effect are not
  * permitted for this use. Reports any error and returns the exit status. */
 int cli_settings_apply(struct cli *cli, enum cli_settings_use use);
+/* Checks that credentials of this scheme may be sent. A password is refused if
+ * the file asks for TLS but does not apply, because the user may only have
+ * spelled a server differently. Reports any error and returns the exit status.
+ */
+int cli_check_password(const struct cli *cli, const char *scheme);
+/* Applies cli_check_password() to the credentials of a new connection. */
+int cli_check_passwords(const struct cli *cli);
 /* Frees the settings. cli->hosts may point into them. */
 void cli_settings_free(struct cli *cli);
 

@@ -458,8 +458,9 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     const char *scheme = args->words[0];
     char typed[1024];
     const char *cert = args->count > 1 ? args->words[1] : typed;
-    int status, code;
-    struct corral *client = cli_get_client(cli, &status);
+    int status = cli_check_password(cli, scheme), code;
+    struct corral *client =
+        status == CLI_OK ? cli_get_client(cli, &status) : NULL;
 
     if (client == NULL) {
         return status;

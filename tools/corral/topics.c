@@ -136,10 +136,12 @@ static const char configuration_text[] =
     " if the file names no servers. If --servers or CORRAL_SERVERS includes "
     "any other server, corral ignores these settings for all servers. It then "
     "connects in plaintext unless an option or environment variable enables "
-    "TLS, and still sends any credentials from --auth or CORRAL_AUTH. corral "
-    "mentions the ignored settings only after a connection or permission "
-    "error. Host names and ports are compared as written, without a DNS "
+    "TLS. Host names and ports are compared as written, without a DNS "
     "lookup.\n"
+    "\n"
+    "If the file asks for TLS, corral refuses to send a password over such a "
+    "plaintext connection, including a password from a client of 'guard', "
+    "'proxy' or 'web'. To allow the password, set CORRAL_TLS=off.\n"
     "\n"
     "If XDG_CONFIG_HOME is set, corral reads $XDG_CONFIG_HOME/corral/config. "
     "To select another file, set CORRAL_CONFIG to its name, or to /dev/null "
@@ -156,8 +158,8 @@ static const char configuration_details[] =
     "users, so they never take credentials from the file. They use only the "
     "keys 'servers', 'timeout', 'tls' and 'tls-ca', and the CA "
     "certificate in 'tls-dir'. The 'migrate' "
-    "commands and 'web NAME=HOSTS' take their servers as arguments and ignore "
-    "the whole file.\n";
+    "commands and 'web NAME=HOSTS' take their servers as arguments and use "
+    "none of the file's settings.\n";
 
 static const char tls_text[] =
     "To encrypt connections, specify any of the following options. Each server "

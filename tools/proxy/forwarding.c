@@ -141,6 +141,12 @@ static bool step_mediator(struct link *link, struct slice from_server,
         start_reconnecting(link);
     }
     send_mediator_output(link);
+    if (mediator_has_refused_password(link->mediator)) {
+        servers_report_failure(link->links->servers, &link->address,
+                               "closed an application's connection",
+                               link->links->mediation.password_refusal);
+        return false;
+    }
     due_ms = earlier(due_ms, mediator_due_ms(link->mediator));
     /* An early step is cheaper than postponing the timer for every packet. */
     if (due_ms <

@@ -200,6 +200,20 @@ static void discard_request(struct mediator *m, struct slice packet,
     }
 }
 
+static bool is_refused_password(const struct mediator *m, struct slice packet)
+{
+    struct zk_request_header header;
+
+    return m->shared->password_refusal != NULL &&
+           client_header_decode(slice_after(packet, PREFIX), &header) == 0 &&
+           header.type == ZK_OP_AUTH;
+}
+
+bool mediator_has_refused_password(const struct mediator *m)
+{
+    return m->has_refused_password;
+}
+
 void mediator_from_client(struct mediator *m, struct slice bytes,
                           int64_t now_ms)
 {
@@ -214,6 +228,8 @@ void mediator_from_client(struct mediator *m, struct slice bytes,
             }
         } else if (m->draining) {
             discard_request(m, piece, now_ms);
+        } else if (is_refused_password(m, piece)) {
+            m->has_refused_password = m->draining = m->discarding = true;
         } else if (m->state == TRANSPARENT) {
             pass_request(m, piece);
         } else {

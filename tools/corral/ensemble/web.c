@@ -10,6 +10,7 @@
 #include "proto/address.h"
 #include "tools/corral/ensemble/web.h"
 #include "tools/corral/output.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 
 #define DEFAULT_LISTEN "127.0.0.1:8080"
@@ -73,7 +74,10 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
     ensembles->options[i].no_early_moves = cli->no_early_moves;
     ensembles->options[i].log = discard_log_line;
     ensembles->items[i] = (struct gateway_ensemble){
-        .name = name, .options = &ensembles->options[i]};
+        .name = name,
+        .options = &ensembles->options[i],
+        .password_refusal =
+            cli->refuses_passwords ? CLI_PASSWORD_REFUSAL : NULL};
     if (hosts_create(hosts, &parsed, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, hosts);
     }

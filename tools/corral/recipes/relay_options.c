@@ -11,6 +11,7 @@
 #include "client-lib/auth/secure.h"
 #include "proto/client.h"
 #include "tools/corral/output.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 
 static bool find_user(const char *name, uid_t *user)
@@ -134,6 +135,8 @@ struct relay_settings relay_options_settings(struct relay_options *options,
         .users = options->users,
         .users_count = options->users_count,
         .no_early_moves = options->cli->no_early_moves,
+        .password_refusal =
+            options->cli->refuses_passwords ? CLI_PASSWORD_REFUSAL : NULL,
         .warn = print_warning,
         .arg = options,
     };

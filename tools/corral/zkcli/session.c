@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "base/zookeeper_version.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/zkcli/zkcli.h"
 
 #define CONFIG_PATH "/zookeeper/config"
@@ -151,8 +152,12 @@ static int run_addauth(struct zkcli *shell, const struct zkcli_args *args)
 {
     const char *scheme = args->words[0];
     const char *secret = args->count > 1 ? args->words[1] : "";
-    int code = zkcli_connect(shell);
+    int code;
 
+    if (cli_check_password(shell->cli, scheme) != CLI_OK) {
+        return CLI_FAILED;
+    }
+    code = zkcli_connect(shell);
     if (code == CORRAL_OK) {
         code = corral_add_auth_wait(shell->cli->client, scheme, secret,
                                     strlen(secret));
