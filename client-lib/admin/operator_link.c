@@ -216,13 +216,20 @@ int operator_link_open_client(const struct operator_link *link,
                               struct failure_observer observer,
                               struct corral **client)
 {
+    struct corral_options remote = *options;
+    struct buf hosts = {0};
     int code;
 
     if (link != NULL && strcmp(options->hosts, link->address) == 0) {
         return open_local_client(link, options, observer, client);
     }
-    code = client_open_with_hooks(
-        options, &(struct drive_hooks){.observer = observer}, client);
+    code = link == NULL ? CORRAL_OK
+                        : tls_upgrade_apply(&link->upgrade, &remote, &hosts);
+    if (code == CORRAL_OK) {
+        code = client_open_with_hooks(
+            &remote, &(struct drive_hooks){.observer = observer}, client);
+    }
+    buf_deinit(&hosts);
     if (code == CORRAL_OK && link != NULL && link->info.credentials != NULL) {
         /* A failure closes the session, and the next call reports it. */
         (void)corral_add_auth(*client, "digest", link->info.credentials,

@@ -9,6 +9,7 @@
 #include <corral/corral.h>
 #include <sys/types.h>
 
+#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/net/four_letter.h"
 #include "proto/operator_socket.h"
 
@@ -21,6 +22,7 @@ struct operator_link {
     const char *address;
     struct operator_info info; /* points into reply */
     struct buf reply;
+    struct tls_upgrade upgrade; /* disabled unless the caller fills it in */
 };
 
 /* Asks the server at the socket to describe itself. Returns 0, or a negative
@@ -38,7 +40,8 @@ bool operator_link_is_listed(const struct operator_link *link,
 /* The remaining functions accept a NULL link, and then use only TCP. */
 
 /* Works like corral_open(). The client uses the socket if options->hosts is the
- * link's address. The link must outlive the client. */
+ * link's address. Otherwise, the call applies the link's upgrade, and may
+ * block. The link must outlive the client. */
 int operator_link_open_client(const struct operator_link *link,
                               const struct corral_options *options,
                               struct failure_observer observer,

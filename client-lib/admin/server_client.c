@@ -57,6 +57,7 @@ void server_client_open(const struct server_access *access, const char *hosts,
                         struct server_client *opened)
 {
     struct corral_options options = access->client;
+    struct buf upgraded = {0};
 
     *opened = (struct server_client){0};
     options.hosts = hosts;
@@ -66,9 +67,15 @@ void server_client_open(const struct server_access *access, const char *hosts,
     options.read_only = true;
     options.log = save_last_warning;
     options.log_arg = opened;
-    opened->code = operator_link_open_client(access->operator_link, &options,
-                                             (struct failure_observer){0},
-                                             &opened->client);
+    if (access->upgrade != NULL && strcmp(hosts, access->client.hosts) != 0) {
+        opened->code = tls_upgrade_apply(access->upgrade, &options, &upgraded);
+    }
+    if (opened->code == CORRAL_OK) {
+        opened->code = operator_link_open_client(
+            access->operator_link, &options, (struct failure_observer){0},
+            &opened->client);
+    }
+    buf_deinit(&upgraded);
     if (opened->code != CORRAL_OK) {
         opened->client = NULL;
         save_last_warning(opened, CORRAL_LOG_ERROR, corral_reason());

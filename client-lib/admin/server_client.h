@@ -6,6 +6,7 @@
 #include <corral/corral.h>
 
 struct operator_link;
+struct tls_upgrade;
 
 struct server_login {
     const char *scheme, *credentials; /* the arguments of corral_add_auth() */
@@ -20,6 +21,9 @@ struct server_access {
     /* NULL unless the caller acts as the operator of a server on this machine
      */
     const struct operator_link *operator_link;
+    /* Set if the server at client.hosts sends the operator's password as one of
+     * the logins. Applies to the sessions on other servers. */
+    const struct tls_upgrade *upgrade;
     /* A server that takes longer than this to reply is considered unhealthy. */
     int timeout_ms;
 };

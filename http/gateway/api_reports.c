@@ -28,6 +28,8 @@ struct report_job {
     bool recursive;
     reports_reply_fn *answer;
     struct owned_access own;
+    struct tls_upgrade upgrade;
+    struct owned_access upgrade_texts; /* owns the strings of upgrade */
     struct server_login login;
     /* Holds the credential strings that the fields login and own point to. */
     struct buf user;
@@ -42,6 +44,7 @@ static void free_report_job(void *arg)
     mem_free(job->redact_path);
     buf_wipe(&job->user);
     server_access_copy_deinit(&job->own);
+    server_access_copy_deinit(&job->upgrade_texts);
     mem_free(job);
 }
 
@@ -165,6 +168,11 @@ static void enqueue_report_job(struct call *call, struct report_job *job,
     server_access_copy_init(&job->own, &ensemble->options, REPORT_TIMEOUT_MS);
     job->own.access.logins = &job->login;
     if (as_operator) {
+        server_access_copy_init(&job->upgrade_texts, &ensemble->upgrade.options,
+                                0);
+        job->upgrade = ensemble->upgrade;
+        job->upgrade.options = job->upgrade_texts.access.client;
+        job->own.access.upgrade = &job->upgrade;
         use_operator_credentials(job, ensemble->operator_file);
     } else {
         use_caller_credentials(job, call->session);

@@ -396,6 +396,7 @@ struct gateway *gateway_create(struct http *http,
         gateway->ensembles[i].connect = ensembles[i].connect;
         gateway->ensembles[i].arg = ensembles[i].arg;
         gateway->ensembles[i].sasl = ensembles[i].sasl;
+        gateway->ensembles[i].upgrade = ensembles[i].upgrade;
         gateway->ensembles[i].password_refusal = ensembles[i].password_refusal;
         if (ensembles[i].operator_file != NULL) {
             gateway->ensembles[i].operator_file =

@@ -8,6 +8,7 @@
 
 #include <corral/corral.h>
 
+#include "client-lib/admin/tls_upgrade.h"
 #include "http/http.h"
 
 struct gateway;
@@ -39,6 +40,9 @@ struct gateway_ensemble {
      * callers who are administrators on this server. If this is NULL, each
      * caller's own credentials are used. */
     const char *operator_file;
+    /* Protects the operator credentials. The referenced strings must outlive
+     * the gateway. */
+    struct tls_upgrade upgrade;
 };
 
 /* Creates the gateway and registers its route. Must be called before

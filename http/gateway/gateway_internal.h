@@ -47,6 +47,7 @@ struct ensemble {
     bool sasl;
     const char *password_refusal; /* see struct gateway_ensemble */
     char *operator_file; /* the file with the operator credentials, or NULL */
+    struct tls_upgrade upgrade;
     struct values_queue values_queue;
     /* The following fields belong to ensemble.c. */
     struct buf members; /* the last known content of /zookeeper/config */

@@ -9,6 +9,7 @@
 
 #include "base/array_size.h"
 #include "base/bytes.h"
+#include "proto/address.h"
 #include "proto/server_id.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
@@ -175,11 +176,30 @@ static void print_number_field(struct admin_job *job, struct buf *out,
     }
 }
 
+/* Returns the port on which the clients of clientPort can use TLS, or 0. */
+static uint16_t find_tls_port(const struct loop_view *view)
+{
+    const struct config *config = view->config;
+    const char *secure = config->secure_address,
+               *plain = config->client_address;
+
+    if (config->client_port_unified || config->tls_dir != NULL) {
+        return view->client_port;
+    }
+    /* Other machines cannot reach a port on a separate loopback address. */
+    return secure != NULL && !config_is_wildcard_address(secure) &&
+                   address_host_is_local(secure) &&
+                   (plain == NULL || strcmp(plain, secure) != 0)
+               ? 0
+               : config->secure_port;
+}
+
 static void print_certificates(struct admin_job *job, struct buf *out)
 {
     const struct loop_view *view = &job->view;
     int days = view->certificate_days;
 
+    print_number_field(job, out, "tls_port", find_tls_port(view));
     print_number_field(job, out, "certificate_days",
                        days < 0 ? 0 : (uint64_t)days);
     print_number_field(job, out, "certificate_ended", days < 0);

@@ -131,6 +131,11 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
         cli->operator_link, &options,
         (struct failure_observer){record_failure, cli}, &client);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (code == CORRAL_CONNECTION_LOSS) {
+        (void)cli_error(cli, CLI_UNREACHABLE, "cannot connect to %.300s: %s",
+                        hosts, corral_reason());
+        return NULL;
+    }
     if (code != CORRAL_OK && reason_cause() == REASON_SECURITY_OPTIONS) {
         (void)cli_error(cli, CLI_USAGE, "%s", corral_reason());
         return NULL;

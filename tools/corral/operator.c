@@ -404,15 +404,34 @@ static int check_request(const struct cli *cli, int flags)
 
 /* Returns the TLS settings with which this machine's server would identify
  * itself to the other servers. */
-static struct corral_options borrow_server_tls(const struct cli *cli,
-                                               const struct operator_info *info)
+static struct corral_options server_tls(const struct operator_info *info)
 {
-    struct corral_options options = {
+    return (struct corral_options){
         .tls = info->tls_any_name != NULL ? CORRAL_TLS_ANY_NAME : CORRAL_TLS_ON,
         .tls_ca = info->tls_ca,
         .tls_cert = info->tls_cert,
         .tls_key = info->tls_key,
         .tls_password = info->tls_password};
+}
+
+static struct tls_upgrade plan_tls_upgrade(const struct operator_info *info)
+{
+    struct tls_upgrade upgrade = {.options = server_tls(info)};
+    const char *colon =
+        info->tls_address == NULL ? NULL : strrchr(info->tls_address, ':');
+
+    if (colon != NULL) {
+        upgrade.local_port = (uint16_t)strtoul(colon + 1, NULL, 10);
+        upgrade.is_unified = strcmp(info->address, info->tls_address) == 0;
+    }
+    return upgrade;
+}
+
+/* Works like server_tls(), but omits files that are unusable. */
+static struct corral_options borrow_server_tls(const struct cli *cli,
+                                               const struct operator_info *info)
+{
+    struct corral_options options = server_tls(info);
     struct secure *secure;
 
     if (secure_create(&options, &secure) == CORRAL_OK) {
@@ -439,6 +458,11 @@ static struct corral_options choose_transport(const struct cli *cli,
 
     if (!cli->tls_option_given && info->prefers_tls == NULL &&
         info->address != NULL) {
+        /* Four-letter commands contain no secrets, so only sessions depend on
+         * whether the other servers accept this server's certificate. */
+        if (!cli->access.tls_chosen || given.tls != CORRAL_TLS_OFF) {
+            link->upgrade = plan_tls_upgrade(info);
+        }
         return (struct corral_options){0};
     }
     if (info->tls_address != NULL) {

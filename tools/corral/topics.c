@@ -99,11 +99,12 @@ static const char operator_details[] =
     "option, in which case the CORRAL_TLS variables apply too. A command that "
     "contacts every "
     "server authenticates to the other servers with the local server's "
-    "operator credentials. If the server has tlsDir or no plaintext port, "
-    "corral uses TLS with the local server's certificate. Otherwise, corral "
-    "sends the credentials unencrypted. To use another certificate or to "
-    "require TLS, specify --operator and TLS options (see 'corral help "
-    "tls').\n";
+    "operator credentials. corral sends them over TLS, with the local server's "
+    "certificate, to every server that offers TLS. If the local server has a "
+    "plaintext port and no tlsDir, corral sends them unencrypted to the "
+    "remaining servers, or to all servers if you set CORRAL_TLS=off. To use "
+    "another certificate or to require TLS, specify --operator and TLS options "
+    "(see 'corral help tls').\n";
 
 static const char configuration_text[] =
     "To avoid repeating connection options, put them in the file "

@@ -4,9 +4,11 @@
 The script runs in private mount and network namespaces, so that it can use
 port 2181, /run/corral and /tmp/corral-0 without disturbing the machine."""
 
+import base64
 import contextlib
 import json
 import os
+import queue
 import re
 import resource
 import shutil
@@ -15,14 +17,16 @@ import stat
 import subprocess
 import sys
 import tempfile
+import threading
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, List
+from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from harness import SOURCE, named_tests, zkwire
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
+from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
 from harness.programs import BUILD, CORRAL, CORRALD
 
@@ -30,6 +34,7 @@ INSIDE = 'OPERATOR_SOCKET_NAMESPACE'
 USER_DIR, SYSTEM_DIR = '/tmp/corral-0', '/run/corral'
 DEFAULT = USER_DIR + '/2181.sock'
 NOBODY = 65534
+SO_RCVBUFFORCE = 33
 OPERATOR_CONNS_MAX = 12
 CLI = Cli('')
 
@@ -511,6 +516,111 @@ def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
             member.start()
         says(0, '3 of 3 voters', 'status', '--wait', '30s')
         says(1, r'127.0.0.3:2181: cannot reach any server \(TLS', 'sessions')
+
+
+@contextlib.contextmanager
+def eavesdropper(ensemble: Ensemble) -> Iterator[Callable[[], List[str]]]:
+    """Starts the servers, and captures the packets of the test's private
+    network. Yields a function that returns the hosts to which the password of
+    server 1 has been sent unencrypted since the previous call."""
+    found: 'queue.Queue[Optional[str]]' = queue.Queue()
+
+    def listen() -> None:
+        while b'END OF CAPTURE' not in (packet := tap.recv(65536)):
+            if b'END OF STEP' in packet:
+                found.put(None)
+            elif password in packet:
+                found.put(socket.inet_ntoa(packet[16:20]))
+
+    def mark(text: bytes) -> None:
+        with socket.create_server(('127.0.0.1', 0)) as listener:
+            with socket.create_connection(listener.getsockname()) as conn:
+                conn.sendall(text)
+
+    def receivers() -> List[str]:
+        mark(b'END OF STEP')
+        return sorted(set(iter(lambda: found.get(timeout=30), None)))
+
+    for member in ensemble.servers:
+        member.start()
+    CLI('status', '--wait', '30s')
+    password = operator_login(ensemble)
+    with socket.socket(socket.AF_INET, socket.SOCK_RAW,
+                       socket.IPPROTO_TCP) as tap:
+        tap.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 24)
+        with contextlib.suppress(PermissionError):
+            tap.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
+        thread = threading.Thread(target=listen, daemon=True)
+        thread.start()
+        yield receivers
+        mark(b'END OF CAPTURE')
+        thread.join(30)
+
+
+def operator_login(ensemble: Ensemble) -> bytes:
+    line = Path(ensemble.servers[0].data_dir, 'operator.auth').read_bytes()
+    return line.strip().partition(b':')[2]
+
+
+def test_the_password_uses_tls_for_each_server_that_offers_it() -> None:
+    with Machines(lambda e, member: ssl_keys(e, member) if member.id < 3
+                  else '') as ensemble:
+        port = ensemble.servers[0].enable_http()
+        with eavesdropper(ensemble) as receivers:
+            CLI('sessions', env={'CORRAL_TLS': 'off'})
+            equal(receivers(), ['127.0.0.2', '127.0.0.3'])
+            for words in (['sessions'], ['top', '--once']):
+                CLI(*words)
+                equal(receivers(), ['127.0.0.3'], words)
+            CLI('subtree-acl', 'set', '/a', 'world:anyone:r')
+            login = base64.b64encode(operator_login(ensemble)).decode()
+            equal(Api('127.0.0.1', port)(
+                'GET', '/v1/fences?refused',
+                Authorization='Basic ' + login).status, 200)
+            equal(receivers(), ['127.0.0.1', '127.0.0.3'])
+            backup = ensemble.directory + '/backup'
+            CLI('leader', 'move', '2')
+            CLI('status', '--wait', '30s')
+            CLI('backup', backup)
+            CLI('restore', '--yes', backup)
+            assert '127.0.0.2' not in receivers()
+
+
+def test_each_server_reports_its_tls_port() -> None:
+    def other_ports(ensemble: Any, member: Member) -> str:
+        keys = ssl_keys(ensemble, member)
+        return {1: keys, 2: keys.replace('Port=2281', 'Port=2282'),
+                3: re.sub('secureClientPort.*\n', '', keys) +
+                'client.portUnification=true\n'}[member.id]
+
+    with Machines(other_ports) as ensemble:
+        with eavesdropper(ensemble) as receivers:
+            CLI('sessions')
+            equal(receivers(), [])
+
+
+def test_a_server_without_tls_withholds_the_password() -> None:
+    def remote_tls(ensemble: Any, member: Member) -> str:
+        keys = ssl_keys(ensemble, member)
+        # Server 3 offers TLS only to its own machine.
+        return {1: '', 2: keys, 3: keys.replace(
+            'Address=127.0.0.3', 'Address=127.0.0.9')}[member.id]
+
+    with Machines(remote_tls) as ensemble:
+        with eavesdropper(ensemble) as receivers:
+            says(1, '127.0.0.2:2181: .*needs TLS', 'sessions')
+            equal(receivers(), ['127.0.0.3'])
+
+
+def test_the_password_is_withheld_if_tls_fails() -> None:
+    def separate_cas(ensemble: Any, member: Member) -> str:
+        ensemble.authority = Authority(ensemble.directory, 'ca%d' % member.id)
+        return ssl_keys(ensemble, member)
+
+    with Machines(separate_cas) as ensemble:
+        with eavesdropper(ensemble) as receivers:
+            says(1, 'needs TLS on port 2281.*--tls-dir', 'sessions')
+            equal(receivers(), [])
 
 
 def test_a_server_removes_itself() -> None:
