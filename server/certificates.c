@@ -2,14 +2,17 @@
 #include "server/certificates.h"
 
 #include <stdatomic.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
 #include "server/config/config.h"
+#include "server/replace_file.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS INT64_C(86400000)
@@ -35,6 +38,64 @@ static void install(struct certificates *certificates, struct tls_load *load)
     load->contexts = (struct tls_contexts){0};
 }
 
+/* Logs the reason for a problem, unless it is empty. */
+static void log_problem(const struct tls_load *load, struct buf *why)
+{
+    if (why->len == 0) {
+        return;
+    }
+    if (load->dials) {
+        log_single_field(LOG_ERROR, "quorum_certificates_failed", "reason",
+                         buf_text(why));
+    } else {
+        log_single_field(LOG_ERROR, "certificates_failed", "reason",
+                         buf_text(why));
+    }
+}
+
+static void save_revoked_keys(struct tls_load *load)
+{
+    const struct stat like = {
+        .st_uid = geteuid(), .st_gid = getegid(), .st_mode = 0644};
+    char key[TLS_FINGERPRINT_TEXT_SIZE];
+    struct buf text = {0};
+    int error;
+
+    for (size_t i = 0; i < load->revoked.count; i++) {
+        buf_printf(&text, "%s\n",
+                   tls_fingerprint_format(load->revoked.keys[i], key));
+    }
+    error = replace_file(load->remembered_file, &text, &like);
+    if (error != 0 && load->list_summary == NULL) {
+        buf_printf(&load->list_why,
+                   "dataDir: cannot save the revoked keys in %s: %s",
+                   load->remembered_file, errno_text(error));
+        load->list_summary = "the revocation list cannot be saved in dataDir";
+    }
+    buf_deinit(&text);
+}
+
+/* Works like tls_load_run(), and saves the revoked keys for the next start. */
+static int load_and_remember(struct tls_load *load,
+                             const struct tls_contexts *current)
+{
+    /* All listeners read and replace the same file. */
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    int err;
+
+    if (load->remembered_file == NULL) {
+        return tls_load_run(load, current);
+    }
+    CHECK(pthread_mutex_lock(&mutex) == 0);
+    err = tls_load_run(load, current);
+    if ((err == 0 || current != NULL) &&
+        !tls_revoked_equal(&load->revoked, &load->remembered)) {
+        save_revoked_keys(load);
+    }
+    CHECK(pthread_mutex_unlock(&mutex) == 0);
+    return err;
+}
+
 int certificates_open(struct certificates *certificates,
                       const struct config *config, const struct config_tls *tls,
                       struct buf *why)
@@ -49,8 +110,10 @@ int certificates_open(struct certificates *certificates,
                                           .files_loaded = files};
     tls_load_init(&load, config, tls);
     /* config_read() has already reported any warning. */
-    err = tls_load_run(&load, NULL);
+    err = load_and_remember(&load, NULL);
     if (err == 0) {
+        log_problem(&load, &load.list_why);
+        certificates->list_problem = load.list_summary;
         install(certificates, &load);
     } else {
         buf_append(why, buf_bytes(&load.why));
@@ -63,7 +126,7 @@ static void *loader_thread_main(void *arg)
 {
     struct certificate_reload *reload = arg;
 
-    reload->err = tls_load_run(&reload->load, reload->current);
+    reload->err = load_and_remember(&reload->load, reload->current);
     atomic_store(&reload->done, true);
     return NULL;
 }
@@ -82,34 +145,40 @@ static void start_reload(struct certificates *certificates)
     thread_start(&reload->thread, loader_thread_main, reload);
 }
 
-static void log_rejection(struct tls_load *load)
-{
-    if (load->dials) {
-        log_single_field(LOG_ERROR, "quorum_certificates_failed", "reason",
-                         buf_text(&load->why));
-    } else {
-        log_single_field(LOG_ERROR, "certificates_failed", "reason",
-                         buf_text(&load->why));
-    }
-}
-
-/* Waits for the reload. Returns true if the new certificates were installed. */
+/* Waits for the reload. Returns true if the contexts were replaced. */
 static bool finish_reload(struct certificates *certificates)
 {
     struct certificate_reload *reload = certificates->reload;
+    struct tls_load *load = &reload->load;
+    bool changed;
 
     CHECK(pthread_join(reload->thread, NULL) == 0);
-    if (reload->err == 0) {
-        install(certificates, &reload->load);
-    } else if (!reload->is_retry ||
-               reload->load.summary != certificates->rejected) {
-        log_rejection(&reload->load);
+    changed =
+        (reload->err == 0 &&
+         (!reload->is_retry || certificates->rejected != NULL)) ||
+        !tls_revoked_equal(&load->revoked,
+                           tls_context_revoked(certificates->current.accepts));
+    if (changed) {
+        install(certificates, load);
     }
-    certificates->rejected = reload->load.summary;
+    if (!reload->is_retry || load->summary != certificates->rejected) {
+        log_problem(load, &load->why);
+    }
+    if (!reload->is_retry || load->list_summary != certificates->list_problem) {
+        log_problem(load, &load->list_why);
+    }
+    certificates->rejected = load->summary;
+    certificates->list_problem = load->list_summary;
     certificates->reload = NULL;
-    tls_load_deinit(&reload->load);
+    tls_load_deinit(load);
     mem_free(reload);
-    return certificates->rejected == NULL;
+    return changed;
+}
+
+const char *certificates_problem(const struct certificates *certificates)
+{
+    return certificates->rejected != NULL ? certificates->rejected
+                                          : certificates->list_problem;
 }
 
 /* Changed files may still be being written, so they are read only after two
@@ -119,7 +188,7 @@ static void check_files(struct certificates *certificates, int64_t now_ms)
     uint64_t files = config_tls_files_hash(certificates->tls);
     bool is_stable = files == certificates->files_seen;
     bool is_due = files != certificates->files_loaded ||
-                  (certificates->rejected != NULL &&
+                  (certificates_problem(certificates) != NULL &&
                    now_ms >= certificates->retry_due_ms);
 
     certificates->files_seen = files;

@@ -15,6 +15,8 @@ struct certificates {
     struct tls_contexts current; /* empty if the listener does not use TLS */
     /* A static summary of why the latest files were rejected, or NULL. */
     const char *rejected;
+    /* Likewise for a problem with the list of revoked keys. */
+    const char *list_problem;
     bool reload_requested; /* The owner sets this field to force a reload. */
     struct certificate_reload *reload; /* the reload in progress, or NULL */
     /* config_tls_files_hash() at the last check and at the last load */
@@ -33,6 +35,8 @@ void certificates_close(struct certificates *certificates);
  * least every CERTIFICATES_POLL_MS. Returns true if the current contexts were
  * replaced. The caller must then close the connections of revoked keys. */
 bool certificates_poll(struct certificates *certificates, int64_t now_ms);
+/* Returns a static summary of a problem with the files, or NULL. */
+const char *certificates_problem(const struct certificates *certificates);
 
 /* Checks the certificate's expiry date if *due_ms is 0 or has passed, and
  * schedules the next check, normally a day later. Returns true if the check

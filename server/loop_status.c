@@ -40,7 +40,7 @@ static void view_certificates(const struct certificates *certificates,
         view->revoked_keys_checksum = revoked->checksum;
     }
     if (view->certificates_rejected == NULL) {
-        view->certificates_rejected = certificates->rejected;
+        view->certificates_rejected = certificates_problem(certificates);
     }
     view->crl_expired |= tls_context_crl_has_expired(context);
     view->uses_tls = true;

@@ -592,9 +592,10 @@ static void check_tls_files(struct server_state *states, size_t count)
             (void)snprintf(state->problem, sizeof(state->problem),
                            "new TLS files were rejected: %s",
                            state->certificates_rejected);
-            state->advice = "the old certificate and revocation list remain in "
-                            "use; correct the files before you restart the "
-                            "server (search its log for certificates_failed)";
+            state->advice =
+                "the server keeps a usable certificate, and revoked keys stay "
+                "revoked; correct the files before you restart the server "
+                "(search its log for certificates_failed)";
         } else {
             check_revocation_list(state, states, count);
         }

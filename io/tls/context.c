@@ -6,7 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/array_size.h"
 #include "base/check.h"
@@ -229,49 +229,33 @@ static int report_error(const char *name, const char *cause, struct buf *why)
     return ERR_INVALID;
 }
 
-/* The slot in which an SSL_CTX owns its list of revoked keys. A handshake can
- * still need the list after the tls_context has been destroyed. */
-static int revoked_slot;
-
-static void free_revoked_keys(void *ssl, void *list, CRYPTO_EX_DATA *data,
-                              int slot, long number, void *arg)
+struct shared_revoked *shared_revoked_ref(struct shared_revoked *shared)
 {
-    (void)ssl;
-    (void)data;
-    (void)slot;
-    (void)number;
-    (void)arg;
-    if (list != NULL) {
-        tls_revoked_deinit(list);
-        mem_free(list);
+    if (shared != NULL) {
+        atomic_fetch_add(&shared->refs, 1);
+    }
+    return shared;
+}
+
+void shared_revoked_release(struct shared_revoked *shared)
+{
+    if (shared != NULL && atomic_fetch_sub(&shared->refs, 1) == 1) {
+        tls_revoked_deinit(&shared->list);
+        mem_free(shared);
     }
 }
 
-static void allocate_revoked_slot(void)
+void tls_context_set_revoked(struct tls_context *context,
+                             const struct tls_revoked *list)
 {
-    revoked_slot =
-        SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_revoked_keys);
-    CHECK(revoked_slot >= 0);
-}
+    struct shared_revoked *shared = NULL;
 
-static int load_revoked_keys(struct tls_context *context,
-                             const struct tls_store *store, struct buf *why)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct buf text = {0}, cause = {0};
-    int err;
-
-    CHECK(pthread_once(&once, allocate_revoked_slot) == 0);
-    context->revoked = MEM_NEW(struct tls_revoked);
-    CHECK(SSL_CTX_set_ex_data(context->ssl, revoked_slot, context->revoked) ==
-          1);
-    err = tls_revoked_read(context->revoked, store->file, &text, &cause);
-    if (err != 0) {
-        (void)report_error(store->name, buf_text(&cause), why);
+    if (list->count > 0) {
+        shared = shared_revoked_ref(MEM_NEW(struct shared_revoked));
+        tls_revoked_inherit(&shared->list, list, SLICE_LITERAL(""));
     }
-    buf_deinit(&text);
-    buf_deinit(&cause);
-    return err;
+    shared_revoked_release(context->revoked);
+    context->revoked = shared;
 }
 
 /* Enables the first count key exchange groups, skipping any that are
@@ -357,9 +341,6 @@ static int create_context(const struct tls_settings *settings,
     if (err == 0 && settings->peer != TLS_PEER_ANY) {
         err = load_crls(&made, settings, why);
     }
-    if (err == 0 && settings->revoked_keys.file != NULL) {
-        err = load_revoked_keys(&made, &settings->revoked_keys, why);
-    }
     if (err == 0 && settings->ciphers != NULL) {
         err = ciphers_apply(ssl, settings->ciphers, why);
     }
@@ -374,8 +355,7 @@ static int create_context(const struct tls_settings *settings,
         SSL_CTX_free(ssl);
         return err;
     }
-    verify_install_callbacks(ssl, modes[settings->peer], made.servers_only,
-                             made.revoked);
+    verify_install_callbacks(ssl, modes[settings->peer], made.servers_only);
     *context = MEM_NEW(struct tls_context);
     **context = made;
     return 0;
@@ -418,6 +398,7 @@ struct tls_context *tls_context_copy(const struct tls_context *context)
 
     CHECK(SSL_CTX_up_ref(context->ssl) == 1);
     *copy = *context;
+    copy->revoked = shared_revoked_ref(context->revoked);
     return copy;
 }
 
@@ -507,7 +488,7 @@ const struct tls_revoked *tls_context_revoked(const struct tls_context *context)
 {
     static const struct tls_revoked none;
 
-    return context->revoked != NULL ? context->revoked : &none;
+    return context->revoked != NULL ? &context->revoked->list : &none;
 }
 
 bool tls_context_crl_has_expired(const struct tls_context *context)
@@ -540,6 +521,7 @@ void tls_context_destroy(struct tls_context *context)
             SSL_CTX_free(context->ssl);
         }
         host_leave_openssl(context->hosted);
+        shared_revoked_release(context->revoked);
         mem_free(context);
     }
 }

@@ -56,8 +56,8 @@ const char *tls_fingerprint_format(struct tls_fingerprint key,
     return text;
 }
 
-/* Returns true if the list contains the key. Otherwise, sets *index to the
- * position at which the key belongs. */
+/* Returns true if the list contains the key. Sets *index to the position at
+ * which the key is or belongs. */
 static bool search(const struct tls_revoked *list, struct tls_fingerprint key,
                    size_t *index)
 {
@@ -68,6 +68,7 @@ static bool search(const struct tls_revoked *list, struct tls_fingerprint key,
         int order = memcmp(&list->keys[middle], &key, sizeof(key));
 
         if (order == 0) {
+            *index = middle;
             return true;
         }
         if (order < 0) {
@@ -87,6 +88,23 @@ bool tls_revoked_contains(const struct tls_revoked *list,
     return search(list, key, &index);
 }
 
+bool tls_revoked_equal(const struct tls_revoked *a, const struct tls_revoked *b)
+{
+    return a->count == b->count &&
+           (a->count == 0 ||
+            memcmp(a->keys, b->keys, a->count * sizeof(*a->keys)) == 0);
+}
+
+static uint32_t checksum_of(struct tls_fingerprint key)
+{
+    uint32_t sum = 0;
+
+    for (size_t i = 0; i < sizeof(key.bytes); i += 4) {
+        sum += bytes_load32(key.bytes + i);
+    }
+    return sum;
+}
+
 bool tls_revoked_add(struct tls_revoked *list, struct tls_fingerprint key)
 {
     size_t index;
@@ -99,10 +117,46 @@ bool tls_revoked_add(struct tls_revoked *list, struct tls_fingerprint key)
     memmove(&list->keys[index + 1], &list->keys[index],
             (list->count++ - index) * sizeof(key));
     list->keys[index] = key;
-    for (size_t i = 0; i < sizeof(key.bytes); i += 4) {
-        list->checksum += bytes_load32(key.bytes + i);
-    }
+    list->checksum += checksum_of(key);
     return true;
+}
+
+void tls_revoked_remove(struct tls_revoked *list, struct tls_fingerprint key)
+{
+    size_t index;
+
+    if (search(list, key, &index)) {
+        memmove(&list->keys[index], &list->keys[index + 1],
+                (--list->count - index) * sizeof(key));
+        list->checksum -= checksum_of(key);
+    }
+}
+
+void tls_revoked_inherit(struct tls_revoked *list,
+                         const struct tls_revoked *earlier, struct slice text)
+{
+    struct tls_revoked undone = {0};
+    struct slice line;
+
+    while (text_next_line(&text, &line)) {
+        struct slice first = {0};
+        struct tls_fingerprint key;
+
+        while (first.len == 0 && line.len > 0) {
+            first = slice_trim(parse_field(&line, '#'));
+        }
+        /* This also matches the active lines, whose keys are in list. */
+        if (tls_fingerprint_parse(first, &key) &&
+            !tls_revoked_contains(list, key)) {
+            (void)tls_revoked_add(&undone, key);
+        }
+    }
+    for (size_t i = 0; i < earlier->count; i++) {
+        if (!tls_revoked_contains(&undone, earlier->keys[i])) {
+            (void)tls_revoked_add(list, earlier->keys[i]);
+        }
+    }
+    tls_revoked_deinit(&undone);
 }
 
 int tls_revoked_read(struct tls_revoked *list, const char *file,
@@ -110,6 +164,7 @@ int tls_revoked_read(struct tls_revoked *list, const char *file,
 {
     struct slice rest, line;
     const char *cause;
+    int err = 0;
 
     if (access(file, F_OK) != 0 && errno == ENOENT) {
         return 0;
@@ -126,15 +181,31 @@ int tls_revoked_read(struct tls_revoked *list, const char *file,
         line = slice_trim(parse_until(line, '#'));
         if (tls_fingerprint_parse(line, &key)) {
             (void)tls_revoked_add(list, key);
-        } else if (line.len > 0) {
+        } else if (line.len > 0 && err == 0) {
             buf_printf(why,
                        "%s: line %zu: expected \"" TLS_FINGERPRINT_PREFIX
                        "\" and 64 hexadecimal digits",
                        file, number);
-            return ERR_INVALID;
+            err = ERR_INVALID;
         }
     }
-    return 0;
+    return err;
+}
+
+void tls_revoked_read_valid(struct tls_revoked *list, const char *file,
+                            struct buf *text)
+{
+    struct buf contents = {0}, why = {0};
+
+    if (file != NULL) {
+        (void)tls_revoked_read(list, file, &contents, &why);
+    }
+    if (text != NULL) {
+        buf_append(text, buf_bytes(&contents));
+        buf_append_text(text, "\n");
+    }
+    buf_deinit(&contents);
+    buf_deinit(&why);
 }
 
 void tls_revoked_deinit(struct tls_revoked *list)

@@ -2,7 +2,8 @@
  * certificate that was ever issued for a key, and does not expire.
  *
  * In a file, each line contains one fingerprint. Empty lines and the text after
- * a "#" are ignored. */
+ * a "#" are ignored. A line that consists of "#" and a fingerprint undoes that
+ * revocation for a reader that remembers earlier lists. */
 #ifndef CORRAL_IO_TLS_REVOKED_H
 #define CORRAL_IO_TLS_REVOKED_H
 
@@ -36,11 +37,23 @@ struct tls_revoked {
 
 /* Adds the keys in a file to the list, and stores the file's contents in text,
  * which must be empty. A missing file contains no keys. On failure, returns
- * ERR_INVALID and appends "FILE: CAUSE" to why. */
+ * ERR_INVALID and appends "FILE: CAUSE" to why, but still adds the keys on
+ * valid lines. */
 int tls_revoked_read(struct tls_revoked *list, const char *file,
                      struct buf *text, struct buf *why);
+/* Works like tls_revoked_read(), but ignores errors, and appends to text. Both
+ * file and text may be NULL. */
+void tls_revoked_read_valid(struct tls_revoked *list, const char *file,
+                            struct buf *text);
+/* Adds the keys of an earlier list, except those that are commented out in
+ * text, which is the contents of the current file. */
+void tls_revoked_inherit(struct tls_revoked *list,
+                         const struct tls_revoked *earlier, struct slice text);
 /* Adds a key. Returns false if the list already contains the key. */
 bool tls_revoked_add(struct tls_revoked *list, struct tls_fingerprint key);
+void tls_revoked_remove(struct tls_revoked *list, struct tls_fingerprint key);
+bool tls_revoked_equal(const struct tls_revoked *a,
+                       const struct tls_revoked *b);
 bool tls_revoked_contains(const struct tls_revoked *list,
                           struct tls_fingerprint key);
 void tls_revoked_deinit(struct tls_revoked *list);

@@ -23,6 +23,7 @@
 struct tls_stream {
     SSL *ssl; /* NULL if OpenSSL was shut down before the stream was created */
     char *host; /* host that the peer's certificate must match, or NULL */
+    struct shared_revoked *revoked; /* may be NULL */
     int fd;
     bool hosted;
     bool established; /* application data has been received */
@@ -158,6 +159,10 @@ static void create_ssl(struct tls_stream *stream,
         return;
     }
     CHECK(stream->ssl != NULL && bio != NULL);
+    stream->revoked = shared_revoked_ref(context->revoked);
+    if (stream->revoked != NULL) {
+        CHECK(SSL_set_app_data(stream->ssl, stream->revoked) == 1);
+    }
     BIO_set_data(bio, stream);
     BIO_set_init(bio, 1);
     SSL_set_bio(stream->ssl, bio, bio);
@@ -283,6 +288,7 @@ void tls_stream_destroy(struct tls_stream *stream)
     host_leave_openssl(stream->hosted);
     buf_deinit(&stream->out);
     buf_deinit(&stream->reason);
+    shared_revoked_release(stream->revoked);
     mem_free(stream->host);
     mem_free(stream);
 }
@@ -528,7 +534,7 @@ bool tls_peer_is_revoked(const struct tls_stream *stream,
 
     return stream != NULL && tls_context_revoked(context)->count > 0 &&
            tls_peer_fingerprint(stream, &key) &&
-           tls_revoked_contains(context->revoked, key);
+           tls_revoked_contains(tls_context_revoked(context), key);
 }
 
 bool tls_own_certificate_matches(const struct tls_stream *stream,

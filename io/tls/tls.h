@@ -68,8 +68,6 @@ struct tls_settings {
     /* The CRLs of all CAs involved. If the file is NULL, revocation is not
      * checked. */
     struct tls_store revoked;
-    /* A list of revoked keys (see revoked.h). The file may be NULL. */
-    struct tls_store revoked_keys;
     enum tls_peer peer;
     enum tls_versions versions;
     /* If true, a server accepts only the fast key exchanges (X25519 and P-256).
@@ -119,6 +117,12 @@ tls_context_fingerprint(const struct tls_context *context);
 const char *tls_context_verify(const struct tls_context *context,
                                const struct tls_context *verifier,
                                bool checks_dates);
+/* Makes new streams reject these keys, which are copied. Copies of the context
+ * are not affected, and no other thread may be using this context. A resumed
+ * session is not verified again, so a server must also check the key of each
+ * established connection. */
+void tls_context_set_revoked(struct tls_context *context,
+                             const struct tls_revoked *list);
 /* Returns the revoked keys, which belong to the context. */
 const struct tls_revoked *
 tls_context_revoked(const struct tls_context *context);

@@ -7,9 +7,19 @@
 
 #include "io/tls/tls.h"
 
+/* An immutable list that contexts and their streams share. */
+struct shared_revoked {
+    _Atomic unsigned refs;
+    struct tls_revoked list;
+};
+
+/* Both functions accept NULL. */
+struct shared_revoked *shared_revoked_ref(struct shared_revoked *shared);
+void shared_revoked_release(struct shared_revoked *shared);
+
 struct tls_context {
-    SSL_CTX *ssl;                /* each stream also holds its own reference */
-    struct tls_revoked *revoked; /* owned by ssl, or NULL */
+    SSL_CTX *ssl; /* each stream also holds its own reference */
+    struct shared_revoked *revoked; /* may be NULL */
     /* the earliest expiry of a CA's newest CRL in Unix time, or INT64_MAX */
     int64_t crl_expiry_s;
     bool server;
@@ -106,9 +116,9 @@ void errors_describe_and_clear(const char *password, struct buf *out);
 #define VERIFY_NOT_A_SERVER X509_V_ERR_APPLICATION_VERIFICATION
 /* Installs the callbacks for certificate verification and session tickets. mode
  * is a combination of SSL_VERIFY_* flags. If servers_only is true, the peer
- * must present a server certificate. revoked may be NULL. */
-void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only,
-                              struct tls_revoked *revoked);
+ * must present a server certificate. The application data of each SSL must be
+ * its struct shared_revoked, or NULL. */
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only);
 /* Returns true if the certificate lists the extended key usage serverAuth. A
  * certificate without that extension does not qualify. */
 bool verify_is_server_certificate(X509 *certificate);

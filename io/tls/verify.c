@@ -134,12 +134,14 @@ static int verify_certificate_chain(X509_STORE_CTX *store, void *arg)
 {
     SSL *ssl =
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    const struct tls_revoked *revoked = arg;
+    const struct shared_revoked *revoked = SSL_get_app_data(ssl);
     int ok = X509_verify_cert(store);
 
+    (void)arg;
     if (ok == 1 && revoked != NULL &&
         tls_revoked_contains(
-            revoked, tls_fingerprint_of(X509_STORE_CTX_get0_cert(store)))) {
+            &revoked->list,
+            tls_fingerprint_of(X509_STORE_CTX_get0_cert(store)))) {
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
         return 0;
     }
@@ -215,13 +217,12 @@ check_ticket_expiry(SSL *ssl, SSL_SESSION *session, const unsigned char *key,
                                         : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only,
-                              struct tls_revoked *revoked)
+void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only)
 {
     SSL_CTX_set_verify(ssl, mode, on_verify_error);
     SSL_CTX_set_cert_verify_callback(
         ssl, servers_only ? verify_server_chain : verify_certificate_chain,
-        revoked);
+        NULL);
     CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket,
                                         check_ticket_expiry, NULL) == 1);
 }

@@ -338,6 +338,16 @@ static bool dir_is_readable(const struct config_tls *tls, bool accepts,
             is_readable(tls->dir_trust.file, why));
 }
 
+/* Applies the valid lines of the list. tls_load_run() reports any errors. */
+static void deny_listed_keys(struct tls_context *context, const char *file)
+{
+    struct tls_revoked list = {0};
+
+    tls_revoked_read_valid(&list, file, NULL);
+    tls_context_set_revoked(context, &list);
+    tls_revoked_deinit(&list);
+}
+
 int config_tls_create_context(const struct config_tls *tls, bool accepts,
                               struct tls_context **context, struct buf *why)
 {
@@ -352,7 +362,6 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
         .peer_is_server = tls->between_servers && tls->trusts_dir,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
         .revoked = {.file = tls->revoked_file, .name = revoked},
-        .revoked_keys = {.file = tls->revoked_keys_file, .name = "tlsDir"},
         .ciphers = tls->ciphers,
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
@@ -377,6 +386,9 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
     }
     if (err == 0) {
         err = tls_context_create(&settings, context, why);
+    }
+    if (err == 0) {
+        deny_listed_keys(*context, tls->revoked_keys_file);
     }
     wipe_store_buffers(&own);
     wipe_store_buffers(&trust);

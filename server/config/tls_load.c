@@ -29,6 +29,10 @@ void tls_load_init(struct tls_load *load, const struct config *config,
                               .dials = tls == peers,
                               .needs_chain =
                                   keys == &tls->dir_keys && tls->trusts_dir};
+    if (tls->revoked_keys_file != NULL && config->data_dir != NULL) {
+        load->remembered_file =
+            text_printf("%s/" REMEMBERED_KEYS_FILE, config->data_dir);
+    }
     /* A listener that shares the certificate of the peer ports has their
      * requirements, so that all ports accept or reject a renewal together. */
     if (!(config->ensemble || tls == peers) ||
@@ -66,10 +70,11 @@ static void check_own_key(const struct candidate *candidate, struct buf *why)
 {
     if (tls_revoked_contains(tls_context_revoked(candidate->own),
                              tls_context_fingerprint(candidate->own))) {
-        buf_printf(why,
-                   "this server's key is revoked in %s (install a new key from "
-                   "corral cert server)",
-                   candidate->load->tls->revoked_keys_file);
+        buf_printf(
+            why,
+            "this server's key is revoked in %s or in an earlier version of "
+            "that file (install a new key from corral cert server)",
+            candidate->load->tls->revoked_keys_file);
     }
 }
 
@@ -219,24 +224,93 @@ static int run_check(struct tls_load *load, const struct check *check,
     return err;
 }
 
-/* Keeps the installation of an outdated directory from restoring the access of
- * all revoked keys. */
-static int check_list_is_kept(struct tls_load *load,
-                              const struct tls_contexts *current)
+/* ---- revoked keys ---- */
+
+static void report_unlisted_keys(struct tls_load *load, size_t count)
 {
-    if (tls_context_revoked(current->accepts)->count == 0 ||
-        tls_context_revoked(load->contexts.accepts)->has_text) {
-        return 0;
-    }
-    buf_printf(&load->why,
-               "tlsDir: %s: the file is missing or empty (restore it; to undo "
-               "a revocation, put # at the start of the key's line)",
-               load->tls->revoked_keys_file);
-    load->summary = "the revocation list is missing or empty";
-    return ERR_INVALID;
+    buf_printf(
+        &load->list_why,
+        "tlsDir: %s: the file lacks %zu of the revoked keys, which remain "
+        "revoked (restore the file, or add the lines of " REMEMBERED_KEYS_FILE
+        " in dataDir; to undo a revocation, put # at the start of the key's "
+        "line)",
+        load->tls->revoked_keys_file, count);
+    load->list_summary =
+        load->revoked.has_text
+            ? "the revocation list lacks keys that remain revoked"
+            : "the revocation list is missing or empty";
 }
 
-int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
+/* Combines the list with the keys that were revoked earlier, so that an
+ * outdated directory restores no access. Returns ERR_INVALID if the list is
+ * unreadable or invalid. */
+static int read_revoked_keys(struct tls_load *load,
+                             const struct tls_contexts *current)
+{
+    struct tls_revoked *revoked = &load->revoked;
+    struct buf text = {0}, saved = {0}, cause = {0};
+    int err =
+        tls_revoked_read(revoked, load->tls->revoked_keys_file, &text, &cause);
+    size_t listed = revoked->count;
+
+    if (err != 0) {
+        buf_printf(&load->list_why, "tlsDir: %s", buf_text(&cause));
+        load->list_summary = "the revocation list is unreadable or invalid";
+        buf_clear(&text); /* An invalid file undoes nothing. */
+    }
+    if (load->remembered_file != NULL &&
+        tls_revoked_read(&load->remembered, load->remembered_file, &saved,
+                         &cause) != 0 &&
+        err == 0) {
+        buf_printf(&load->list_why,
+                   "dataDir: %s (check that " TLS_REVOKED_FILE
+                   " is complete, and delete this file if the error persists)",
+                   buf_text(&cause));
+        load->list_summary =
+            "the revocation list in dataDir is unreadable or invalid";
+    }
+    tls_revoked_inherit(revoked, &load->remembered, buf_bytes(&text));
+    if (current != NULL) {
+        tls_revoked_inherit(revoked, tls_context_revoked(current->accepts),
+                            buf_bytes(&text));
+    }
+    if (load->list_summary == NULL && revoked->count > listed) {
+        report_unlisted_keys(load, revoked->count - listed);
+    }
+    buf_deinit(&text);
+    buf_deinit(&saved);
+    buf_deinit(&cause);
+    return err;
+}
+
+static void deny_revoked_keys(struct tls_load *load)
+{
+    tls_context_set_revoked(load->contexts.accepts, &load->revoked);
+    if (load->dials) {
+        tls_context_set_revoked(load->contexts.dials, &load->revoked);
+    }
+}
+
+/* Returns a copy of a current context. Its key is not denied, because the
+ * other servers may share that key. check_own_key() reports such a list. */
+static struct tls_context *keep_context(struct tls_load *load,
+                                        const struct tls_context *context)
+{
+    tls_revoked_remove(&load->revoked, tls_context_fingerprint(context));
+    return tls_context_copy(context);
+}
+
+/* ---- loading ---- */
+
+void tls_contexts_deinit(struct tls_contexts *contexts)
+{
+    tls_context_destroy(contexts->accepts);
+    tls_context_destroy(contexts->dials);
+    *contexts = (struct tls_contexts){0};
+}
+
+static int load_certificates(struct tls_load *load,
+                             const struct tls_contexts *current)
 {
     int err = config_tls_create_context(load->tls, true,
                                         &load->contexts.accepts, &load->why);
@@ -247,9 +321,9 @@ int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
     }
     if (err != 0) {
         load->summary = "a file is unreadable or invalid";
-    } else if (current != NULL) {
-        err = check_list_is_kept(load, current);
+        return err;
     }
+    deny_revoked_keys(load);
     for (size_t i = 0; i < ARRAY_SIZE(checks) && load->summary == NULL; i++) {
         err = run_check(load, &checks[i], current, true);
         if (load->summary == NULL && load->dials) {
@@ -259,11 +333,26 @@ int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
     return err;
 }
 
-void tls_contexts_deinit(struct tls_contexts *contexts)
+int tls_load_run(struct tls_load *load, const struct tls_contexts *current)
 {
-    tls_context_destroy(contexts->accepts);
-    tls_context_destroy(contexts->dials);
-    *contexts = (struct tls_contexts){0};
+    int list_err = load->tls->revoked_keys_file == NULL
+                       ? 0
+                       : read_revoked_keys(load, current);
+    int err = load_certificates(load, current);
+
+    if (err != 0 && current != NULL) {
+        tls_contexts_deinit(&load->contexts);
+        load->contexts.accepts = keep_context(load, current->accepts);
+        if (load->dials) {
+            load->contexts.dials = keep_context(load, current->dials);
+        }
+        deny_revoked_keys(load);
+    } else if (err == 0 && list_err != 0 && current == NULL) {
+        buf_clear(&load->why);
+        buf_append(&load->why, buf_bytes(&load->list_why));
+        err = list_err;
+    }
+    return err;
 }
 
 void tls_load_deinit(struct tls_load *load)
@@ -271,4 +360,8 @@ void tls_load_deinit(struct tls_load *load)
     tls_contexts_deinit(&load->contexts);
     buf_deinit(&load->why);
     mem_free(load->host);
+    mem_free(load->remembered_file);
+    tls_revoked_deinit(&load->revoked);
+    tls_revoked_deinit(&load->remembered);
+    buf_deinit(&load->list_why);
 }

@@ -4,6 +4,10 @@
 #define CORRAL_SERVER_CONFIG_TLS_LOAD_H
 
 #include "base/buf.h"
+#include "io/tls/revoked.h"
+
+/* The file in dataDir in which a server remembers the keys that it denies. */
+#define REMEMBERED_KEYS_FILE "revoked-keys"
 
 struct config;
 struct config_tls;
@@ -24,6 +28,7 @@ struct tls_load {
     bool needs_chain;       /* the other end has this listener's trust store */
     char *host;             /* the name that other servers verify, or NULL */
     uint64_t server_number;
+    char *remembered_file; /* NULL without tlsDir */
     /* The results of tls_load_run(). */
     struct tls_contexts contexts;
     /* An error or a warning in the form "KEY: CAUSE", or empty. */
@@ -33,6 +38,12 @@ struct tls_load {
     /* True if the warning is about a requirement of tlsDir, which the
      * configuration check treats as an error. */
     bool violates_tls_dir;
+    /* The keys that the contexts deny, and the keys in remembered_file. */
+    struct tls_revoked revoked, remembered;
+    /* Like why and summary, for a problem with the list of revoked keys. Such a
+     * problem does not affect the certificates. */
+    struct buf list_why;
+    const char *list_summary;
 };
 
 /* Prepares a load. Only tls must remain valid afterwards. */
@@ -43,7 +54,10 @@ void tls_load_init(struct tls_load *load, const struct config *config,
  * The checks can only predict what the other end accepts, because its settings
  * are unknown. A failed check is therefore an error only if the current
  * contexts pass that check. At startup, current is NULL, and a failed check is
- * a warning. */
+ * a warning.
+ *
+ * If a reload fails, the resulting contexts combine the current certificates
+ * with the new list of revoked keys. */
 int tls_load_run(struct tls_load *load, const struct tls_contexts *current);
 void tls_load_deinit(struct tls_load *load);
 void tls_contexts_deinit(struct tls_contexts *contexts);

@@ -202,9 +202,113 @@ def test_a_shared_key_is_replaced_and_then_revoked() -> None:
         assert b'revoked' in Cli(member.hosts).result(
             '--tls-dir', old, 'whoami')[2]
         # The status compares the keys, regardless of the file's format.
-        file.write_text(keys['server3'])
+        file.write_text('#%s\n%s' % (keys['server1'], keys['server3']))
         wait_for_status(e.hosts, DIFFERS)
-        file.write_text('# old\r\n %s\r\n' % keys['server1'] * 2, 'utf-16')
+        file.write_text('# old\r\n %s\r\n' % keys['server1'] * 2 +
+                        '# ' + keys['server3'], 'utf-16')
+
+
+def test_a_rejected_renewal_does_not_block_a_revocation() -> None:
+    with under_load() as scene:
+        e = scene.ensemble
+        files = scene.cert('client', 'billing')[0]['directory']
+        context = certificates().context(files)
+        scene.cert('revoke', 'billing')
+        for member in e.servers:
+            Path(scene.tls_dir(member), 'tls.crt').write_text('invalid')
+        wait_for_status(e.hosts, 'new TLS files were rejected', 3)
+        for member in e.servers:
+            if member.id == 3:
+                context.maximum_version = ssl.TLSVersion.TLSv1_2
+            revoke_on(scene, member, context)
+        revoked, others = e.followers()[0], [e.leader(), e.followers()[1]]
+        scene.cert('revoke', 'server%d' % revoked.id)
+        scene.install_list(*others)
+        revoked.wait_log('rejected our certificate as revoked')
+        scene.cert('server', 'server%d' % revoked.id)
+        for member in e.servers:
+            scene.install('server%d' % member.id, member)
+
+
+class Single(Scene):
+    """One server, and a client named billing."""
+
+    def __init__(self, ensemble: Any) -> None:
+        super().__init__(ensemble)
+        self.member = ensemble.servers[0]
+        self.install('127.0.0.1', self.member)
+        self.member.config = 'tlsDir=%s\n' % self.tls_dir(self.member)
+        self.list = Path(self.tls_dir(self.member), 'revoked.txt')
+        self.remembered = Path(self.member.data_dir, 'revoked-keys')
+        self.billing = self.cert('client', 'billing')[0]
+        self.key = self.billing['fingerprint']
+        self.member.start().wait_serving()
+
+    def admits_billing(self) -> bool:
+        with zkwire.Conn(self.member.address) as conn:
+            return gets_session(
+                conn, certificates().context(self.billing['directory']))
+
+    def restart(self) -> None:
+        self.member.kill()
+        self.member.start().wait_serving()
+
+
+def test_only_a_comment_undoes_a_revocation() -> None:
+    with tls_ensemble(servers=1) as e:
+        scene = Single(e)
+        scene.list.write_text(scene.key)
+        wait_for(lambda: not scene.admits_billing(), 'the revocation')
+        for text, problem in (
+                (None, 'missing or empty'), ('', 'missing or empty'),
+                ('sha256:%064d # %s' % (0, scene.key), 'lacks keys')):
+            scene.list.unlink(missing_ok=True)
+            if text is not None:
+                scene.list.write_text(text)
+            scene.restart()
+            assert not scene.admits_billing(), text
+            wait_for_status(e.hosts, problem)
+        # An incomplete list does not block a renewal.
+        renewed = scene.cert('server', 'renewed')[0]['fingerprint']
+        scene.install('renewed', scene.member)
+        scene.member.wait_log(renewed)
+        assert not scene.admits_billing()
+        scene.list.write_text(
+            scene.remembered.read_text().replace('sha256', ' # sha256'))
+        wait_for(scene.admits_billing, 'the end of the revocation')
+        scene.list.unlink()
+        scene.restart()
+        assert scene.admits_billing()
+        wait_for_status(e.hosts, ' ok ')
+
+
+def test_a_faulty_list_still_denies_the_other_keys() -> None:
+    with tls_ensemble(servers=1) as e:
+        scene = Single(e)
+        own = scene.cert('list')[1]['fingerprint']
+        others = ['sha256:' + '0' * 64, scene.key, 'sha256:' + 'f' * 64]
+        scene.list.write_text('\n'.join(['invalid', own, *others]))
+        wait_for(lambda: not scene.admits_billing(), 'the revocation')
+        equal(scene.remembered.read_text().split(), others)
+        scene.list.write_text('invalid')
+        assert 'revoked.txt: line 1' in capture(
+            [CORRALD, '--check-config', scene.member.config_path], 1).stderr
+
+
+def test_a_fault_in_the_data_directory_is_reported() -> None:
+    with tls_ensemble(servers=1) as e:
+        scene = Single(e)
+        obstacle = scene.remembered.with_suffix('.corral-tmp')
+        obstacle.mkdir()
+        scene.list.write_text(scene.key)
+        wait_for_status(e.hosts, 'cannot be saved')
+        assert not scene.admits_billing()
+        obstacle.rmdir()
+        scene.remembered.write_text('corrupt')
+        scene.restart()
+        scene.member.wait_log('revoked-keys: line 1')
+        wait_for_status(e.hosts, ' ok ')
+        equal(scene.remembered.read_text(), scene.key + '\n')
 
 
 if __name__ == '__main__':

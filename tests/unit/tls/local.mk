@@ -7,6 +7,7 @@ tests_unit_tls_SOURCES = \
 	tests/unit/tls/test_context.c \
 	tests/unit/tls/test_names.c \
 	tests/unit/tls/test_resume.c \
+	tests/unit/tls/test_revoked.c \
 	tests/unit/tls/test_stream.c \
 	tests/unit/tls/test_trust.c
 tests_unit_tls_CFLAGS = $(test_cflags)
