@@ -15,6 +15,7 @@
     X(tls_password)     \
     X(prefers_tls)      \
     X(tls_any_name)     \
+    X(revoked_keys)     \
     X(listeners)
 
 static void encode_field(const char *name, const char *value, struct buf *out)

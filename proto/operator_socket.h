@@ -43,6 +43,8 @@ struct operator_info {
     /* Set if clients should send secrets only to the TLS address. */
     const char *prefers_tls;
     const char *tls_any_name; /* set if server names are not verified */
+    /* The absolute path of the list of keys that the server denies. */
+    const char *revoked_keys;
 };
 
 /* Appends each field that is set as "NAME=VALUE" and a NUL. */

@@ -23,6 +23,7 @@
 #include "proto/operator_socket.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
+#include "server/config/tls_load.h"
 #include "server/process/operator.h"
 
 /* A newer socket is never swept, because its server may still be binding it. */
@@ -271,6 +272,9 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
     char *ca = make_absolute(config_tls_trust_store(tls, false)->file);
     char *cert = make_absolute(config_tls_key_store(tls, false)->file);
     char *key = make_absolute(config_tls_key_store(tls, false)->key_file);
+    char *remembered =
+        text_printf("%s/" REMEMBERED_KEYS_FILE, config->data_dir);
+    char *revoked = config->tls_dir == NULL ? NULL : make_absolute(remembered);
     struct buf listeners = list_listeners(operator_socket);
     struct operator_info info = {
         /* The other servers are probably configured like this server, so their
@@ -283,6 +287,7 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
         .credentials = colon == NULL ? NULL : colon + 1,
         .tls_ca = ca,
         .tls_cert = cert,
+        .revoked_keys = revoked,
         .tls_key = key,
         .tls_password = operator_socket->tls_password,
         /* Only a certificate in tlsDir is known to work for clients. */
@@ -299,6 +304,8 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
     mem_free(ca);
     mem_free(cert);
     mem_free(key);
+    mem_free(remembered);
+    mem_free(revoked);
 }
 
 /* ---- lifetime ---- */

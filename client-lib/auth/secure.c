@@ -11,7 +11,18 @@
 #include "client-lib/reason.h"
 #include "io/tls/tls.h"
 
-enum { FILE_CA, FILE_CERT, FILE_KEY, FILES };
+/* The files from FILE_CA_LIST on are lists of revoked keys. */
+enum {
+    FILE_CA,
+    FILE_CERT,
+    FILE_KEY,
+    FILE_CA_LIST,
+    FILE_CERT_LIST,
+    FILE_SERVER_LIST,
+    FILES
+};
+
+static _Atomic(char *) server_list; /* see secure_use_server_list() */
 
 /* Identifies a version of a file. */
 struct stamp {
@@ -60,7 +71,7 @@ static struct stamp get_file_stamp(const char *file)
 
     memset(&stamp, 0, sizeof(stamp)); /* zero the padding, for memcmp() */
     if (file != NULL && stat(file, &status) == 0) {
-        stamp.changed = status.st_mtim;
+        stamp.changed = status.st_ctim; /* also changes with the permissions */
         stamp.inode = status.st_ino;
         stamp.size = status.st_size;
     }
@@ -82,11 +93,6 @@ static int load_tls_context(struct secure *secure)
     struct buf why = {.len = 0};
     int code = CORRAL_OK;
 
-    /* Record the files' versions before reading them, so that the next check
-     * detects a concurrent change. */
-    for (size_t i = 0; i < FILES; i++) {
-        secure->stamps[i] = get_file_stamp(secure->files[i]);
-    }
     if (tls_context_create(&settings, &secure->context, &why) != 0) {
         code = reason_bad_arguments("TLS: %.*s", (int)why.len,
                                     (const char *)why.data);
@@ -111,6 +117,74 @@ void secure_release(struct secure *secure)
     mem_free(secure);
 }
 
+void secure_use_server_list(const char *path)
+{
+    char *copy = mem_copy_text(path), *unset = NULL;
+
+    if (!atomic_compare_exchange_strong(&server_list, &unset, copy)) {
+        mem_free(copy);
+    }
+}
+
+/* Returns the path of the list in the file's directory, or NULL unless the file
+ * has the name that it would have in a TLS directory. The caller must free the
+ * result. */
+static char *find_list_beside(const char *file, const char *standard_name)
+{
+    const char *slash = file == NULL ? NULL : strrchr(file, '/');
+    const char *name = slash == NULL ? file : slash + 1;
+
+    return name != NULL && strcmp(name, standard_name) == 0
+               ? text_printf("%.*s" TLS_REVOKED_FILE, (int)(name - file), file)
+               : NULL;
+}
+
+/* Applies the lists, and keeps the keys that the old context, if any, denies.
+ * Errors are ignored, so that an operator can still query a server whose list
+ * is invalid. */
+static void deny_revoked_keys(struct secure *secure,
+                              const struct tls_context *old)
+{
+    struct tls_revoked list = {0};
+    struct buf text = {0};
+
+    for (size_t i = FILE_CA_LIST; i < FILES; i++) {
+        tls_revoked_read_valid(&list, secure->files[i], &text);
+    }
+    if (old != NULL) {
+        tls_revoked_inherit(&list, tls_context_revoked(old), buf_bytes(&text));
+    }
+    tls_context_set_revoked(secure->context, &list);
+    tls_revoked_deinit(&list);
+    buf_deinit(&text);
+}
+
+/* Returns settings that have no context yet. */
+static struct secure *copy_options(const struct corral_options *options)
+{
+    struct secure *made = MEM_NEW(struct secure);
+
+    made->refs = 1;
+    made->mode = options->tls;
+    made->files[FILE_CA] = mem_copy_text(options->tls_ca);
+    made->files[FILE_CERT] = mem_copy_text(options->tls_cert);
+    made->files[FILE_KEY] = mem_copy_text(options->tls_key);
+    if (options->tls != CORRAL_TLS_INSECURE) {
+        made->files[FILE_CA_LIST] = find_list_beside(options->tls_ca, "ca.crt");
+        made->files[FILE_CERT_LIST] =
+            find_list_beside(options->tls_cert, "tls.crt");
+        made->files[FILE_SERVER_LIST] =
+            mem_copy_text(atomic_load(&server_list));
+    }
+    made->password = mem_copy_text(options->tls_password);
+    /* Record the files' versions before reading them, so that the next check
+     * detects a concurrent change. */
+    for (size_t i = 0; i < FILES; i++) {
+        made->stamps[i] = get_file_stamp(made->files[i]);
+    }
+    return made;
+}
+
 int secure_create(const struct corral_options *options, struct secure **secure)
 {
     struct secure *made;
@@ -120,18 +194,13 @@ int secure_create(const struct corral_options *options, struct secure **secure)
     if (code != CORRAL_OK || options->tls == CORRAL_TLS_OFF) {
         return code;
     }
-    made = MEM_NEW(struct secure);
-    made->refs = 1;
-    made->mode = options->tls;
-    made->files[FILE_CA] = mem_copy_text(options->tls_ca);
-    made->files[FILE_CERT] = mem_copy_text(options->tls_cert);
-    made->files[FILE_KEY] = mem_copy_text(options->tls_key);
-    made->password = mem_copy_text(options->tls_password);
+    made = copy_options(options);
     code = load_tls_context(made);
     if (code != CORRAL_OK) {
         secure_release(made);
         return code;
     }
+    deny_revoked_keys(made, NULL);
     *secure = made;
     return CORRAL_OK;
 }
@@ -148,6 +217,7 @@ int secure_reload_if_changed(struct secure **secure)
     struct secure *old = *secure;
     struct secure *renewed;
     bool changed = false;
+    int code = CORRAL_OK;
 
     for (size_t i = 0; old != NULL && i < FILES; i++) {
         struct stamp stamp = get_file_stamp(old->files[i]);
@@ -158,18 +228,22 @@ int secure_reload_if_changed(struct secure **secure)
     if (!changed) {
         return CORRAL_OK;
     }
-    if (secure_create(
-            &(struct corral_options){.tls = old->mode,
-                                     .tls_ca = old->files[FILE_CA],
-                                     .tls_cert = old->files[FILE_CERT],
-                                     .tls_key = old->files[FILE_KEY],
-                                     .tls_password = old->password},
-            &renewed) != CORRAL_OK) {
-        return CORRAL_SYSTEM_ERROR;
+    renewed =
+        copy_options(&(struct corral_options){.tls = old->mode,
+                                              .tls_ca = old->files[FILE_CA],
+                                              .tls_cert = old->files[FILE_CERT],
+                                              .tls_key = old->files[FILE_KEY],
+                                              .tls_password = old->password});
+    if (load_tls_context(renewed) != CORRAL_OK) {
+        /* The old stamps make the next call try again. */
+        memcpy(renewed->stamps, old->stamps, sizeof(old->stamps));
+        renewed->context = tls_context_copy(old->context);
+        code = CORRAL_SYSTEM_ERROR;
     }
+    deny_revoked_keys(renewed, old->context);
     secure_release(old);
     *secure = renewed;
-    return CORRAL_OK;
+    return code;
 }
 
 struct secure *secure_ref(struct secure *secure)

@@ -9,6 +9,11 @@
 struct secure;
 struct tls_stream;
 
+/* Makes all later clients of this process also deny the keys in a server's list
+ * of revoked keys, because the process acts for that server. Only the first
+ * path that is not NULL takes effect. */
+void secure_use_server_list(const char *path);
+
 /* Loads the TLS files named in options, or sets *secure to NULL if TLS is off.
  * Returns BAD_ARGUMENTS if a file is unusable or the options conflict, with
  * details in corral_reason(). */
@@ -20,8 +25,8 @@ void secure_release(struct secure *secure);       /* accepts NULL */
 const char *secure_cert_path(const struct secure *secure);
 
 /* Reloads *secure if any of its files has changed. If the new files are
- * unusable, keeps the old *secure and returns SYSTEM_ERROR, with details in
- * corral_reason(). */
+ * unusable, keeps the old certificates, applies only the revoked keys, and
+ * returns SYSTEM_ERROR, with details in corral_reason(). */
 int secure_reload_if_changed(struct secure **secure);
 
 /* Creates a TLS stream on fd. In the mode CORRAL_TLS_ON, the server's

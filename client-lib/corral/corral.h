@@ -298,7 +298,8 @@ struct corral_options {
     void *log_arg;
     enum corral_log_level log_level; /* the default is CORRAL_LOG_WARN */
     enum corral_tls tls;
-    /* TLS files that have changed are reloaded at the next connect. */
+    /* TLS files that have changed are reloaded at the next connect. Servers in
+     * a revoked.txt next to ca.crt or tls.crt are refused. */
     const char *tls_ca; /* PEM file of trusted CAs; NULL for the system's CAs */
     const char *tls_cert; /* client certificate and chain file, or NULL */
     const char *tls_key;  /* PEM private key file; NULL if it is in tls_cert */

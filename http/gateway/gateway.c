@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "client-lib/auth/secure.h"
 #include "http/csrf.h"
 #include "http/gateway/gateway_internal.h"
 
@@ -376,6 +377,11 @@ static void on_request(void *arg, struct http_request *request)
     call->writes = route->method != HTTP_GET && route->fn != api_lock_post;
     gateway->writes_count += call->writes ? 1 : 0;
     select_handler(route, request)(call);
+}
+
+void gateway_use_revoked_keys(const char *path)
+{
+    secure_use_server_list(path);
 }
 
 struct gateway *gateway_create(struct http *http,

@@ -45,6 +45,9 @@ struct gateway_ensemble {
     struct tls_upgrade upgrade;
 };
 
+/* Makes the gateways of this process refuse the servers whose keys are in this
+ * list of revoked keys. The path is copied. */
+void gateway_use_revoked_keys(const char *path);
 /* Creates the gateway and registers its route. Must be called before
  * http_start(). The ensembles are copied. There must be at least one, and the
  * first is the default for requests that name none. sessions_max limits the

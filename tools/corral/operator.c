@@ -489,6 +489,7 @@ static void switch_to_socket(struct cli *cli, const struct operator_link *link)
                                             .client = cli->client,
                                             .root_client = cli->root_client,
                                             .barriers = cli->barriers};
+    secure_use_server_list(link->info.revoked_keys);
     cli->operator_options = choose_transport(cli, &operator_state->link);
     cli->operator_state = operator_state;
     cli->operator_link = &operator_state->link;
@@ -512,7 +513,7 @@ int cli_operator_begin(struct cli *cli, int flags, int wait_ms)
     bool automatic =
         (flags & CLI_ADMIN) != 0 && cli->hosts == cli_default_hosts &&
         !cli->servers_option_given && !cli->credential_option_given;
-    struct operator_link link;
+    struct operator_link link = {0};
     int status = cli->operator_requested ? check_request(cli, flags) : CLI_OK;
 
     if (status != CLI_OK || cli->operator_link != NULL) {

@@ -171,7 +171,8 @@ static const char tls_text[] =
     "--tls-dir reads the CA certificate, client certificate and key from one "
     "directory. Both 'corral cert' and mounted cert-manager Secrets provide "
     "such directories. The options --tls-ca, --tls-cert and --tls-key take "
-    "precedence over the files in that directory.\n";
+    "precedence over the files in that directory. corral refuses a server "
+    "whose key is in the directory's revoked.txt.\n";
 
 static const char tls_details[] =
     "You can also set CORRAL_TLS_DIR, CORRAL_TLS_CA, CORRAL_TLS_CERT and "

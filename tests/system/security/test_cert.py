@@ -263,13 +263,17 @@ def test_revocation_lists_the_key_for_every_server() -> None:
     key = 'sha256:' + openssl('sha256 -r key').split()[0]
     assert key in cli('cert', 'list', '--fingerprints')
     os.remove(ADMIN + 'tls.crt')  # Another entry cannot block a revocation.
+    os.symlink('missing', 'corral-certs/clients/absent')
     equal(cli.json('cert', 'revoke', 'app', key),
           [{'fingerprint': key, 'directory': 'corral-certs/revoked/app.1'}])
     cli('cert', 'revoke', key)
     cli('cert', 'server', 'beta')
-    for directory in CA, ALPHA, 'corral-certs/servers/beta/':
+    cli('cert', 'client', 'new')
+    for directory in (CA, ALPHA, ADMIN, 'corral-certs/servers/beta/',
+                      'corral-certs/clients/new/'):
         equal(Path(directory, 'revoked.txt').read_text(),
               key + ' # clients/app\n')
+    os.remove('corral-certs/clients/absent')
     error('cert', 'renew', 'app', status=2)
     assert cli.json('cert', 'client', 'app')[0]['fingerprint'] != key
     assert 'revoked/app.2' in cli('cert', 'revoke', 'clients/app')

@@ -13,6 +13,7 @@ import re
 import resource
 import shutil
 import socket
+import ssl
 import stat
 import subprocess
 import sys
@@ -29,6 +30,7 @@ from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
 from harness.programs import BUILD, CORRAL, CORRALD
+from harness.tls_dir import request
 
 INSIDE = 'OPERATOR_SOCKET_NAMESPACE'
 USER_DIR, SYSTEM_DIR = '/tmp/corral-0', '/run/corral'
@@ -621,6 +623,28 @@ def test_the_password_is_withheld_if_tls_fails() -> None:
         with eavesdropper(ensemble) as receivers:
             says(1, 'needs TLS on port 2281.*--tls-dir', 'sessions')
             equal(receivers(), [])
+
+
+def test_the_operator_refuses_a_revoked_server() -> None:
+    with Machines(tls_dir) as ensemble:
+        certs = ensemble.directory + '/certs'
+        local = ensemble.servers[0]
+        local.config += 'admin.serverAddress=127.0.0.1\n'
+        port = local.enable_http()
+        for member in ensemble.servers:
+            member.start()
+        CLI('status', '--wait', '30s')
+        CLI('cert', 'revoke', '127.0.0.3', '--dir', certs)
+        local.wait_log('revoked_keys=1')
+        os.remove(certs + '/servers/127.0.0.1/revoked.txt')
+        wait_for(lambda: CLI.result('status')[0] == 1, 'a quorum')
+        assert re.search(b'127.0.0.3:2181.*certificate revoked',
+                         CLI.result('sessions')[2])
+        context = ssl.create_default_context(cafile=certs + '/ca/ca.crt')
+        context.load_cert_chain(certs + '/clients/admin/tls.crt',
+                                certs + '/clients/admin/tls.key')
+        wait_for(lambda: 'certificate revoked' in
+                 request(port, '/v1/ensemble', context)[1], 'the refusal')
 
 
 def test_a_server_removes_itself() -> None:

@@ -208,7 +208,7 @@ static int issue_from_arguments(struct cert_directory *directory,
     if (status == CLI_OK) {
         status = load_ca(directory, true);
     }
-    if (status == CLI_OK && kind == CERT_SERVER) {
+    if (status == CLI_OK) {
         status = cert_directory_load_revoked(directory);
     }
     if (status == CLI_OK) {
@@ -640,13 +640,16 @@ const struct cli_command cli_cert_commands[] = {
      .notes =
          "NAME is a client, a server, or a fingerprint from 'cert list "
          "--fingerprints'. The command adds the key to DIR/ca/revoked.txt, "
-         "copies that list to each directory in DIR/servers, and moves the "
+         "copies that list to each directory in DIR/servers and DIR/clients, "
+         "and moves the "
          "key's directory to DIR/revoked, so that you can issue the name "
          "again.\n"
          "\n"
          "Copy the list to every server's 'tlsDir'. The servers then close and "
          "reject all connections that use the key. If you installed that key "
-         "on several servers, give them all new keys first.\n"},
+         "on several servers, give them all new keys first. After you revoke a "
+         "server's key, also copy the list to the clients' certificate "
+         "directories.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},

@@ -325,8 +325,8 @@ static int stage_entry(const struct cert_directory *directory,
         status = stage_file(cli, entry, layouts[entry->kind].key, SECRET_MODE,
                             cert_encode_key(&entry->pair, &out), &out);
     }
-    if (status == CLI_OK && entry->kind == CERT_SERVER &&
-        directory->revoked.count > 0) {
+    if (status == CLI_OK && entry->kind != CERT_CA &&
+        directory->revoked.has_text) {
         status = stage_revoked(directory, entry);
     }
     return status == CLI_OK && entry->kind == CERT_CLIENT
@@ -352,6 +352,19 @@ int cert_directory_save(struct cert_directory *directory)
     return status;
 }
 
+/* Reports a failure without returning it, because the directory of one client
+ * must not prevent a revocation. */
+static void copy_revoked_to_client(const struct cert_directory *directory,
+                                   struct cert_entry *entry)
+{
+    if (staging_begin(directory->cli, &entry->staging, entry->path, false,
+                      0700) == CLI_OK &&
+        stage_revoked(directory, entry) == CLI_OK) {
+        (void)staging_commit(directory->cli, &entry->staging);
+    }
+    staging_deinit(&entry->staging);
+}
+
 int cert_directory_save_revoked(struct cert_directory *directory)
 {
     const struct cli *cli = directory->cli;
@@ -374,6 +387,8 @@ int cert_directory_save_revoked(struct cert_directory *directory)
         if (entry->kind != CERT_CLIENT) {
             status = staging_commit(cli, &entry->staging);
             staging_deinit(&entry->staging);
+        } else {
+            copy_revoked_to_client(directory, entry);
         }
     }
     return status;

@@ -3,7 +3,7 @@
  *     ca/            ca.crt, ca.key, revoked.txt
  *     servers/HOST/  ca.crt, tls.crt, tls.key, a copy of revoked.txt
  *     clients/NAME/  ca.crt, tls.crt, tls.key, tls-combined.pem, tls.p12,
- *                    tls.p12.password
+ *                    tls.p12.password, a copy of revoked.txt
  *     revoked/       the former directories of revoked keys
  *
  * Functions that return an int report their errors and return an exit
@@ -52,7 +52,7 @@ int cert_directory_save(struct cert_directory *directory);
 /* Reads the CA's revocation list, and locks it until cert_directory_deinit().
  */
 int cert_directory_load_revoked(struct cert_directory *directory);
-/* Writes the revocation list to the entries of the CA and the servers. */
+/* Writes the revocation list to all entries. */
 int cert_directory_save_revoked(struct cert_directory *directory);
 
 bool cert_entry_exists(const struct cert_entry *entry);

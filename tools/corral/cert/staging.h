@@ -12,7 +12,7 @@
 #include "base/slice.h"
 #include "tools/corral/cli.h"
 
-#define STAGING_FILES_MAX 6
+#define STAGING_FILES_MAX 7
 
 struct staging {
     const char *target; /* The final directory; not owned. */
