@@ -79,6 +79,12 @@ bool acl_auth_is_superuser(const struct zk_auth *auth, size_t auth_count)
     return false;
 }
 
+const struct zk_auth acl_anybody[ACL_ANYBODY_COUNT] = {
+    {.scheme = {(const uint8_t *)"ip", 2},
+     .id = {(const uint8_t *)"0.0.0.0", 7}},
+    {.scheme = {(const uint8_t *)"ip", 2}, .id = {(const uint8_t *)"::", 2}},
+};
+
 bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
                         size_t auth_count)
 {

@@ -33,6 +33,11 @@ bool acl_auth_is_superuser(const struct zk_auth *auth, size_t auth_count);
 bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
                         size_t auth_count);
 
+/* Placeholder addresses that represent an arbitrary client. An "ip" ACL entry
+ * matches them only if the entry matches every address. */
+enum { ACL_ANYBODY_COUNT = 2 };
+extern const struct zk_auth acl_anybody[ACL_ANYBODY_COUNT];
+
 /* Optional schemes, which an ACL may use only if the server is configured for
  * them. */
 enum acl_scheme {

@@ -399,6 +399,40 @@ static enum zk_code prepare_set_data(struct prep_work *work,
     return ZK_OK;
 }
 
+static bool has_same_acl(const struct pending *pending,
+                         const struct pending_view *node, const struct txn *txn)
+{
+    size_t count;
+    const struct zk_acl *old = pending_acl(pending, node, &count);
+    const struct zk_acl *acl = txn->set_acl.acl;
+    bool same = count == txn->set_acl.acl_count;
+
+    for (size_t i = 0; same && i < count; i++) {
+        same = old[i].perms == acl[i].perms &&
+               slice_equal(old[i].id.scheme, acl[i].id.scheme) &&
+               slice_equal(old[i].id.id, acl[i].id.id);
+    }
+    return same;
+}
+
+/* Reserves changes to an open ACL of "/" for the configured administrators,
+ * because a restricted ACL confers their role. Anyone may set the same ACL
+ * again, as an import of the whole tree does. */
+static bool may_set_root_acl(const struct prep_work *work,
+                             const struct pending_view *root,
+                             const struct txn *txn)
+{
+    const struct prep_context *context = work->context;
+    const struct pending *pending = &work->prep->pending;
+
+    return context->administrators.len == 0 || context->skip_acl ||
+           acl_auth_is_listed(context->administrators, context->author.auth,
+                              context->author.auth_count) ||
+           !pending_acl_allows(pending, root, ZK_PERM_ADMIN, acl_anybody,
+                               ACL_ANYBODY_COUNT) ||
+           has_same_acl(pending, root, txn);
+}
+
 static enum zk_code prepare_set_acl(struct prep_work *work,
                                     const struct client_request *request,
                                     struct txn *txn)
@@ -423,7 +457,9 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     if (!pending_find(pending, set->path, &node)) {
         return ZK_NO_NODE;
     }
-    if (!prep_has_permission(work, &node, ZK_PERM_ADMIN)) {
+    if (!prep_has_permission(work, &node, ZK_PERM_ADMIN) ||
+        (slice_equal_text(set->path, "/") &&
+         !may_set_root_acl(work, &node, txn))) {
         return ZK_NO_AUTH;
     }
     code = next_version(node.aversion, set->version, &txn->set_acl.version);

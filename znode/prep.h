@@ -37,7 +37,8 @@ struct prep_context {
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;
     bool restore_known; /* True if every server supports restoreZnode. */
-    /* The IDs that may change quotas, in the format of acl_auth_is_listed(). */
+    /* The IDs that may change quotas and an open ACL of "/", in the format of
+     * acl_auth_is_listed(). */
     struct slice administrators;
     /* the maximum number of ephemeral znodes per session */
     size_t ephemerals_max;

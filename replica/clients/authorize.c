@@ -23,14 +23,6 @@ enum zk_code read_lookup_with_acl_check(const struct replica *r,
 static bool is_admin_by_root_acl(const struct replica *r,
                                  const struct zk_auth *auth, size_t auth_count)
 {
-    /* Placeholder addresses that represent an arbitrary client. An "ip" ACL
-     * entry matches them only if the entry matches every address. */
-    static const struct zk_auth anybody[] = {
-        {.scheme = {(const uint8_t *)"ip", 2},
-         .id = {(const uint8_t *)"0.0.0.0", 7}},
-        {.scheme = {(const uint8_t *)"ip", 2},
-         .id = {(const uint8_t *)"::", 2}},
-    };
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
     uint32_t acl_id;
 
@@ -38,7 +30,8 @@ static bool is_admin_by_root_acl(const struct replica *r,
         return false;
     }
     acl_id = znode_acl_id(root);
-    return !tree_acl_allows(r->tree, acl_id, ZK_PERM_ADMIN, anybody, 2) &&
+    return !tree_acl_allows(r->tree, acl_id, ZK_PERM_ADMIN, acl_anybody,
+                            ACL_ANYBODY_COUNT) &&
            tree_acl_allows(r->tree, acl_id, ZK_PERM_ALL, auth, auth_count);
 }
 

@@ -270,18 +270,30 @@ static bool is_configured_administrator(const struct model_view *view)
            (view->features->administrators && client_has_id(view, bob));
 }
 
-bool model_is_administrator(const struct model_view *view)
+static bool anyone_may_change(const struct model_acl *acl)
 {
     const struct zk_auth stranger_id = {.scheme = SLICE_LITERAL("ip"),
                                         .id = SLICE_LITERAL("0.0.0.0")};
     const struct model_view stranger = {.ids = &stranger_id, .ids_count = 1};
+
+    return acl_grants(&stranger, acl, ZK_PERM_ADMIN);
+}
+
+bool model_root_acl_is_reserved(const struct model_view *view,
+                                const struct model_acl *root)
+{
+    return view->features->administrators && !view->features->skip_acl &&
+           anyone_may_change(root) && !is_configured_administrator(view);
+}
+
+bool model_is_administrator(const struct model_view *view)
+{
     const struct model_acl *root =
         model_at(view->model, SLICE_LITERAL("/"), view->zxid)->acl;
 
     return is_configured_administrator(view) ||
            (!view->features->skip_acl && !any_fence_is_enforced(view) &&
-            !acl_grants(&stranger, root, ZK_PERM_ADMIN) &&
-            acl_grants(view, root, ZK_PERM_ALL));
+            !anyone_may_change(root) && acl_grants(view, root, ZK_PERM_ALL));
 }
 
 static bool may_change_quotas(const struct model_view *view)

@@ -41,5 +41,8 @@ enum zk_code model_authorize_write(const struct model_view *view,
 
 bool model_is_superuser(const struct model_view *view);
 bool model_is_administrator(const struct model_view *view);
+/* Returns true if this ACL of "/" is open, but the client may not change it. */
+bool model_root_acl_is_reserved(const struct model_view *view,
+                                const struct model_acl *root);
 
 #endif

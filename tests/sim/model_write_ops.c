@@ -468,6 +468,11 @@ enum zk_code write_set_acl(struct write *w,
         return ZK_INVALID_ACL;
     }
     code = check_access(w, request->path, ZK_PERM_ADMIN);
+    if (code == ZK_OK && slice_equal_text(request->path, "/") &&
+        model_root_acl_is_reserved(w->view, node->acl) &&
+        !model_acls_equal(acl, node->acl)) {
+        code = ZK_NO_AUTH;
+    }
     if (code != ZK_OK || !version_matches(request->version, node->aversion)) {
         return code != ZK_OK ? code : ZK_BAD_VERSION;
     }

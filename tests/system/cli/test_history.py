@@ -519,9 +519,9 @@ def test_undo_of_a_large_deleteall_uses_several_transactions() -> None:
 
 
 def test_undo_needs_a_path_if_the_root_is_unreadable() -> None:
-    with world() as (_, zk, cli, _):
+    with world() as (_, zk, cli, operator):
         zk.create('/open', b'old')
-        zk.set_acls('/', [BOB_ALL])
+        cli(*operator, 'setacl', '/', 'digest:bob:secret:cdrwa')
         zk.set('/open', b'new')
         zxid = last(zk)
         assert 'undo ZXID PATH' in said(cli, 'undo', zxid, '-y', status=6)
