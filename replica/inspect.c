@@ -120,6 +120,8 @@ void inspect_server(const struct replica *replica,
         .limits_open = tree_quotas_count(replica->tree) > 0 &&
                        prep_anyone_may_set_quotas(
                            replica->tree, replica->config.administrators),
+        .root_open = replica->config.restricts_root &&
+                     replica->service.serving && access_root_is_open(replica),
         .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),

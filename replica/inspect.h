@@ -76,6 +76,9 @@ struct inspect_server {
     /* The memory of the tree, and this server's own limit on that memory. */
     uint64_t tree_memory, tree_memory_max;
     bool limits_open; /* True if quotas exist and any client may change them. */
+    /* True if config.restricts_root is set, but the ACL of "/" grants ADMIN to
+     * everyone. */
+    bool root_open;
     uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */
     zxid_t zxid;                    /* The last applied zxid. */
     zxid_t zxid_logged, zxid_committed;

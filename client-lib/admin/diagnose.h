@@ -152,6 +152,7 @@ struct server_state {
     int64_t revoked_keys, revoked_keys_checksum;
     /* True if quotas exist and any client is allowed to change them. */
     bool limits_open;
+    bool root_open; /* tlsDir is set, but the ACL of "/" is open to everyone */
     struct server_data data;
     /* The placeholder session that holds back locks after a recovery, or 0, and
      * the remaining time. Only the leader counts the time down. */

@@ -202,6 +202,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     copy_token(find_value(hlth, "non_member_list\t"), "\r\n",
                state->non_member_list, sizeof(state->non_member_list));
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
+    state->root_open = parse_number_field(hlth, "root_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
     state->disk_slow = parse_number_field(hlth, "disk_slow\t");
     state->disk_hangs = parse_number_field(hlth, "disk_hangs\t") == 1;

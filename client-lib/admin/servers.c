@@ -454,6 +454,7 @@ static void diagnose_servers(struct servers *servers, const char *members,
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];
         servers->limits_open |= states[i].limits_open;
+        servers->root_open |= states[i].root_open;
         servers->healthy &= states[i].problem[0] == '\0';
     }
     servers->whole = servers->healthy && servers->missing == 0;
@@ -755,6 +756,7 @@ void servers_write_json(const struct servers *servers, struct json *json)
                          servers->failover.tolerated_failures);
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);
+    json_bool(json, "root_open", servers->root_open);
     recovery_write_json(servers, json);
     non_members_write_json(servers, json);
     json_open(json, "servers", '[');

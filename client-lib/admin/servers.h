@@ -36,6 +36,7 @@ struct servers {
     bool refuses_writes; /* Disk space or memory is too low for writes. */
     /* A server reports that any client may change the quotas. */
     bool limits_open;
+    bool root_open; /* tlsDir is set, but the ACL of "/" is open to everyone */
 };
 
 /* Discovers all servers of an ensemble, starting from the hosts in access, and

@@ -16,6 +16,15 @@ enum zk_code read_lookup_with_acl_check(const struct replica *r,
     return code;
 }
 
+bool access_root_is_open(const struct replica *r)
+{
+    const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
+
+    return root != NULL &&
+           tree_acl_allows(r->tree, znode_acl_id(root), ZK_PERM_ADMIN,
+                           acl_anybody, ACL_ANYBODY_COUNT);
+}
+
 /* Returns true if the ACL of "/" grants these identities all permissions and
  * cannot be changed by everyone. The root ACL proves nothing if anyone may
  * change it. It is also ignored while subtree ACLs are enforced, because any
@@ -30,8 +39,7 @@ static bool is_admin_by_root_acl(const struct replica *r,
         return false;
     }
     acl_id = znode_acl_id(root);
-    return !tree_acl_allows(r->tree, acl_id, ZK_PERM_ADMIN, acl_anybody,
-                            ACL_ANYBODY_COUNT) &&
+    return !access_root_is_open(r) &&
            tree_acl_allows(r->tree, acl_id, ZK_PERM_ALL, auth, auth_count);
 }
 

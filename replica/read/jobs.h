@@ -254,6 +254,8 @@ enum zk_code read_lookup_with_acl_check(const struct replica *r,
  * restricted, identities with all permissions on "/" are administrators too. */
 bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count);
+/* Returns true if the ACL of "/" grants ADMIN permission to everyone. */
+bool access_root_is_open(const struct replica *r);
 /* Returns true if the client may back up the whole tree. It must be an
  * administrator that every subtree ACL allows to read. A client that is an
  * administrator only through the ACL of "/" must also be able to read every

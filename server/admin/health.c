@@ -485,6 +485,9 @@ bool admin_health(struct admin_job *job, struct buf *out)
                            ? 1
                            : 0);
     print_number_field(job, out, "limits_open", server.limits_open ? 1 : 0);
+    if (server.root_open) {
+        print_number_field(job, out, "root_open", 1);
+    }
     /* On a client port, the query's own connection would distort the result. */
     if (job->for_operator) {
         print_number_field(job, out, "connections_full",

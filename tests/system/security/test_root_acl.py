@@ -11,6 +11,7 @@ from harness.tls_dir import certificates
 ADMINISTRATORS = 'administrators=digest:bob:fyVmFCwVbTJYrznoSu1koqYEYF0=\n'
 BOB, APP = 'digest:bob:secret', 'digest:app:password'
 DENIED = 6
+WARNING = 'the ACL of / is open'
 
 
 def test_only_administrators_change_an_open_acl() -> None:
@@ -54,12 +55,18 @@ def test_an_existing_administrator_keeps_the_role() -> None:
 def test_tls_dir_protects_a_root_that_was_used() -> None:
     with CorralServer() as server:
         server.corral('create', '/a')
+        assert WARNING not in server.corral('status')
         server.config = certificates().config
         server.restart()
         corral, hosts = certificates().corral, server.hosts
         corral(hosts, 'alice', 'setacl', '/', 'creator', status=DENIED)
         corral(hosts, 'alice', 'sessions', status=DENIED)
+        assert WARNING in corral(hosts, 'admin', 'status')
+        assert '"root_open":true' in corral(hosts, 'admin', '-j', 'status')
         corral(hosts, 'admin', 'setacl', '/', 'world:anyone:r,auth::cdrwa')
+        assert WARNING not in corral(hosts, 'admin', 'status')
+        corral(hosts, 'alice', 'create', '/b', status=DENIED)
+        corral(hosts, 'admin', 'create', '/b')
 
 
 if __name__ == '__main__':

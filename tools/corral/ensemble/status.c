@@ -420,6 +420,14 @@ static void print_status(struct cli *cli, const struct servers *servers)
                 "that, set 'administrators' in each zoo.cfg.",
                 0);
         }
+        if (servers->root_open) {
+            print_wrapped(cli, CLI_PLAIN,
+                          "Warning: the ACL of / is open to every client. To "
+                          "reserve top-level znodes for the administrator, run "
+                          "'corral setacl / world:anyone:r,auth::cdrwa' with "
+                          "the administrator's certificate.",
+                          0);
+        }
         warn_about_missing_info(cli, servers);
     }
 }
