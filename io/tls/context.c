@@ -474,8 +474,9 @@ bool tls_context_allows_server_auth(const struct tls_context *context)
 
 bool tls_context_is_not_yet_valid(const struct tls_context *context)
 {
-    return X509_cmp_current_time(
-               X509_get0_notBefore(SSL_CTX_get0_certificate(context->ssl))) > 0;
+    return ASN1_TIME_cmp_time_t(
+               X509_get0_notBefore(SSL_CTX_get0_certificate(context->ssl)),
+               time(NULL)) > 0;
 }
 
 struct tls_fingerprint

@@ -2,7 +2,7 @@
  * client library's threads are using it.
  *
  * OpenSSL has no fork handlers, so a child process would inherit the locks that
- * those threads hold, and its own TLS connections would hang. OpenSSL also
+ * those threads hold, and its own TLS connections would hang. OpenSSL 3 also
  * frees its global state in an atexit() handler without waiting for them. */
 #include <errno.h>
 #include <openssl/ssl.h>
@@ -62,16 +62,19 @@ static void reset_lock_in_child(void)
     restore_read_lock();
 }
 
+#if OPENSSL_VERSION_MAJOR < 4
 static void on_openssl_cleanup(void)
 {
     block_openssl_threads();
     shut_down = true;
     unblock_openssl_threads();
 }
+#endif
 
 /* Installs the fork handlers and asks OpenSSL not to clean up at exit. OpenSSL
  * ignores that request if the program has already initialized it, so also
- * registers a callback that detects the cleanup. */
+ * registers a callback that detects the cleanup. OpenSSL 4 has no exit handler.
+ */
 static void install_fork_and_exit_hooks(void)
 {
     init_lock();
@@ -79,7 +82,9 @@ static void install_fork_and_exit_hooks(void)
                          reset_lock_in_child) == 0);
     block_openssl_threads();
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
+#if OPENSSL_VERSION_MAJOR < 4
         (void)OPENSSL_atexit(on_openssl_cleanup);
+#endif
     } else {
         shut_down = true;
     }

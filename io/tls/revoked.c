@@ -19,12 +19,13 @@
 
 struct tls_fingerprint tls_fingerprint_of(const struct x509_st *certificate)
 {
+    /* ASN1_item_digest() only reads the key, but its parameter is not const. */
+    void *public_key = (void *)(uintptr_t)X509_get_X509_PUBKEY(certificate);
     struct tls_fingerprint key;
 
     /* Encoding a parsed certificate's key fails only if memory is exhausted. */
     CHECK(ASN1_item_digest(ASN1_ITEM_rptr(X509_PUBKEY), EVP_sha256(),
-                           X509_get_X509_PUBKEY(certificate), key.bytes,
-                           NULL) == 1);
+                           public_key, key.bytes, NULL) == 1);
     return key;
 }
 

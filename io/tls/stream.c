@@ -139,7 +139,13 @@ static void set_expected_host(SSL *ssl, const char *host)
         return;
     }
     host = strip_trailing_dot(host, name);
-    CHECK(SSL_set1_host(ssl, host) == 1);
+    if (X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host, 0) != 1) {
+        /* OpenSSL 4 rejects a malformed name. Expect a reserved name (RFC 2606)
+         * instead, so that the verification fails. */
+        ERR_clear_error();
+        CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), "name.invalid",
+                                          0) == 1);
+    }
     /* The OpenSSL macro does not accept a const string. */
     (void)SSL_set_tlsext_host_name(ssl, (char *)(uintptr_t)host);
 }
@@ -323,8 +329,8 @@ static void set_verification_error(struct tls_stream *stream)
 static void set_expiry_error(struct tls_stream *stream)
 {
     const X509 *own = SSL_get_certificate(stream->ssl);
-    bool valid =
-        own != NULL && X509_cmp_current_time(X509_get0_notAfter(own)) > 0;
+    bool valid = own != NULL &&
+                 ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), time(NULL)) > 0;
 
     set_error(
         stream, valid ? EPROTO : EKEYEXPIRED,

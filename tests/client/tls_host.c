@@ -182,7 +182,8 @@ int main(int argc, char **argv)
     } else if (strcmp(scenario, "holding-at-cleanup") == 0) {
         struct corral_create_options ephemeral = {.kind = CORRAL_EPHEMERAL};
 
-        atexit(expect_refusal);
+        /* OpenSSL 4 remains usable in exit handlers. */
+        atexit(OPENSSL_VERSION_MAJOR < 4 ? expect_refusal : use_new_client);
         atexit(close_client);
         OPENSSL_init_ssl(0, NULL);
         client = open_client();

@@ -50,10 +50,12 @@ static X509 *make(const struct certificate_options *options, EVP_PKEY *key)
                           : options->lasts_s != 0 ? options->lasts_s
                                                   : DAY_S);
     (void)X509_set_pubkey(certificate, key);
-    subject = X509_get_subject_name(certificate);
+    subject = X509_NAME_new();
     (void)X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
                                      (const unsigned char *)options->name, -1,
                                      -1, 0);
+    CHECK(X509_set_subject_name(certificate, subject) == 1);
+    X509_NAME_free(subject);
     extend(certificate, NID_basic_constraints,
            options->authority ? "critical,CA:TRUE" : "critical,CA:FALSE");
     if (options->san != NULL) {

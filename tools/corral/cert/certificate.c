@@ -53,9 +53,15 @@ bool cert_append_random(struct buf *out, size_t bytes)
 static bool add_attribute(X509 *cert, const char *field, const char *value,
                           size_t len)
 {
-    return X509_NAME_add_entry_by_txt(
-               X509_get_subject_name(cert), field, MBSTRING_ASC,
-               (const unsigned char *)value, (int)len, -1, 0) == 1;
+    X509_NAME *subject = X509_NAME_dup(X509_get_subject_name(cert));
+    bool added = subject != NULL &&
+                 X509_NAME_add_entry_by_txt(subject, field, MBSTRING_ASC,
+                                            (const unsigned char *)value,
+                                            (int)len, -1, 0) == 1 &&
+                 X509_set_subject_name(cert, subject) == 1;
+
+    X509_NAME_free(subject);
+    return added;
 }
 
 /* Sets a unique subject, so that a browser can trust the CAs of several
