@@ -64,7 +64,7 @@ static int run_entrypoint(const char *const *args, size_t count)
     }
     /* Prepare the files before running any other command, because the command
      * may be a shell script that edits them and then starts the server. */
-    config = prepare_container(false);
+    config = prepare_container(false, NULL);
     if (config == NULL) {
         return EXIT_FAILURE;
     }

@@ -450,10 +450,20 @@ static void set_up_socket_directory(struct user user)
     }
 }
 
+/* Returns true if file, which may be NULL, is a zoo.cfg of the user's. */
+static bool is_mounted_config(const char *file)
+{
+    char *path = file != NULL ? keep_if_mounted(mem_copy_text(file)) : NULL;
+    bool mounted = path != NULL;
+
+    mem_free(path);
+    return mounted;
+}
+
 /* Creates the directories and files. *config is the path of a mounted zoo.cfg,
  * or NULL to generate one. Returns false after printing the reason. */
 static bool set_up_files_and_user(struct settings *settings, bool serves,
-                                  char **config)
+                                  const char *selected, char **config)
 {
     char *named_data = mem_copy_text(settings_find(settings, "dataDir"));
     char *named_log = mem_copy_text(layout_log_dir(settings));
@@ -466,7 +476,7 @@ static bool set_up_files_and_user(struct settings *settings, bool serves,
     }
     data_dir = settings_find(settings, "dataDir");
     log_dir = layout_log_dir(settings);
-    done = !serves || *config != NULL ||
+    done = !serves || *config != NULL || is_mounted_config(selected) ||
            !layout_report_misplaced_data(settings, named_data, named_log);
     if (done) {
         user = volumes_choose_user(access(data_dir, F_OK) == 0 ? data_dir
@@ -492,7 +502,7 @@ static bool set_up_files_and_user(struct settings *settings, bool serves,
     return done;
 }
 
-char *prepare_container(bool serves)
+char *prepare_container(bool serves, const char *selected)
 {
     struct settings settings;
     char *config;
@@ -521,7 +531,7 @@ char *prepare_container(bool serves)
             "text=\"the existing file %s overrides the environment variables\"",
             config);
     }
-    done = set_up_files_and_user(&settings, serves, &config);
+    done = set_up_files_and_user(&settings, serves, selected, &config);
     settings_deinit(&settings);
     if (!done) {
         mem_free(config);

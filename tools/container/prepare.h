@@ -17,8 +17,9 @@
  * and puts the Java properties into the environment for corrald. If serves is
  * true and the process is root, also switches to the server's user. Returns the
  * path of zoo.cfg, which the caller must free, or NULL after printing why the
- * server cannot start. */
-char *prepare_container(bool serves);
+ * server cannot start. selected is the file that the command line names in
+ * place of that zoo.cfg, or NULL. */
+char *prepare_container(bool serves, const char *selected);
 /* Returns the path of the server's zoo.cfg, without writing any files. Also
  * puts the Java properties into the environment for config_read(). The
  * caller must free the result. */

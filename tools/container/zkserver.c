@@ -137,8 +137,10 @@ static bool check_data_exists(const char *config)
  * which the caller must free, or NULL after printing an error. */
 static char *prepare_start(const struct zkserver_arguments *arguments)
 {
-    char *config = prepare_container(true);
+    char *selected = choose_config(arguments, NULL);
+    char *config = prepare_container(true, selected);
 
+    mem_free(selected);
     if (config == NULL) {
         return NULL;
     }
