@@ -337,6 +337,67 @@ def test_zookeeper_data_in_unusual_places_is_imported_or_reported() -> None:
             assert 'ZooKeeper data in /opt/zookeeper/data' in server.log()
 
 
+def test_startup_fails_if_the_images_volumes_hide_zookeeper_data() -> None:
+    """ZooKeeper's official image declares no volumes below this mount point."""
+    top = '/var/lib/zookeeper'
+    with data_of_zookeeper() as (snapshots, log):
+        for data_dir, log_dir, how in (('/data', '/datalog', 'variables'),
+                                       ('/data', '/data', 'variables'),
+                                       ('/snapshots', '/log', 'variables'),
+                                       ('/data', '/log', 'script'),
+                                       ('/data', '/data', 'file')):
+            with single(volumes=['only:' + top]) as server:
+                if how == 'file':
+                    server.mount_file('/conf/zoo.cfg', b'clientPort=2181\n'
+                                      b'dataDir=/var/lib/zookeeper/data\n')
+                else:
+                    server.service['environment'] = {
+                        'ZOO_DATA_DIR': top + data_dir,
+                        'ZOO_DATA_LOG_DIR': top + log_dir}
+                if how == 'script':
+                    server.service['command'] = [
+                        'sh', '-c', 'exec zkServer.sh start-foreground']
+                server.project.compose('create')
+                volume = server.mounts()[top]
+                for source, name in (snapshots, data_dir), (log, log_dir):
+                    shutil.copytree(source, volume + name + '/version-2',
+                                    dirs_exist_ok=True)
+                run('chown', '-R', '1000:1000', volume)
+                for _ in 'the first start', 'a restart':
+                    check_refuses(server, 'an anonymous volume hides')
+                server.service['volumes'] += [
+                    '%s:%s' % (volume + name, top + name)
+                    for name in {data_dir, log_dir} & {'/data', '/log'}]
+                server.project.down_and_up()
+                assert exists(server, '/old'), server.service
+
+
+def test_existing_server_with_a_hidden_directory_keeps_its_data() -> None:
+    with single(image=released_image('0.6.0'),
+                environment={'ZOO_DATA_DIR': '/var/lib/zookeeper/data'},
+                volumes=['only:/var/lib/zookeeper']) as server:
+        create(server.up().wait_healthy(), '/kept')
+        server.service['image'] = IMAGE
+        for name in 'data', 'corral-data':
+            server.service['environment'] = {
+                'ZOO_DATA_DIR': '/var/lib/zookeeper/' + name}
+            server.project.down_and_up()
+            assert exists(server, '/kept')
+
+
+def test_config_file_on_the_command_line_selects_the_data() -> None:
+    with data_of_zookeeper() as parts, single(
+            command=['zkServer.sh', 'start-foreground', '/config/zk.cfg'],
+            volumes=['only:/var/lib/zookeeper']) as server:
+        server.mount_file('/config/zk.cfg',
+                          b'clientPort=2181\ndataDir=/var/lib/zookeeper\n')
+        for part in parts:
+            server.fill('/var/lib/zookeeper', part, 1000)
+        create(server.up().wait_healthy(), '/new')
+        server.project.down_and_up()
+        assert exists(server, '/old') and exists(server, '/new')
+
+
 def test_server_starts_with_an_empty_myid_file() -> None:
     with single(environment={'ZOO_STANDALONE_ENABLED': 'false'}) as server:
         empty = os.path.join(server.project.directory, 'myid')

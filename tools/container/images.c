@@ -151,14 +151,12 @@ static enum image choose_image(const struct settings *settings)
 void settings_read(struct settings *settings,
                    const struct settings_input *input)
 {
-    enum image image;
-
     settings_init(settings, input);
     java_options_add_to_config(settings);
-    image = choose_image(settings);
-    if (image == IMAGE_CONFLUENT) {
+    settings->image = choose_image(settings);
+    if (settings->image == IMAGE_CONFLUENT) {
         confluent_apply_variables(settings);
-    } else if (image == IMAGE_BITNAMI) {
+    } else if (settings->image == IMAGE_BITNAMI) {
         bitnami_apply_variables(settings);
     } else {
         official_apply_variables(settings);

@@ -2,7 +2,6 @@
 #include "tools/container/layout.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/array_size.h"
@@ -30,6 +29,23 @@ static bool has_file(const char *dir, const char *name)
 
     mem_free(path);
     return exists;
+}
+
+/* Returns true if a server has used data_dir before, in which case it contains
+ * a lock file or state files. */
+static bool is_data_dir_used(const char *data_dir)
+{
+    return has_file(data_dir, "lock") || volumes_have_corral_state(data_dir);
+}
+
+/* Returns true if an anonymous volume may hide ZooKeeper's files in dir. This
+ * image declares Confluent's directories as volumes, so the engine mounts empty
+ * volumes inside the user's volume. */
+static bool is_hidden(const char *dir)
+{
+    return volumes_path_is_within(dir, VOLUMES_CONFLUENT_TOP) &&
+           volumes_get_storage_type(VOLUMES_CONFLUENT_TOP) == STORAGE_DURABLE &&
+           is_on_temporary_storage(dir) && !volumes_have_zookeeper_data(dir);
 }
 
 /* ---- choosing directories ---- */
@@ -97,9 +113,19 @@ const char *layout_log_dir(const struct settings *settings)
 
 void layout_choose_directories(struct settings *settings)
 {
-    char *dir = choose_data_dir(settings_find(settings, "dataDir"),
-                                layout_log_dir(settings));
+    const char *data_dir = settings_find(settings, "dataDir");
+    const char *log_dir = layout_log_dir(settings);
+    char *dir = choose_data_dir(data_dir, log_dir);
 
+    /* Keep a new server's hidden directory, so that layout_check() reports it.
+     * Confluent's image cannot have written there, because it declares the same
+     * volumes. */
+    if (settings->image != IMAGE_CONFLUENT &&
+        (is_hidden(data_dir) || is_hidden(log_dir)) &&
+        !is_data_dir_used(dir != NULL ? dir : data_dir)) {
+        mem_free(dir);
+        return;
+    }
     if (dir != NULL) {
         settings_set_text(settings, "dataDir", dir);
         mem_free(dir);
@@ -161,13 +187,6 @@ static char *find_other_corral_data(const char *data_dir)
     return NULL;
 }
 
-/* Returns true if a server has used data_dir before, in which case it contains
- * a lock file or state files. */
-static bool is_data_dir_used(const char *data_dir)
-{
-    return has_file(data_dir, "lock") || volumes_have_corral_state(data_dir);
-}
-
 /* Prints an error and returns true if data_dir is unused although another
  * directory contains Corral's data. name is the path that the message shows for
  * data_dir. */
@@ -221,28 +240,18 @@ bool layout_report_misplaced_data(const struct settings *settings,
     return true;
 }
 
-/* Prints an error and returns true if an anonymous volume may hide ZooKeeper's
- * files in dir. This image declares Confluent's directories as volumes, so the
- * engine mounts empty ones inside the user's volume. In Kubernetes, these would
- * also lose Corral's data with every pod. */
+/* Prints an error and returns true if dir is hidden from a new server. */
 static bool report_hidden_dir(const struct config *config, const char *dir)
 {
-    if (!volumes_path_is_within(dir, VOLUMES_CONFLUENT_TOP) ||
-        volumes_get_storage_type(VOLUMES_CONFLUENT_TOP) != STORAGE_DURABLE ||
-        !is_on_temporary_storage(dir) || volumes_have_zookeeper_data(dir) ||
-        volumes_have_corral_state(config->data_dir)) {
-        return false;
-    }
-    if (getenv("KUBERNETES_SERVICE_HOST") == NULL &&
-        !volumes_have_zookeeper_data(config->data_dir) &&
-        !volumes_have_zookeeper_data(config->log_dir)) {
+    if (!is_hidden(dir) || is_data_dir_used(config->data_dir)) {
         return false;
     }
     (void)fprintf(stderr,
                   "corral-container: cannot start: an anonymous volume hides "
                   "%s on the volume that is mounted at %s (also mount that "
                   "subdirectory of the volume at %s; in Kubernetes, add a "
-                  "volumeMount with \"subPath: %s\")\n",
+                  "volumeMount with \"subPath: %s\"; if there is no "
+                  "ZooKeeper data, you can configure another directory)\n",
                   dir, VOLUMES_CONFLUENT_TOP, dir,
                   dir + strlen(VOLUMES_CONFLUENT_TOP "/"));
     return true;

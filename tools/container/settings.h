@@ -47,6 +47,7 @@ struct settings {
     size_t variables_count, variables_capacity;
     struct setting *items;
     size_t items_count, items_capacity;
+    enum image image; /* the image that the variables were written for */
     /* The directory in which the user can mount a zoo.cfg. Not owned. */
     const char *config_dir;
     char *my_id; /* the server ID, or NULL if none was specified */
