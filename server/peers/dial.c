@@ -11,6 +11,7 @@
 #include "io/resolver.h"
 #include "io/socket.h"
 #include "server/config/config.h"
+#include "server/loop_input.h"
 #include "server/peers/peers_internal.h"
 
 /* Interval between log lines while a member is unreachable. */
@@ -179,15 +180,15 @@ static bool name_has_address(const struct peer_dial *dial)
  * link, and returns true, if the leader's name lacks that address. The pod that
  * replaces ZooKeeper has a new address, which a DNS cache hides for up to half
  * a minute. Every other attempt uses the name, in case the address is a NAT's.
- */
+ * Such an address can cost a timeout, so only a fresh import tries it. */
 static bool dial_source_address(struct peer_dial *dial)
 {
     const struct peer_member *member = &dial->net->members[dial->member];
     const struct peer_conn *election = member->links[PEER_LINK_ELECTION];
     const char *why;
 
-    if (dial->link != PEER_LINK_LEADER || !dial->net->replaces_zookeeper ||
-        dial->uses_source || election == NULL) {
+    if (dial->link != PEER_LINK_LEADER || dial->uses_source ||
+        election == NULL || !loop_lineage(dial->net->loop).fresh) {
         return false;
     }
     dial->address = election->at;

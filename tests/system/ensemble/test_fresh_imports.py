@@ -5,6 +5,7 @@ directories are exports of a standalone server, so no JVM is needed."""
 import contextlib
 import os
 import re
+import select
 import shutil
 import socket
 import struct
@@ -218,6 +219,41 @@ def test_leader_of_a_failed_switchover_does_not_erase_later_writes() -> None:
             member.wait_serving()
             equal(top_znodes(member), ['acknowledged', 'app'])
         keep_going(servers)
+
+
+def test_import_finds_a_leader_whose_name_has_an_old_address() -> None:
+    with history() as source, ensemble() as servers:
+        waiting, leader, _ = servers.servers
+        change(source, create=['/app'])
+        give(source, waiting, leader)
+        leader.host = '127.0.0.2'
+        waiting.start().wait_log('event=waiting')
+        leader.host = '127.0.0.1'
+        serve(leader)
+        waiting.wait_serving()
+        equal([waiting.mode(), leader.mode()], ['follower', 'leader'])
+
+
+def test_only_a_fresh_import_dials_the_leaders_source_address() -> None:
+    """As behind a NAT, connections come from an address, 127.0.0.1, at which
+    the quorum port does not answer."""
+    with history() as source, ensemble() as servers, socket.socket() as silent:
+        first, second, third = servers.servers
+        for member in servers.servers:
+            member.host = '127.0.0.2'
+        silent.bind(('127.0.0.1', second.quorum_port))
+        silent.listen()
+        change(source, create=['/app'])
+        give(source, *servers.servers)
+        serve(first, second)
+        serve(third)
+        first.corral('leader', 'move', str(third.id))
+        while select.select([silent], [], [], 0)[0]:
+            silent.accept()[0].close()
+        first.corral('leader', 'move', str(second.id))
+        servers.wait_serving()
+        equal(top_znodes(first), ['app'])
+        assert not select.select([silent], [], [], 0)[0], 'a delayed election'
 
 
 def test_import_is_repeated_only_while_it_is_fresh() -> None:
