@@ -177,17 +177,20 @@ static bool has_user_data(const struct loaded_data *loaded)
 
 /* Returns true if a reconfiguration has replaced the voters in zoo.cfg, which a
  * container may generate again at each start. A version with the counter 0 only
- * repeats the zoo.cfg of an earlier start. */
+ * repeats the zoo.cfg of an earlier start. If ZooKeeper has restarted without
+ * reconfigEnabled, it uses zoo.cfg, and no longer updates /zookeeper/config. */
 static bool has_outdated_voters(const struct import_options *options,
-                                struct slice config)
+                                uint32_t epoch, struct slice config)
 {
     zxid_t version = members_text_version(config);
     struct arena *arena = arena_create(4096);
     struct member_list list;
-    bool outdated = options->voters_hash != 0 && zxid_counter(version) != 0 &&
-                    version > options->members_zxid &&
-                    members_text_parse(config, arena, &list) == NULL &&
-                    members_hash_voters(&list) != options->voters_hash;
+    bool outdated =
+        options->voters_hash != 0 && zxid_counter(version) != 0 &&
+        version > options->members_zxid &&
+        (options->reconfig_enabled || epoch <= zxid_epoch(version)) &&
+        members_text_parse(config, arena, &list) == NULL &&
+        members_hash_voters(&list) != options->voters_hash;
 
     arena_destroy(arena);
     return outdated;
@@ -215,7 +218,8 @@ static int check_in_place(const struct import_options *options,
             loaded->reconfig_zxid, options->members_zxid);
         return ERR_INVALID;
     }
-    if (has_outdated_voters(options, buf_bytes(&loaded->config))) {
+    if (has_outdated_voters(options, directory->epoch_current,
+                            buf_bytes(&loaded->config))) {
         (void)printf("ZooKeeper's configuration:\n%.*s\n",
                      (int)loaded->config.len,
                      (const char *)loaded->config.data);

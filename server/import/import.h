@@ -28,6 +28,7 @@ struct import_options {
     uint64_t members_zxid;
     /* For in_place, members_hash_voters() of zoo.cfg, or 0 if standalone. */
     uint64_t voters_hash;
+    bool reconfig_enabled; /* for in_place, zoo.cfg's reconfigEnabled */
     /* If nonzero, the import replaces a fresh import that has accepted this
      * epoch. */
     uint32_t replaced_epoch;

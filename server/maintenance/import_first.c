@@ -66,6 +66,7 @@ enum import_first_action import_first_decide(const struct config *config,
     import->in_place = true;
     import->members_zxid = config->members_zxid;
     import->voters_hash = hash_voters(config);
+    import->reconfig_enabled = config->reconfig;
     if (stamp != 0) {
         import->replaced_epoch = accepted;
         import->started_marker = OPERATOR_FILE;

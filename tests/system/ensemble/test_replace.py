@@ -331,6 +331,21 @@ def test_ensemble_that_is_reconfigured_between_the_imports() -> None:
             applications.check()
 
 
+def test_static_configuration_after_a_reconfiguration() -> None:
+    """The operator has disabled reconfiguration, and added a server by editing
+    zoo.cfg. ZooKeeper's log still contains the former voters."""
+    require_long()
+    with Reconfigurable(config='reconfigEnabled=true\nskipACL=yes\n',
+                        ).running() as servers:
+        with connect(servers.leader().hosts) as zk:
+            zk.reconfig(None, str(servers.followers()[0].id), None)
+        for member in servers.servers:
+            member.stop()
+            member.config = ''
+        servers.start().wait_serving()
+        replace_and_continue(servers, servers.in_order(1))
+
+
 def check_stale_dynamic_file_is_refused(member: Member) -> None:
     """Imitates a crash before ZooKeeper wrote the new configuration."""
     files: List[Path] = wait_for(
@@ -345,6 +360,11 @@ def check_stale_dynamic_file_is_refused(member: Member) -> None:
     # A container can generate the original list again.
     config.write_text('dataDir=%s\ninitLimit=10\nsyncLimit=5\n%s' % (
         copy, member.ensemble.server_lines()))
+    said = capture([CORRALD, '--import-first', str(config)], 1).stderr
+    assert 'zoo.cfg lists other voters' in said, said
+    # With reconfigEnabled, the new voters outlast any number of elections.
+    config.write_text(config.read_text() + 'reconfigEnabled=true\n')
+    Path(copy, 'version-2/currentEpoch').write_text('9')
     said = capture([CORRALD, '--import-first', str(config)], 1).stderr
     assert 'zoo.cfg lists other voters' in said, said
 
