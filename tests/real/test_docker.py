@@ -338,7 +338,7 @@ def test_zookeeper_data_in_unusual_places_is_imported_or_reported() -> None:
 
 
 def test_startup_fails_if_the_images_volumes_hide_zookeeper_data() -> None:
-    """ZooKeeper's official image declares no volumes below this mount point."""
+    """ZooKeeper's official image has no volumes below this mount point."""
     top = '/var/lib/zookeeper'
     with data_of_zookeeper() as (snapshots, log):
         for data_dir, log_dir, how in (('/data', '/datalog', 'variables'),
