@@ -124,6 +124,19 @@ class StatefulSet(Servers):
         wait_for(lambda: all(map(self.ready, SERVERS)), 'all pods to be ready')
         self.leader()
 
+    def wait_for_zookeeper(self) -> None:
+        """Waits for the initial ensemble. A ZooKeeper server occasionally
+        fails to join for minutes, and is then restarted once."""
+        for n in SERVERS:
+            self.wait_running(n, ZOOKEEPER)
+        for n in SERVERS:
+            try:
+                wait_for(lambda: self.mode(n), 'ZooKeeper to serve', 150)
+            except TimeoutError:
+                print('restarting ZooKeeper in zookeeper-%d' % n)
+                self.kill(n)
+        self.wait_rolled_out(ZOOKEEPER)
+
     def print_diagnostics(self) -> None:
         print(self.kubectl('get', 'pods', '-o', 'wide'))
         print(self.kubectl('get', 'events', '--field-selector',
@@ -153,7 +166,7 @@ def running(manifest: Manifest) -> Iterator[StatefulSet]:
         try:
             servers.kubectl('apply', '-f', '-', stdin=yaml.safe_dump_all(
                 manifest.objects).replace('NAMESPACE', servers.namespace))
-            servers.wait_rolled_out(ZOOKEEPER)
+            servers.wait_for_zookeeper()
             yield servers
         except BaseException:
             servers.print_diagnostics()
