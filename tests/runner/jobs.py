@@ -61,6 +61,7 @@ REAL_OPTIONS = {
 REAL_ALONE = {
     'real-dockerfile', 'real-kubernetes_secure', 'real-kubernetes_smoke',
     'real-release', 'real-kubernetes_replace', 'real-systemd_replace',
+    'real-cgroup_v2',
 }
 
 SMOKE = 'tests/system/server/test_smoke.py'
