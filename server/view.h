@@ -26,6 +26,7 @@ struct net_memory {
 /* What the client sockets have counted since startup. */
 struct net_counts {
     uint64_t tls_pending; /* the TLS handshakes that are in progress now */
+    uint64_t rejected;    /* the connections that exceeded a limit */
     uint64_t tls_failed, handshake_timeouts, oversized_requests;
 };
 

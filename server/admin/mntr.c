@@ -94,7 +94,8 @@ static void add_server_metrics(struct admin_job *job,
     metric(to, METRIC_local_sessions, server->local_sessions);
     metric(to, METRIC_auth_failed_count, server->auth_failed);
     metric(to, METRIC_uptime, (uint64_t)server->uptime_ms);
-    metric(to, METRIC_connection_rejected, server->connections_refused);
+    metric(to, METRIC_connection_rejected,
+           server->connections_refused + job->view.client_counts.rejected);
     metric(to, METRIC_stale_sessions_expired, server->sessions_expired);
 }
 

@@ -48,6 +48,7 @@ static void handle_fd_exhaustion(struct net_client *net, int listener)
 {
     static const struct timeval pause = {0, ACCEPT_PAUSE_MS * 1000L};
 
+    net->total.rejected++;
     net_log_refused(NULL, "out of file descriptors");
     if (net->reserve_fd >= 0) {
         int fd;
@@ -102,6 +103,7 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
             atomic_store_explicit(&net->total.full_ms, clock_monotonic_ms(),
                                   memory_order_relaxed);
         }
+        net->total.rejected++;
         net_log_refused(&(struct net_from){address->key, port}, why);
         net_address_release(net, address);
         (void)close(fd);

@@ -63,7 +63,7 @@ struct net_total {
     atomic_int_least64_t full_ms;
     /* See struct net_counts. */
     atomic_uint_least64_t tls_pending, tls_failed, handshake_timeouts,
-        oversized_requests;
+        oversized_requests, rejected;
 };
 
 static inline bool client_memory_exceeded(const struct net_total *total)

@@ -135,6 +135,7 @@ void net_client_get_counts(const struct net_client *net,
 {
     *counts = (struct net_counts){
         .tls_pending = net->total.tls_pending,
+        .rejected = net->total.rejected,
         .tls_failed = net->total.tls_failed,
         .handshake_timeouts = net->total.handshake_timeouts,
         .oversized_requests = net->total.oversized_requests};

@@ -123,6 +123,16 @@ def test_rejected_clients_and_requests_are_counted() -> None:
         equal([scrape(server, name) for name in names], [1, 2, 1])
 
 
+def test_connections_above_a_limit_are_counted() -> None:
+    for key in 'maxClientCnxns', 'maxCnxns':
+        with CorralServer(ADMIN + key + '=1\n') as server, \
+                zkwire.open_session(server.address):
+            equal(scrape(server, 'connection_rejected'), 0)
+            with socket.create_connection(server.address, 20) as extra:
+                equal(extra.recv(1), b'')
+            equal(scrape(server, 'connection_rejected'), 1, key)
+
+
 def test_the_waiting_requests_of_a_closed_connection_are_counted() -> None:
     """A request waits for a leader until the server closes the connection."""
     with Ensemble(2, config=ADMIN).running() as e:
