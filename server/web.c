@@ -352,9 +352,9 @@ static void ignore_log(void *arg, enum corral_log_level level, const char *line)
     (void)line; /* the only server is this one, which has its own log */
 }
 
-/* Configures /v1/ensemble to connect with this server's own certificate, for
- * use when there is no plaintext client port. If another server rejects the
- * certificate, the response reports that. */
+/* Configures the API to connect to other servers with this server's own
+ * certificate. If another server rejects the certificate, the response reports
+ * that. */
 static void set_client_tls_options(struct web *web,
                                    struct corral_options *options)
 {
@@ -391,10 +391,11 @@ static void set_up_api(struct web *web, const struct net_client *clients)
     struct corral_options options = {.hosts = web->clients,
                                      .request_size_max = config->frame_size_max,
                                      .log = ignore_log};
+    struct tls_upgrade upgrade = {.local_port = config->secure_port,
+                                  .is_unified = config->client_port_unified};
 
-    if (config_clients_must_use_tls(config)) {
-        set_client_tls_options(web, &options);
-    }
+    set_client_tls_options(
+        web, config_clients_must_use_tls(config) ? &options : &upgrade.options);
     address = address == NULL || config_is_wildcard_address(address)
                   ? "127.0.0.1"
                   : address;
@@ -405,6 +406,12 @@ static void set_up_api(struct web *web, const struct net_client *clients)
     (void)gethostname(machine, sizeof(machine) - 1);
     (void)snprintf(name, sizeof(name), "%s:%u", machine, client_port);
     operator= text_printf("%s/" OPERATOR_FILE, config->data_dir);
+    if (config->tls_dir != NULL) {
+        char *list = text_printf("%s/" REMEMBERED_KEYS_FILE, config->data_dir);
+
+        gateway_use_revoked_keys(list);
+        mem_free(list);
+    }
     web->gateway =
         gateway_create(web->main,
                        &(struct gateway_ensemble){.name = name,
@@ -412,7 +419,8 @@ static void set_up_api(struct web *web, const struct net_client *clients)
                                                   .connect = web_connect,
                                                   .arg = web->connect,
                                                   .sasl = needs_sasl(config),
-                                                  .operator_file = operator},
+                                                  .upgrade = upgrade,
+.operator_file = operator},
                        1, api_session_limit(config));
     mem_free(operator);
     if (!config->admin.api_unrestricted) {
