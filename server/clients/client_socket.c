@@ -326,6 +326,21 @@ bool client_sockets_can_read(struct client_sockets *sockets)
                                        !client_memory_exceeded(sockets->total);
 }
 
+/* Keeps reading while data arrives that completes no frame, and returns the
+ * number of bytes read. With small receive buffers, a single read per turn
+ * would leave an incomplete request of every writer in memory at once. */
+static size_t read_until_frame(struct client_socket *sock)
+{
+    size_t before = sock->input.len, total = 0, received;
+
+    do {
+        received = client_socket_read(sock);
+        total += received;
+    } while (received >= READ_OVERHEAD && total < SOCKETS_BUFFER &&
+             sock->input.len == before + total);
+    return total;
+}
+
 void client_sockets_read(struct client_sockets *sockets)
 {
     size_t bytes = 0;
@@ -339,7 +354,7 @@ void client_sockets_read(struct client_sockets *sockets)
         }
         sock = LIST_ENTRY(link, struct client_socket, ready);
         if (client_socket_may_read(sock)) {
-            size_t received = client_socket_read(sock);
+            size_t received = read_until_frame(sock);
 
             round_robin_charge(&sockets->readable, received);
             bytes += READ_OVERHEAD + received;

@@ -413,6 +413,20 @@ def test_delayed_writers_stay_connected_and_within_the_limit() -> None:
         group.check('delayed writers')
 
 
+def test_requests_that_exceed_the_receive_buffer_do_not_pile_up() -> None:
+    """The requests together are larger than the clients' memory limit."""
+    with limited(1, 128) as group, contextlib.ExitStack() as stack:
+        server, path = group.servers[0], group.fill(100000, 1)[0]
+        conns = [stack.enter_context(connect(server)) for _ in range(400)]
+        server.pause()
+        for conn in conns:
+            conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 200000)
+            conn.send_request(1, 'setData', path=path, data=bytes(100000))
+        server.resume()
+        for conn in conns:
+            equal(conn.read_reply().err, 0)
+
+
 def test_replies_that_fit_into_the_kernel_count_as_client_memory() -> None:
     with limited(1, 1024) as group:
         server, path = group.servers[0], group.fill(400000, 1)[0]
