@@ -146,6 +146,7 @@ void client_sockets_init(struct client_sockets *sockets, uint64_t hash_seed)
     static const struct timeval every = {0, SWEEP_MS * 1000L};
 
     list_init(&sockets->watched);
+    list_init(&sockets->enlarged);
     list_init(&sockets->silent);
     list_init(&sockets->stuck);
     list_init(&sockets->dirty);
@@ -197,6 +198,7 @@ struct client_socket *client_socket_create(int fd)
 
     sock->stream.fd = fd;
     list_init(&sock->buffers.link);
+    list_init(&sock->buffers.enlarged);
     list_init(&sock->timed);
     list_init(&sock->dirty);
     list_init(&sock->ready);

@@ -115,7 +115,8 @@ struct frame_position {
 
 /* The state of the kernel's buffers for one socket. */
 struct socket_buffers {
-    struct list link; /* in sockets->watched */
+    struct list link;     /* in sockets->watched */
+    struct list enlarged; /* in sockets->enlarged */
     uint32_t bytes;   /* the last measurement, included in net_total.kernel */
     uint32_t granted; /* the size of the receive buffer above receive_base */
     uint32_t sent, received; /* recent traffic in bytes */
@@ -216,6 +217,8 @@ struct client_sockets {
         *block; /* payloads of the messages of the current wake-up */
     struct message_block *free_blocks; /* unused message blocks */
     struct event sweep;
+    /* Idle sockets that still have a larger receive buffer, oldest first. */
+    struct list enlarged;
     uint32_t sweeps;     /* the number of times that `sweep` has fired */
     struct list watched; /* sockets whose kernel buffers may contain data */
     size_t traffic;      /* bytes transferred since the last measurement */

@@ -18,6 +18,7 @@
  * memory. */
 #define TRAFFIC_SHARE 16
 #define MEASURES_MAX 2000 /* sockets per call, to keep each step short */
+#define SHRINKS_MAX 200
 #define IDLE_SWEEPS 10
 
 static void set_kernel_bytes(struct client_socket *sock, uint32_t bytes)
@@ -39,6 +40,10 @@ static void set_grant(struct client_socket *sock, size_t bytes, bool busy)
     total->busy_sockets += (size_t)busy - sock->buffers.busy;
     sock->buffers.granted = (uint32_t)bytes;
     sock->buffers.busy = busy;
+    list_remove(&sock->buffers.enlarged);
+    if (bytes > 0 && !busy) {
+        list_push_back(&sock->sockets->enlarged, &sock->buffers.enlarged);
+    }
 }
 
 /* Returns the largest receive buffer that a busy socket may have. One share of
@@ -79,18 +84,21 @@ static void resize_busy_socket(struct client_socket *sock)
 
 /* An idle socket keeps its buffer while half of the budget is free, because
  * the kernel may drop a burst that exceeds a reduced buffer. */
-static void resize_idle_socket(struct client_socket *sock)
+static void shrink_idle_sockets(struct client_sockets *sockets)
 {
-    const struct net_total *total = sock->sockets->total;
-    size_t kept = sock->buffers.granted;
+    const struct net_total *total = sockets->total;
 
-    if (kept > 0 && total->granted > total->held_max / BUDGET_SHARE / 2) {
+    for (int i = 0; i < SHRINKS_MAX && !list_empty(&sockets->enlarged) &&
+                    total->granted > total->held_max / BUDGET_SHARE / 2;
+         i++) {
+        struct client_socket *sock = LIST_ENTRY(
+            sockets->enlarged.next, struct client_socket, buffers.enlarged);
+
         (void)socket_resize_receive_buffer(sock->stream.fd,
                                            total->receive_base);
         sock->buffers.fixed = true;
-        kept = 0;
+        set_grant(sock, 0, false);
     }
-    set_grant(sock, kept, false);
 }
 
 /* Turns autotuning off, provided that the kernel can turn it on again. */
@@ -157,7 +165,7 @@ static bool measure(struct client_socket *sock)
     }
     if (buffers->busy &&
         sock->sockets->sweeps - buffers->busy_sweep > IDLE_SWEEPS) {
-        resize_idle_socket(sock);
+        set_grant(sock, buffers->granted, false);
     }
     return buffers->busy;
 }
@@ -167,6 +175,7 @@ void socket_buffers_measure(struct client_sockets *sockets)
     const struct list *last = sockets->watched.prev;
 
     sockets->traffic = 0;
+    shrink_idle_sockets(sockets);
     for (int i = 0; i < MEASURES_MAX && !list_empty(&sockets->watched); i++) {
         struct list *link = sockets->watched.next;
 

@@ -9,6 +9,8 @@ import re
 import resource
 import socket
 import ssl
+import subprocess
+import time
 import zlib
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List, Sequence, Tuple
@@ -438,6 +440,27 @@ def test_replies_that_fit_into_the_kernel_count_as_client_memory() -> None:
             equal(conn.read_reply().err, 0)
             wait_for(lambda: metric(server, CLIENT_MEMORY) < 10000,
                      'an empty buffer')
+
+
+def test_idle_clients_give_up_their_buffers_when_memory_shrinks() -> None:
+    def has_large_buffer(conn: zkwire.Conn) -> bool:
+        conn.must('setData', path=path, data=bytes(40000))
+        report = subprocess.check_output(
+            ['ss', '-Htmn', 'sport = :%d and dport = :%d' %
+             (server.address[1], conn.sock.getsockname()[1])], text=True)
+        return int(re.findall(r'rb(\d+)', report)[0]) > 100000
+
+    with limited(1, 1024) as group, contextlib.ExitStack() as stack:
+        server, cgroup = group.servers[0], group.cgroups[0]
+        path = group.fill(40000, 1)[0]
+        for _ in range(25):
+            assert has_large_buffer(stack.enter_context(connect(server)))
+        time.sleep(2)  # A connection counts as idle after a second.
+        cgroup.write(cgroup.limit, 128 * MB)
+        server.wait_log('event=memory_limit_changed')
+        metric(server, CLIENT_MEMORY)  # Waits until the limit is applied.
+        with connect(server) as busy:
+            wait_for(lambda: has_large_buffer(busy), 'a larger buffer')
 
 
 def test_a_follower_survives_a_burst_of_stalled_readers() -> None:
