@@ -43,9 +43,10 @@ static uint16_t find_tls_port(const struct tls_upgrade *upgrade,
     return upgrade->is_unified ? plaintext_port : upgrade->local_port;
 }
 
-/* Tries the TLS port first, so that a failure is reported with its remedy. */
+/* Tries the TLS port first, so that a failure is reported with its remedy.
+ * report is the health report from the plaintext port. */
 static bool accepts_tls(const struct tls_upgrade *upgrade,
-                        const struct host_name *name)
+                        const struct host_name *name, const char *report)
 {
     struct buf reply = {0};
     struct secure *secure;
@@ -53,6 +54,11 @@ static bool accepts_tls(const struct tls_upgrade *upgrade,
                           ? query_health(name, secure, &reply)
                           : corral_reason();
 
+    /* Compare the IDs in the first lines, because servers can share a host. */
+    if (why == NULL &&
+        strncmp(buf_text(&reply), report, strcspn(report, "\n") + 1) != 0) {
+        why = "that port leads to another server";
+    }
     if (why != NULL) {
         char *text = text_printf("the operator's password needs TLS on port %u "
                                  "(use corral --operator --tls-dir DIR): %s",
@@ -86,7 +92,7 @@ static void classify_host(const struct tls_upgrade *upgrade,
         reason_set(why);
     } else if (tls_name.port == 0) {
         append_host(plaintext, name);
-    } else if (accepts_tls(upgrade, &tls_name)) {
+    } else if (accepts_tls(upgrade, &tls_name, buf_text(&reply))) {
         append_host(encrypted, &tls_name);
     }
     buf_deinit(&reply);

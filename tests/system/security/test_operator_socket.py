@@ -30,6 +30,7 @@ from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
 from harness.programs import BUILD, CORRAL, CORRALD
+from harness.proxy import Proxy
 from harness.tls_dir import request
 
 INSIDE = 'OPERATOR_SOCKET_NAMESPACE'
@@ -599,6 +600,25 @@ def test_each_server_reports_its_tls_port() -> None:
         with eavesdropper(ensemble) as receivers:
             CLI('sessions')
             equal(receivers(), [])
+
+
+def test_the_tls_port_must_lead_to_the_same_server() -> None:
+    """Imitates containers whose ports are published under other numbers."""
+    def hidden_port(ensemble: Any, member: Member) -> str:
+        return 'ssl.hostnameVerification=false\n' + ssl_keys(
+            ensemble, member).replace('Address=127.0.0.2', 'Address=192.0.2.2')
+
+    subprocess.run('ip address add 192.0.2.2/32 dev lo'.split(), check=True)
+    try:
+        with Machines(hidden_port) as ensemble, contextlib.closing(
+                Proxy(('127.0.0.3', 2281), ('127.0.0.2', 2281))):
+            for member in ensemble.servers:
+                member.start()
+            CLI('status', '--wait', '30s')
+            says(1, '127.0.0.2:2181: .*leads to another server', 'sessions')
+    finally:
+        subprocess.run('ip address del 192.0.2.2/32 dev lo'.split(),
+                       check=True)
 
 
 def test_a_server_without_tls_withholds_the_password() -> None:
