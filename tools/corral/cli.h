@@ -364,6 +364,7 @@ enum cli_flags {
     /* Changes nothing, so the command may select the system service even if
        that server is not at the default address. */
     CLI_INSPECTS = 1024,
+    CLI_NO_SESSION = 2048, /* Opens no session, and so sends no password. */
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =

@@ -46,7 +46,9 @@ static int connect_and_run(struct cli *cli, const struct cli_command *command,
 
     if ((command->flags & CLI_LOCAL) == 0) {
         status = cli_operator_begin(cli, command->flags, args->wait_ms);
-        status = status == CLI_OK ? cli_check_passwords(cli) : status;
+        if (status == CLI_OK && (command->flags & CLI_NO_SESSION) == 0) {
+            status = cli_check_passwords(cli);
+        }
     }
     if (status == CLI_OK && ((command->flags & CLI_CLIENT) == 0 ||
                              cli_get_client(cli, &status) != NULL)) {

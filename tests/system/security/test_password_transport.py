@@ -92,6 +92,7 @@ def test_every_tls_key_counts() -> None:
 
 def test_tls_and_deliberate_plaintext_still_work() -> None:
     assert 'x509' not in cli(alias())('whoami')
+    assert 'Mode' in cli(alias(), CORRAL_AUTH=AUTH)('4lw', 'srvr')
     assert 'ops' in cli(tap.hosts, CORRAL_AUTH=AUTH)('whoami')
     assert 'ops' in cli(alias(), CORRAL_AUTH=AUTH)(
         'whoami', '--tls-any-name', '--tls-dir',

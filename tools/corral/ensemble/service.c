@@ -429,7 +429,8 @@ const struct cli_command cli_admin_commands[] = {
      .notes = "SERVERS is a comma-separated list in the format of zoo.cfg, "
               "such as server.5=host:2888:3888:participant;2181.\n"},
     {"4lw", "WORD", "Send a four-letter command, such as mntr, to each server.",
-     NULL, 1, 1, run_four_letter_command, CLI_ADMIN, .example = "4lw mntr",
+     NULL, 1, 1, run_four_letter_command, CLI_ADMIN | CLI_NO_SESSION,
+     .example = "4lw mntr",
      .notes = "The command fails with exit status 1 if a server in --servers "
               "does not allow WORD (see '4lw.commands.whitelist') or is not "
               "serving clients.\n",
