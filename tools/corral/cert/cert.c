@@ -637,19 +637,15 @@ const struct cli_command cli_cert_commands[] = {
     {"cert revoke", "[--dir DIR] NAME...",
      "Revoke the key of a client or a server.", revoke_options, 1, -1,
      run_revoke, CLI_LOCAL, .example = "cert revoke billing",
-     .notes =
-         "NAME is a client, a server, or a fingerprint from 'cert list "
-         "--fingerprints'. The command adds the key to DIR/ca/revoked.txt, "
-         "copies that list to each directory in DIR/servers and DIR/clients, "
-         "and moves the "
-         "key's directory to DIR/revoked, so that you can issue the name "
-         "again.\n"
-         "\n"
-         "Copy the list to every server's 'tlsDir'. The servers then close and "
-         "reject all connections that use the key. If you installed that key "
-         "on several servers, give them all new keys first. After you revoke a "
-         "server's key, also copy the list to the clients' certificate "
-         "directories.\n"},
+     .notes = "NAME is a client, a server, or a fingerprint from 'cert list "
+              "--fingerprints'. The command adds the key to every revoked.txt "
+              "in DIR, and moves the key's directory to DIR/revoked, so that "
+              "you can issue the name again.\n"
+              "\n"
+              "Copy DIR/ca/revoked.txt to every server's 'tlsDir'. The servers "
+              "then close and reject all connections that use the key. If "
+              "several servers share that key, give them all new keys first. "
+              "After revoking a server, also copy the list to the clients.\n"},
     {"cert list", "[--dir DIR] [--fingerprints]",
      "List the certificates and their expiry dates.", list_options, 0, 0,
      run_list, CLI_LOCAL, .example = "cert list"},
