@@ -632,6 +632,7 @@ static int write_state_files(struct store *store, const char *kept)
 
     memcpy(fs.data_dir, kept, strlen(kept) + 1);
     if (state_write(&fs, &state) != 0) {
+        store->fs.sync_failed |= fs.sync_failed;
         return store_fs_report_error(&store->fs, kept, fs.failure);
     }
     return file_sync_dir(&store->fs, kept);

@@ -32,7 +32,7 @@ struct store_fs {
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     /* The first error message, or an empty string. */
     char failure[STORE_ERROR_SIZE];
-    int err; /* The code of the first error, or 0. */
+    int err;          /* The code of the first error, or 0. */
     bool sync_failed; /* If true, the error must not be ignored. */
     /* Receives each finding during verification. If NULL, verification stops at
      * the first corruption. */
