@@ -263,7 +263,7 @@ static bool is_repaired(const struct sim *sim)
             return false;
         }
     }
-    /* A reverted sole voter can still repeat a later epoch that it has led. */
+    /* In an earlier epoch, the servers can still repeat a forgotten one. */
     return leader != NULL &&
            zab_epoch(leader) >= checker_highest_epoch(sim->checker);
 }

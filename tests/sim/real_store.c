@@ -687,6 +687,7 @@ void real_store_fill(struct real_store *real, bool full)
         simfs_fill(real->fs, UINT64_MAX);
     } else {
         simfs_fill(real->fs, below(real, 3) == 0 ? 0 : below(real, ample));
+        store_oracle_note_full_disk(real->oracle);
     }
 }
 

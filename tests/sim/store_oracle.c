@@ -27,6 +27,7 @@ struct store_oracle {
     uint32_t generation; /* The store's generation at the last check. */
     zxid_t committed;    /* The highest zxid that an append called committed. */
     bool recovering;
+    bool was_filled; /* True if the disk has ever been short of space. */
 };
 
 struct store_oracle *store_oracle_create(struct disk_model *model,
@@ -194,10 +195,17 @@ static const char *follow_checkpoint(struct store_oracle *oracle,
                  "latest";
 }
 
-/* A store that lacks space may purge the records that only learners need. */
-static zxid_t purge_limit(const struct store_op *op)
+void store_oracle_note_full_disk(struct store_oracle *oracle)
 {
-    return op->retained_bytes_max != 0 ? UINT64_MAX : op->zxid;
+    oracle->was_filled = true;
+}
+
+/* A store that lacks space may purge the records that only learners need. */
+static zxid_t purge_limit(const struct store_oracle *oracle,
+                          const struct store_op *op)
+{
+    return oracle->was_filled && op->retained_bytes_max != 0 ? UINT64_MAX
+                                                             : op->zxid;
 }
 
 /* Purges the model up to floor, which must not be beyond limit. */
@@ -252,7 +260,7 @@ static const char *check_result(struct store_oracle *oracle,
         return NULL;
     }
     if (op->type == STORE_PURGE && result->err == 0) {
-        return follow_purge(oracle, result->zxid, purge_limit(op));
+        return follow_purge(oracle, result->zxid, purge_limit(oracle, op));
     }
     wrong = apply(oracle, op, &expected);
     if (wrong == NULL && result->err != expected.err) {
@@ -391,7 +399,7 @@ static const char *follow_recovery(struct store_oracle *oracle,
     wrong = follow_checkpoint(oracle, store);
     return wrong != NULL ? wrong
                          : follow_purge(oracle, store->log.floor,
-                                        purging ? purge_limit(ops) : 0);
+                                        purging ? purge_limit(oracle, ops) : 0);
 }
 
 static const char *follow_quarantine(struct store_oracle *oracle,

@@ -25,6 +25,8 @@ struct store_oracle *store_oracle_copy(const struct store_oracle *oracle,
                                        struct disk_model *model,
                                        struct archive_check *archive);
 void store_oracle_destroy(struct store_oracle *oracle);
+/* Permits the store to purge the records that it retains for learners. */
+void store_oracle_note_full_disk(struct store_oracle *oracle);
 
 /* Checks the results of a batch that the store has completed. Call it with a
  * count of 0 after maintenance, which can flush the checkpoint. */
