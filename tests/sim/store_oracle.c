@@ -49,6 +49,7 @@ struct store_oracle *store_oracle_copy(const struct store_oracle *oracle,
     copy->generation = oracle->generation;
     copy->committed = oracle->committed;
     copy->recovering = oracle->recovering;
+    copy->was_filled = oracle->was_filled;
     return copy;
 }
 
