@@ -165,7 +165,7 @@ void checker_wiped(struct checker *c, unsigned server)
     runs_reset(&s->asked, 0);
     s->cuts = 0;
     s->accepted = s->accepted_asked = 0;
-    s->current = s->current_asked = 0;
+    s->current = s->current_asked = s->last_current = 0;
     s->counted = 0;
     s->own = 0;
 }
@@ -198,6 +198,7 @@ void checker_durable(struct checker *c, unsigned server,
             }
             s->accepted = op->epoch_accepted;
             s->current = op->epoch_current;
+            s->last_current = s->current != 0 ? s->current : s->last_current;
             break;
         case STORE_APPEND:
             if (!runs_append(&s->durable_log, op->zxid)) {

@@ -87,6 +87,8 @@ struct server {
     unsigned cuts; /* TRUNCATE and SNAP_END requested and not durable */
     zxid_t snap_asked, snap_durable; /* of SNAP_BEGIN */
     uint32_t accepted_asked, current_asked, accepted, current;
+    /* The last nonzero current epoch, which outlasts a divergence. */
+    uint32_t last_current;
     uint32_t counted; /* last epoch whose promise counted */
     uint32_t own;     /* last epoch that it proposed itself */
     zxid_t delivered; /* last delivery to the tree that was loaded last */

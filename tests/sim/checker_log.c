@@ -190,7 +190,8 @@ static bool has_taken_up(const void *question, unsigned server, bool wiped)
             return true;
         }
     }
-    return !wiped && s->current >= q->epoch;
+    /* An ACK can still be in transit when its sender gives up its data. */
+    return !wiped && (s->current >= q->epoch || s->last_current >= q->epoch);
 }
 
 bool checker_log_apply(struct checker *c, zxid_t zxid,
