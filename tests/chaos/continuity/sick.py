@@ -64,10 +64,15 @@ class SickTrial(Trial):
         def undetected() -> bool:
             return self.cluster.kind == 'corral' and not self.diverged()
 
-        with zkwire.open_session(self.victim.member.address) as conn:
+        def flip() -> bool:
             wrong_bit.flip_bit(self.victim.member)
-            assert conn.must('getData', path=PATH).body['data'] != \
-                wrong_bit.VALUE, 'the wrong bit did not reach the tree'
+            data: bytes = conn.must('getData', path=PATH).body['data']
+            return data != wrong_bit.VALUE
+
+        # Retry, because Java's garbage collector can move the value.
+        with zkwire.open_session(self.victim.member.address) as conn:
+            assert any(flip() for _ in range(5)), \
+                'the wrong bit did not reach the tree'
         self.rig.ask('set', PATH, b'new')
         self.wake()
         assert not self.wait_while(undetected, START_S), \
