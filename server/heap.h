@@ -1,4 +1,4 @@
-/* Configures glibc's allocator, and returns its free pages to the kernel
+/* Configures glibc's allocator, and returns free heap pages to the kernel
  * without blocking the event loop. Has no effect with other allocators. */
 #ifndef CORRAL_SERVER_HEAP_H
 #define CORRAL_SERVER_HEAP_H

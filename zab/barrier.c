@@ -81,8 +81,9 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 }
 
 /* Returns true if the learner's PONG proves that it has promised no later
- * epoch. As in discovery, that requires its ACK_EPOCH but not our history, so a
- * voter with intact data qualifies while it catches up, which can take minutes.
+ * epoch. As in discovery, that requires the learner's ACK_EPOCH but not our
+ * history, so a voter with intact data qualifies while it catches up, which can
+ * take minutes.
  */
 static bool can_confirm_leadership(const struct zab_peer *learner)
 {

@@ -238,7 +238,7 @@ zxid_t zab_max_purgeable_zxid(const struct zab *zab)
             needed = peer->snap.sent > 0 ? peer->snap.zxid : UINT64_MAX;
         } else if (peer->sync.stage > LEARNER_SNAP ||
                    (peer->sync.promised && !peer->snap.needed)) {
-            /* A learner that is disconnected for its lag loses the proposals
+            /* A learner that is disconnected for lagging loses the proposals
              * that are in transit. */
             needed = peer->sync.acked;
         } else if (zab->ticks < peer->retained_until) {

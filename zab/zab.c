@@ -531,8 +531,8 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             }
             break;
         case ZAB_IN_DIVERGED:
-            /* A live migration also forces snapshots, but names no leader. Its
-             * old data is of no use for a diagnosis. */
+            /* A live migration also forces snapshots, but names no leader. The
+             * migration's old data is of no use for a diagnosis. */
             zab->diverged |= input->peer_id != 0;
             if (zab_is_learner(zab)) {
                 learner_on_diverged(zab, effects);

@@ -219,7 +219,7 @@ struct zab_peer {
     /* Tick at which the machine that is entitled to vote under this server ID
      * was last connected. */
     uint64_t voted_tick;
-    /* The last ACK of a learner that was disconnected for its lag, and the tick
+    /* The last ACK of a learner that was disconnected for lagging, and the tick
      * until which the log is retained for the learner's return. */
     zxid_t retained;
     uint64_t retained_until;

@@ -1,4 +1,4 @@
-/* Verifies the tree's running digest against its znodes. */
+/* Verifies the tree's running digest against the znodes. */
 #include "znode/verify.h"
 
 #include "znode/tree_internal.h"

@@ -1,7 +1,7 @@
-/* Verifies the tree's running digest against its znodes while the tree changes.
+/* Verifies the tree's running digest against the znodes while the tree changes.
  *
  * A pass subtracts each znode's hash from the digest that the tree had when the
- * pass began. A znode that is about to change is subtracted ahead of its turn,
+ * pass began. A znode that is about to change is subtracted early,
  * and new znodes are skipped, so the remainder of an intact tree is zero. */
 #ifndef CORRAL_ZNODE_VERIFY_H
 #define CORRAL_ZNODE_VERIFY_H

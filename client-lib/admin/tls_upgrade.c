@@ -43,7 +43,7 @@ static uint16_t find_tls_port(const struct tls_upgrade *upgrade,
     return upgrade->is_unified ? plaintext_port : upgrade->local_port;
 }
 
-/* Tries the TLS port first, so that a failure is reported with its remedy.
+/* Tries the TLS port first, so that a failure is reported with a remedy.
  * report is the health report from the plaintext port. */
 static bool accepts_tls(const struct tls_upgrade *upgrade,
                         const struct host_name *name, const char *report)

@@ -1,5 +1,5 @@
 /* Moves a session that will carry the operator's password from a server's
- * plaintext port to its TLS port, if the server has one.
+ * plaintext port to that server's TLS port, if the server has one.
  *
  * The server is asked for that port in plaintext. This protects the password
  * from eavesdroppers, but not from an attacker who can modify the reply. */

@@ -2,8 +2,9 @@
  * client library's threads are using it.
  *
  * OpenSSL has no fork handlers, so a child process would inherit the locks that
- * those threads hold, and its own TLS connections would hang. OpenSSL 3 also
- * frees its global state in an atexit() handler without waiting for them. */
+ * those threads hold, and the child's TLS connections would hang. OpenSSL 3
+ * also frees its global state in an atexit() handler without waiting for them.
+ */
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <pthread.h>

@@ -19,7 +19,7 @@
 
 struct tls_fingerprint tls_fingerprint_of(const struct x509_st *certificate)
 {
-    /* ASN1_item_digest() only reads the key, but its parameter is not const. */
+    /* ASN1_item_digest() only reads the key, but the parameter is not const. */
     void *public_key = (void *)(uintptr_t)X509_get_X509_PUBKEY(certificate);
     struct tls_fingerprint key;
 

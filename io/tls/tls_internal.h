@@ -117,7 +117,7 @@ void errors_describe_and_clear(const char *password, struct buf *out);
 /* Installs the callbacks for certificate verification and session tickets. mode
  * is a combination of SSL_VERIFY_* flags. If servers_only is true, the peer
  * must present a server certificate. The application data of each SSL must be
- * its struct shared_revoked, or NULL. */
+ * that SSL's struct shared_revoked, or NULL. */
 void verify_install_callbacks(SSL_CTX *ssl, int mode, bool servers_only);
 /* Returns true if the certificate lists the extended key usage serverAuth. A
  * certificate without that extension does not qualify. */

@@ -72,7 +72,7 @@ struct digests {
 };
 
 struct snapshot_check {
-    /* Until this time, a chunk belongs to a transfer that has had its check. */
+    /* Until this time, a chunk belongs to a transfer that has been checked. */
     int64_t transfer_until_ms;
     struct ring delayed; /* The last chunks that wait for the check. */
 };

@@ -1,6 +1,6 @@
 /* Runs the self-check while this server sends a snapshot. A memory error that
- * has reached the checkpoint makes the snapshot fail its digest, which the
- * receiver would notice only after it has replaced its own data. The leader
+ * has reached the checkpoint makes the snapshot fail the digest check, which
+ * the receiver would notice only after it has replaced its own data. The leader
  * therefore delays the last chunk until the check is complete. */
 #include "replica/replica_internal.h"
 

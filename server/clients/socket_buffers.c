@@ -14,8 +14,8 @@
 #define RECEIVE_MAX ((size_t)64 * 1024 * 1024)
 /* A socket is measured after this much traffic. */
 #define UNMEASURED_MAX 4096
-/* A thread measures early if its traffic reaches this fraction of the clients'
- * memory. */
+/* A thread measures early if the thread's traffic reaches this fraction of the
+ * clients' memory. */
 #define TRAFFIC_SHARE 16
 #define MEASURES_MAX 2000 /* sockets per call, to keep each step short */
 #define SHRINKS_MAX 200

@@ -291,8 +291,8 @@ static void deny_revoked_keys(struct tls_load *load)
     }
 }
 
-/* Returns a copy of a current context. Its key is not denied, because the
- * other servers may share that key. check_own_key() reports such a list. */
+/* Returns a copy of a current context. The context's key is not denied, because
+ * the other servers may share that key. check_own_key() reports such a list. */
 static struct tls_context *keep_context(struct tls_load *load,
                                         const struct tls_context *context)
 {

@@ -190,7 +190,7 @@ static bool has_taken_up(const void *question, unsigned server, bool wiped)
             return true;
         }
     }
-    /* An ACK can still be in transit when its sender gives up its data. */
+    /* An ACK can still be in transit when the sender gives up its data. */
     return !wiped && (s->current >= q->epoch || s->last_current >= q->epoch);
 }
 

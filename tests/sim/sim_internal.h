@@ -315,7 +315,7 @@ struct sim {
     /* The server whose digests differ until it gives up its data, or 0. */
     unsigned differing;
     zxid_t differs_after; /* Its digests up to this zxid are correct. */
-    /* The server of sim_corrupt_znode(), or 0, and its number of loads. */
+    /* The server of sim_corrupt_znode(), or 0, and that server's load count. */
     unsigned corrupt;
     uint64_t corrupt_loads;
     /* The trap is a power failure of all servers. */

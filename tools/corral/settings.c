@@ -234,8 +234,8 @@ static bool asks_for_tls(struct slice text)
     return found;
 }
 
-/* Inspects the file for a command that does not use its settings, and that
- * must therefore work even if the file is invalid. */
+/* Inspects the file for a command that does not use the file's settings, and
+ * that must therefore work even if the file is invalid. */
 static bool unused_file_asks_for_tls(void)
 {
     bool required, found;

@@ -163,7 +163,7 @@ Test(zab_lag, voter_without_data_does_not_confirm_the_leader)
     cr_assert_not(confirms_with_lagging_voter(false));
 }
 
-/* Until its ACK_EPOCH, the voter may be bound to a later epoch. */
+/* Until the voter's ACK_EPOCH, the voter may be bound to a later epoch. */
 Test(zab_lag, needed_voter_is_not_pinged_before_its_promise)
 {
     init(3);
