@@ -229,6 +229,20 @@ export class Tree {
     }
 
     /**
+     * Expands a znode if it has children. The count of a collapsed znode is not
+     * watched, so a count of zero may be outdated.
+     * @param {Item} item
+     */
+    async expandIfParent(item) {
+        if (item.stat?.children === 0) {
+            await this.refresh(item.path);
+        }
+        if ((item.stat?.children ?? 0) > 0 && !item.open) {
+            await this.expand(item);
+        }
+    }
+
+    /**
      * Expands the ancestors of a znode, selects it and scrolls it into view.
      * @param {string} path
      */
@@ -348,9 +362,7 @@ export class Tree {
             "aria-level": depth + 1, "aria-expanded":
                 children > 0 ? String(item.open) : null,
             title: escapeInvisible(item.path), onclick: () => {
-                if (children > 0 && !item.open) {
-                    this.toggle(item);
-                }
+                runAndReportErrors(() => this.expandIfParent(item));
                 this.onselect(item.path);
             } },
             h("span", { class: `twist${children > 0 ? "" : " none"}${

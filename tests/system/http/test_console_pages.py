@@ -82,6 +82,15 @@ def test_every_page_has_a_title() -> None:
         expect_location(fragment, title)
 
 
+def test_a_click_expands_a_znode_whose_children_are_new() -> None:
+    root('create', '/app')
+    page.driver.refresh()
+    page.find('.tree .row', 'app')
+    root('create', '/app/new')
+    page.click('.tree .row', 'app')
+    page.find('.tree .row', 'new')
+
+
 def test_unreadable_subtrees_have_a_padlock() -> None:
     root('create', '-p', '/app/shop/cart')
     root('create', '/app/empty')
