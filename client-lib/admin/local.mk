@@ -25,6 +25,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/reports.c client-lib/admin/reports.h \
 	client-lib/admin/search.c client-lib/admin/search.h \
 	client-lib/admin/operator_link.c client-lib/admin/operator_link.h \
+	client-lib/admin/tls_probe.c client-lib/admin/tls_probe.h \
 	client-lib/admin/tls_upgrade.c client-lib/admin/tls_upgrade.h \
 	client-lib/admin/server_client.c client-lib/admin/server_client.h \
 	client-lib/admin/servers.c client-lib/admin/servers.h \

@@ -17,6 +17,7 @@
 #include "client-lib/admin/non_members.h"
 #include "client-lib/admin/operator_link.h"
 #include "client-lib/admin/recovery.h"
+#include "client-lib/admin/tls_probe.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/net/hosts.h"
 #include "io/thread.h"
@@ -60,10 +61,16 @@ static const char advice_for_stopped_server[] =
     "server's machine as the server's user (or with sudo for the system "     \
     "service)"
 
-/* Returns the recommended action for a server that did not reply. tls
- * is true if the query used TLS. */
-static const char *advice_for_no_reply(enum failure_cause cause, bool tls)
+/* Returns the recommended action for a server that did not reply. */
+static const char *advice_for_no_reply(const struct status_query *query,
+                                       enum failure_cause cause)
 {
+    bool tls = query->secure != NULL;
+
+    if (cause == FAILURE_CLOSED && !tls &&
+        tls_probe_host(query->name) == TLS_PROBE_REQUIRED) {
+        return "the port accepts only TLS; " TLS_REQUIRED_ADVICE;
+    }
     if (cause == FAILURE_CLOSED) {
         return tls ? "the server may be at its connection limit, or the port "
                      "may not use TLS (omit --tls-dir and the other TLS "
@@ -126,8 +133,7 @@ static void *query_server_status(void *arg)
         (void)snprintf(
             server->state.problem, sizeof(server->state.problem), "%s%s",
             why.cause == FAILURE_TIMEOUT ? "" : "no answer: ", why.text);
-        server->state.advice =
-            advice_for_no_reply(why.cause, query->secure != NULL);
+        server->state.advice = advice_for_no_reply(query, why.cause);
         server->cut_off = why.cause == FAILURE_CLOSED;
         server->refused = why.cause == FAILURE_REFUSED;
     } else {

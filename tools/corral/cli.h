@@ -77,9 +77,9 @@ struct operator_link;
 /* The connection failures of the newest client. */
 struct cli_failures {
     /* Numbers of failed attempts: all of them, those with a permanent error
-     * such as a bad certificate, and those refused because nothing was
-     * listening. */
-    unsigned attempts, permanent, refused;
+     * such as a bad certificate, those refused because nothing was listening,
+     * and those that a server closed. */
+    unsigned attempts, permanent, refused, closed;
     /* The failure to show. A single attempt is shown only until there is a
      * failure of another scope. */
     enum failure_scope scope;

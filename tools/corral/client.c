@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "client-lib/admin/operator_link.h"
+#include "client-lib/admin/tls_probe.h"
 #include "client-lib/client.h"
 #include "client-lib/report.h"
 #include "client-lib/result.h"
@@ -43,6 +44,7 @@ static void record_failure(void *arg, enum failure_scope scope,
         failures->permanent += failure.cause == FAILURE_TLS ||
                                failure.cause == FAILURE_CERTIFICATE_EXPIRED;
         failures->refused += failure.cause == FAILURE_REFUSED;
+        failures->closed += failure.cause == FAILURE_CLOSED;
     }
     /* A stopped server does not explain why the other servers have failed. */
     if (scope != FAILED_ATTEMPT || (failures->scope == FAILED_ATTEMPT &&
@@ -222,10 +224,22 @@ static void print_waiting_notice(struct cli *cli,
     }
 }
 
+/* Returns true if the servers close the connections because the command does
+ * not use TLS. Blocks while it tests their ports. */
+static bool is_tls_missing(const struct cli *cli,
+                           const struct cli_failures *failures)
+{
+    return failures->closed > 0 && cli->operator_link == NULL &&
+           !atomic_load(&cli->connected) &&
+           cli_client_options(cli).tls == CORRAL_TLS_OFF &&
+           tls_probe_all_require_tls(cli->hosts);
+}
+
 /* Waits for the client to connect. Returns the client's result code, or INT_MIN
  * if a termination signal arrived. It polls for signals because those read by
  * cli_wait() do not interrupt blocking calls. */
-static int wait_connected(struct cli *cli, struct corral *client)
+static int wait_connected(struct cli *cli, struct corral *client,
+                          bool *tls_missing)
 {
     int64_t now = clock_monotonic_ms();
     int64_t notice = now + NOTICE_AFTER_MS, end = now + cli->timeout_ms;
@@ -248,6 +262,14 @@ static int wait_connected(struct cli *cli, struct corral *client)
         now = clock_monotonic_ms();
         failures = copy_failures(cli);
         outage = classify_outage(cli, &failures);
+        if (now >= notice && is_tls_missing(cli, &failures)) {
+            *tls_missing = true;
+            /* A server that is still starting may accept plaintext. */
+            if (failures.refused == 0 ||
+                should_stop_waiting(cli, OUTAGE_REFUSED)) {
+                return code;
+            }
+        }
         if (should_stop_waiting(cli, outage) &&
             now >= (outage == OUTAGE_PERMANENT ? earliest : notice)) {
             return code;
@@ -263,13 +285,14 @@ static struct corral *
 connect_or_report_error(struct cli *cli, struct corral *client, int *status)
 {
     struct cli_failures failures;
+    bool tls_missing = false;
     int code;
 
     if (client == NULL) {
         *status = CLI_USAGE;
         return NULL;
     }
-    code = wait_connected(cli, client);
+    code = wait_connected(cli, client, &tls_missing);
     if (code == CORRAL_OK) {
         *status = CLI_OK;
         return client;
@@ -285,6 +308,13 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         (void)snprintf(what, sizeof(what), "cannot connect%s",
                        failures.scope == FAILED_SASL ? failures.note : "");
         *status = cli_fail(cli, code, what, cli->hosts);
+        return NULL;
+    }
+    if (tls_missing) {
+        *status = cli_error(cli, CLI_UNREACHABLE,
+                            "cannot connect to %.300s: the port accepts only "
+                            "TLS; " TLS_REQUIRED_ADVICE,
+                            cli->hosts);
         return NULL;
     }
     switch (classify_outage(cli, &failures)) {

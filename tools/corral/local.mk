@@ -70,6 +70,7 @@ corral_SOURCES = \
 	tools/corral/nodes/node.c \
 	tools/corral/operator.c tools/corral/operator.h \
 	tools/corral/output.c tools/corral/output.h \
+	tools/corral/tls_hints.c tools/corral/tls_hints.h \
 	tools/corral/acl.c \
 	tools/corral/user_files.c tools/corral/user_files.h \
 	tools/corral/recipes/partition.c \

@@ -19,6 +19,7 @@
 #include "proto/operator_socket.h"
 #include "proto/path.h"
 #include "tools/corral/text.h"
+#include "tools/corral/tls_hints.h"
 
 #define PROGRESS_EVERY_MS 100
 #define ABOUT_MAX 4096
@@ -80,7 +81,8 @@ static const char *error_details(int code)
         case CORRAL_DATA_INCONSISTENCY:
             return corral_reason();
         case CORRAL_SESSION_CLOSED_REQUIRE_SASL:
-            return "authenticate with --sasl or --auth-file";
+            return "authenticate with --sasl or --auth-file, or use --operator "
+                   "on a server's machine";
         case CORRAL_INVALID_ACL:
             return "the servers do not recognize the scheme or the ID of an "
                    "ACL entry, or an auth: entry was used without credentials; "
@@ -157,6 +159,16 @@ static void append_auth_hint(const struct cli *cli, struct buf *text)
                           "credentials; see corral whoami)");
 }
 
+/* Appends the chroot, because the ACL that denied a request depends on it. */
+static void append_chroot(const struct cli *cli, struct buf *text)
+{
+    const char *chroot = cli_get_chroot(cli);
+
+    if (chroot[0] != '\0') {
+        buf_printf(text, " in the chroot %.512s", chroot);
+    }
+}
+
 /* Appends a hint if authentication may have failed because of an unknown
  * scheme. A common mistake is to write USER:PASSWORD without "digest:". */
 static bool append_unknown_scheme_hint(const struct cli *cli, struct buf *text)
@@ -231,6 +243,17 @@ static void write_error(const struct cli *cli, int status, int code,
     buf_deinit(&out);
 }
 
+static void suggest_tls_dir(const struct cli *cli)
+{
+    const char *cert_path = cli_client_options(cli).tls_cert;
+    char *directory = cert_path == NULL ? NULL : cli_suggest_tls_dir(cert_path);
+
+    if (directory != NULL) {
+        cli_notice(cli, "did you mean --tls-dir %.512s?", directory);
+    }
+    mem_free(directory);
+}
+
 static void print_error(const struct cli *cli, int status, int code,
                         struct slice text, struct slice about)
 {
@@ -247,6 +270,9 @@ static void print_error(const struct cli *cli, int status, int code,
                    "the credentials and TLS settings in %.512s were not used, "
                    "because they are for other servers",
                    cli->unused_config);
+    }
+    if (status == CLI_USAGE && !cli_wants_json(cli)) {
+        suggest_tls_dir(cli);
     }
     buf_deinit(&full);
     buf_deinit(&begin);
@@ -277,6 +303,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
             buf_append_text(&text, corral_code_text(code));
         }
         if (code == CORRAL_NO_AUTH) {
+            append_chroot(cli, &text);
             append_auth_hint(cli, &text);
         }
         if (code == CORRAL_AUTH_FAILED &&

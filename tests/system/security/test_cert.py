@@ -4,6 +4,7 @@ certificates independently."""
 
 import contextlib
 import os
+import re
 import resource
 import shlex
 import shutil
@@ -12,10 +13,11 @@ import tempfile
 from pathlib import Path
 from typing import Dict, Iterator
 
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import CORRAL, Cli, Follower
 from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble
 from harness.processes import capture
 from harness.programs import CORRAL_BENCH
 
@@ -343,6 +345,65 @@ def test_tls_mismatch_names_the_option() -> None:
                 done = capture([CORRAL, '-s', server.hosts, '-t', '2s',
                                 *options, *words], merge=True, env=cli.env)
                 assert '--tls-dir' in done.stdout, done
+
+
+def test_missing_tls_is_named_without_waiting() -> None:
+    """The timeout is longer than the time for which the test waits."""
+    for protocol in 'TLSv1.2', 'TLSv1.3':
+        with CorralServer({'tlsDir': os.path.abspath(ALPHA),
+                           'ssl.enabledProtocols': protocol}) as server:
+            for words in ['ls', '/'], ['status'], ['word', 'ruok']:
+                text = capture([CORRAL, '-s', server.hosts, '-t', '1h',
+                                *words], merge=True, env=cli.env).stdout
+                text = ' '.join(text.split())
+                assert 'accepts only TLS' in text, text
+                assert '--tls-dir' in text and '--operator' in text, text
+                assert 'connection limit' not in text, text
+
+
+def test_a_port_for_both_protocols_is_not_blamed_on_tls() -> None:
+    """Without a quorum, the server closes plaintext sessions too."""
+    config = ('client.portUnification=true\nssl.keyStore.location=%s\n'
+              'ssl.trustStore.location=%s\n'
+              % (os.path.abspath(ADMIN + 'tls-combined.pem'),
+                 os.path.abspath(ADMIN + 'ca.crt')))
+    with Ensemble(config=config) as ensemble:
+        ensemble.servers[0].start()
+        text = error('-t', '2s', 'ls', '/', status=7,
+                     client=Cli(ensemble.servers[0].hosts))
+        assert 'within 2000 ms' in text and 'only TLS' not in text, text
+
+
+def test_a_wrong_tls_dir_leads_to_the_right_one() -> None:
+    shutil.copytree(APP, 'copy/copy')
+    for given, meant in (
+            ('corral-certs', ADMIN), (CA, ADMIN), ('app', APP),
+            ('corral-certs/clients', ADMIN), ('corral-certs/app/', APP),
+            ('clients/app', APP), (APP + 'tls.crt', APP),
+            ('copy', 'copy/copy/'), ('corral-certs/clients/absent', None)):
+        for command in 'whoami', 'status':
+            text = error('--tls-dir', given, command, status=2)
+            equal(re.findall(r'did you mean --tls-dir (.*)\?', text),
+                  [meant[:-1]] if meant else [], text)
+
+
+def test_a_denied_request_names_the_chroot() -> None:
+    with tls_server() as server:
+        Cli(server.hosts)('--tls-dir', ADMIN, 'create', '/other', '',
+                          'x509:CN=other:cdrwa')
+        assert 'in the chroot /other' in error(
+            '--tls-dir', APP, 'create', '/x', status=6,
+            client=Cli(server.hosts + '/other'))
+
+
+def test_the_printed_steps_are_those_of_the_guide() -> None:
+    guide = Path(SOURCE, 'docs/operate/secure-ensemble.md').read_text()
+    steps = {line.strip('$# ') for line in guide.splitlines()}
+    for words, count in ((['server', 'alpha.example'], 4), (['renew'], 2),
+                         (['revoke', 'app'], 2)):
+        text = cli('cert', *words).replace('HOST', 'alpha.example')
+        printed = re.findall(r'(?m)^    (?!corral)(.*)', text)
+        equal([line in steps for line in printed], [True] * count, text)
 
 
 if __name__ == '__main__':

@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "client-lib/admin/members.h"
 #include "client-lib/admin/operator_link.h"
+#include "client-lib/admin/tls_probe.h"
 #include "client-lib/auth/secure.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/ensemble/reconfig_errors.h"
@@ -316,7 +317,13 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
         if (count > 1 && !cli->json) {
             cli_println(cli, CLI_BLUE, server);
         }
-        if (failure.text != NULL) {
+        if (secure == NULL && answer.len == 0 &&
+            (failure.text == NULL || failure.cause == FAILURE_CLOSED) &&
+            tls_probe_host(&names[i]) == TLS_PROBE_REQUIRED) {
+            status = cli_error(
+                cli, failure.text != NULL ? CLI_UNREACHABLE : CLI_FAILED,
+                "%s: %s accepts only TLS; " TLS_REQUIRED_ADVICE, word, server);
+        } else if (failure.text != NULL) {
             status =
                 cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s%s", word, server,
                           failure.text, cli_cut_off_hint(cli, failure.cause));
