@@ -9,8 +9,8 @@
 #include "tools/corral/cert/subject.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
+#include "tools/corral/tls_hints.h"
 
-#define DEFAULT_DIRECTORY "corral-certs"
 #define DAY_MS INT64_C(86400000)
 #define CA_VALIDITY_MS (3650 * DAY_MS)
 /* Apple's systems reject server certificates that last over 825 days. */
@@ -116,6 +116,34 @@ static void print_next_step(const struct cli *cli, const char *advice,
         cli_println(cli, CLI_PLAIN, buf_text(&line));
     }
     buf_deinit(&line);
+}
+
+/* Prints the commands that install a server's directory. They must match
+ * docs/operate/secure-ensemble.md. */
+static void print_installation(const struct cert_directory *directory,
+                               const char *advice, const char *host)
+{
+    char *path = text_printf("%s/servers/%s", directory->path, host);
+    char *target = text_printf(
+        strchr(host, ':') != NULL ? " 'root@[%s]:'" : " root@%s:", host);
+
+    print_next_step(directory->cli, advice, "scp -r ", path, target);
+    print_next_step(directory->cli, "Install the files there as root:",
+                    "install -D -o corral -m 600 -t /etc/corral/tls ~/", host,
+                    "/*");
+    mem_free(path);
+    mem_free(target);
+}
+
+static void print_update(const struct cert_directory *directory)
+{
+    print_installation(
+        directory,
+        "Next, copy each server's directory to that server:", "HOST");
+    print_next_step(directory->cli,
+                    "The servers need no restart. When all of them have the "
+                    "files, run 'corral status' on a server.",
+                    NULL, NULL, NULL);
 }
 
 /* ---- shared steps ---- */
@@ -264,14 +292,16 @@ static int issue_server(struct cert_directory *directory,
     int status = issue_from_arguments(directory, CERT_SERVER, args);
 
     if (status == CLI_OK) {
+        print_installation(directory, "Next, copy the directory to the server:",
+                           directory->entries[1]->name);
         print_next_step(directory->cli,
-                        "Next, copy the directory to the server, and install "
-                        "its files there as root:",
-                        "install -D -o corral -m 600 -t /etc/corral/tls ",
-                        directory->entries[1]->name, "/*");
+                        "If the server does not use TLS yet, add these lines "
+                        "to zoo.cfg, and restart the server:",
+                        NULL, NULL, NULL);
+        print_next_step(directory->cli, "    tlsDir=/etc/corral/tls", NULL,
+                        NULL, NULL);
         print_next_step(directory->cli,
-                        "Then add tlsDir=/etc/corral/tls to zoo.cfg, and "
-                        "restart the server.",
+                        "    X509AuthenticationProvider.superUser=CN=admin",
                         NULL, NULL, NULL);
     }
     return status;
@@ -420,9 +450,10 @@ static int renew(struct cert_directory *directory, const struct cli_args *args)
         status = save(directory);
     }
     if (status == CLI_OK) {
+        print_update(directory);
         print_next_step(directory->cli,
-                        "Next, copy the renewed files to their servers and "
-                        "clients. Servers need no restart.",
+                        "Copy the renewed client directories to the "
+                        "applications.",
                         NULL, NULL, NULL);
     }
     return status;
@@ -437,14 +468,11 @@ static int revoke_keys(struct cert_directory *directory,
         status = cert_revoke(directory, args);
     }
     if (status == CLI_OK) {
+        print_update(directory);
         print_next_step(directory->cli,
-                        "Next, copy this file to the tlsDir of every server "
-                        "(no restart is needed):",
+                        "If you have revoked a server, also copy this file "
+                        "into each application's certificate directory:",
                         "", directory->path, "/ca/" TLS_REVOKED_FILE);
-        print_next_step(directory->cli,
-                        "The user that runs corrald must be able to read the "
-                        "file. Then check 'corral status'.",
-                        NULL, NULL, NULL);
     }
     return status;
 }
@@ -526,7 +554,7 @@ static int run_in_directory(const struct cli *cli, const struct cli_args *args,
                          args->name);
     }
     cert_directory_init(&directory, cli,
-                        path != NULL ? path : DEFAULT_DIRECTORY);
+                        path != NULL ? path : CERT_DEFAULT_DIRECTORY);
     status = run(&directory, args);
     cert_directory_deinit(&directory);
     return status;
@@ -565,7 +593,7 @@ static int run_list(struct cli *cli, const struct cli_args *args)
 #define DIR_OPTION                                             \
     CLI_ROW(OPTION_DIR, "dir", "DIR",                          \
             .help = "keep the CA and the certificates in DIR " \
-                    "(default: ./" DEFAULT_DIRECTORY ")")
+                    "(default: ./" CERT_DEFAULT_DIRECTORY ")")
 #define VALID_FOR_OPTION(text)                                                \
     CLI_ROW(OPTION_VALID_FOR, "valid-for", "DURATION", CLI_TIME, .min = 1000, \
             .max = 36500 * DAY_MS, .help = (text))
