@@ -2,6 +2,7 @@
 #include "server/config/machine_memory.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #define PATH_SIZE 4096
+#define LIST_SIZE 16384
 
 static uint64_t min_limit(uint64_t a, uint64_t b)
 {
@@ -78,7 +80,6 @@ static uint64_t cgroup_line_limit(const char *root, char *line)
         return UINT64_MAX;
     }
     *path++ = '\0';
-    path[strcspn(path, "\n")] = '\0';
     unified = names[1] == '\0';
     if (!unified && strstr(names, "memory") == NULL) {
         return UINT64_MAX;
@@ -89,28 +90,58 @@ static uint64_t cgroup_line_limit(const char *root, char *line)
                              unified ? "memory.max" : "memory.limit_in_bytes");
 }
 
-uint64_t memory_cgroup_max(const char *root)
+/* Reads the lines that name this process's cgroups. Returns false and sets
+ * errno on failure. */
+static bool read_cgroup_list(const char *root, char list[LIST_SIZE])
 {
-    char line[PATH_SIZE];
-    uint64_t max = UINT64_MAX;
     FILE *file;
 
-    (void)snprintf(line, sizeof(line), "%s/proc/self/cgroup", root);
-    file = fopen(line, "re");
-    if (file == NULL) {
-        return limit_after_error();
+    (void)snprintf(list, LIST_SIZE, "%s/proc/self/cgroup", root);
+    file = fopen(list, "re");
+    list[file == NULL ? 0 : fread(list, 1, LIST_SIZE - 1, file)] = '\0';
+    if (file != NULL) {
+        (void)fclose(file); /* The file was only read. */
     }
-    while (fgets(line, sizeof(line), file) != NULL) {
+    return file != NULL;
+}
+
+static uint64_t cgroup_list_limit(const char *root, const char *list)
+{
+    uint64_t max = UINT64_MAX;
+
+    while (list[0] != '\0') {
+        size_t len = strcspn(list, "\n");
+        char line[PATH_SIZE];
+
+        (void)snprintf(line, sizeof(line), "%.*s", (int)len, list);
         max = min_limit(max, cgroup_line_limit(root, line));
+        list += len + (list[len] == '\n');
     }
-    (void)fclose(file); /* The file was only read. */
     return max;
+}
+
+uint64_t memory_cgroup_max(const char *root)
+{
+    char list[LIST_SIZE];
+
+    return read_cgroup_list(root, list) ? cgroup_list_limit(root, list)
+                                        : limit_after_error();
+}
+
+/* The list is read only once, because some kernels block that read while any
+ * cgroup on the machine is being created or removed. */
+static char own_cgroups[LIST_SIZE];
+
+static void read_own_cgroups(void)
+{
+    (void)read_cgroup_list("", own_cgroups);
 }
 
 uint64_t memory_usable(void)
 {
     static atomic_uint_least64_t last_cgroup_max = UINT64_MAX;
-    uint64_t cgroup_max = memory_cgroup_max("");
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    uint64_t cgroup_max;
     uint64_t max =
         (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     struct rlimit limit;
@@ -122,6 +153,8 @@ uint64_t memory_usable(void)
         limit.rlim_cur != RLIM_INFINITY) {
         max = min_limit(max, limit.rlim_cur);
     }
+    (void)pthread_once(&once, read_own_cgroups);
+    cgroup_max = cgroup_list_limit("", own_cgroups);
     if (cgroup_max != 0) {
         last_cgroup_max = cgroup_max;
     }
