@@ -17,6 +17,10 @@
 #ifndef SO_BUF_LOCK
 #define SO_BUF_LOCK 72
 #endif
+/* glibc defines this request only in the kernel's headers. */
+#ifndef SIOCOUTQNSD
+#define SIOCOUTQNSD 0x894B
+#endif
 
 /* Sets an integer socket option. Ignores errors, because the socket also works
  * without the option. */
@@ -85,6 +89,13 @@ uint32_t socket_queued_bytes(int fd)
     int bytes = 0;
 
     return ioctl(fd, TIOCOUTQ, &bytes) == 0 ? (uint32_t)bytes : 0;
+}
+
+bool socket_has_unsent_bytes(int fd)
+{
+    int bytes = 0;
+
+    return ioctl(fd, SIOCOUTQNSD, &bytes) == 0 && bytes > 0;
 }
 
 uint32_t socket_unread_bytes(int fd)

@@ -36,6 +36,8 @@ bool socket_peer_has_closed(int fd);
 void socket_discard_unsent_on_close(int fd);
 /* Returns the number of written bytes that the peer has not acknowledged. */
 uint32_t socket_queued_bytes(int fd);
+/* Returns true if the kernel has TCP data that it has not sent even once. */
+bool socket_has_unsent_bytes(int fd);
 uint32_t socket_unread_bytes(int fd);
 /* Returns the kernel's memory for the data in both buffers of a socket. */
 uint32_t socket_memory(int fd);

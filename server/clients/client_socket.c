@@ -88,7 +88,8 @@ static void expire_stalled_output(struct client_sockets *sockets,
 
         if (sock->lingers && client_socket_has_lingered(sock)) {
             client_socket_close(sock, sock->why);
-        } else if (now_ms - sock->since_ms >= most_ms) {
+        } else if (!client_socket_close_if_sent(sock) &&
+                   now_ms - sock->since_ms >= most_ms) {
             socket_discard_unsent_on_close(sock->stream.fd);
             client_socket_refuse(sock, "client is not reading its responses");
             if (++closes == SWEEP_CLOSES_MAX) {
@@ -147,6 +148,8 @@ void client_sockets_init(struct client_sockets *sockets, uint64_t hash_seed)
 
     list_init(&sockets->watched);
     list_init(&sockets->enlarged);
+    list_init(&sockets->initial);
+    list_init(&sockets->oversized);
     list_init(&sockets->silent);
     list_init(&sockets->stuck);
     list_init(&sockets->dirty);
@@ -198,7 +201,7 @@ struct client_socket *client_socket_create(int fd)
 
     sock->stream.fd = fd;
     list_init(&sock->buffers.link);
-    list_init(&sock->buffers.enlarged);
+    list_init(&sock->buffers.idle);
     list_init(&sock->timed);
     list_init(&sock->dirty);
     list_init(&sock->ready);
@@ -397,6 +400,10 @@ void client_socket_close(struct client_socket *sock, const char *why)
         log_event(LOG_DEBUG, "client_gone", "address=%s reason=\"%s\"", address,
                   sock->why);
     }
+    if (sock->speaks_frames && socket_has_unsent_bytes(sock->stream.fd)) {
+        /* The kernel would keep the buffer, which no limit would count. */
+        socket_discard_unsent_on_close(sock->stream.fd);
+    }
     release_socket_resources(sock);
     client_socket_notify(sock, CONN_CLOSED, (struct slice){NULL, 0});
 }
@@ -410,6 +417,7 @@ void client_socket_refuse(struct client_socket *sock, const char *why)
 void client_socket_mark_established(struct client_socket *sock)
 {
     sock->established = true;
+    socket_buffers_establish(sock);
     if (sock->output.unsent == 0 && !sock->closing) {
         list_remove(&sock->timed); /* Remove the socket from sockets->silent. */
     }

@@ -49,10 +49,8 @@ struct net_total {
     atomic_size_t unsent; /* output that has not been sent yet */
     atomic_size_t kernel; /* the part of `held` that is in socket buffers */
     atomic_size_t held_max;
-    atomic_size_t closing; /* the total of client_socket.closing_bytes */
-    /* The initial size of a receive buffer, or 0 if the kernel's buffers are
-     * neither counted nor limited. */
-    atomic_size_t receive_base;
+    atomic_size_t closing;      /* the total of client_socket.closing_bytes */
+    atomic_size_t receive_base; /* the initial size of a receive buffer */
     atomic_size_t granted, busy_sockets; /* totals of struct socket_buffers */
     uint32_t multi_read_max; /* the size limit of a multiRead request */
     /* While `unsent` exceeds this limit, the server does not read from
@@ -115,8 +113,8 @@ struct frame_position {
 
 /* The state of the kernel's buffers for one socket. */
 struct socket_buffers {
-    struct list link;     /* in sockets->watched */
-    struct list enlarged; /* in sockets->enlarged */
+    struct list link; /* in sockets->watched */
+    struct list idle; /* in sockets->initial, oversized or enlarged */
     uint32_t bytes;   /* the last measurement, included in net_total.kernel */
     uint32_t granted; /* the size of the receive buffer above receive_base */
     uint32_t sent, received; /* recent traffic in bytes */
@@ -219,6 +217,9 @@ struct client_sockets {
     struct event sweep;
     /* Idle sockets that still have a larger receive buffer, oldest first. */
     struct list enlarged;
+    /* The other idle sockets. They become oversized when receive_base falls. */
+    struct list initial, oversized;
+    size_t receive_base; /* the value of total->receive_base for `initial` */
     uint32_t sweeps;     /* the number of times that `sweep` has fired */
     struct list watched; /* sockets whose kernel buffers may contain data */
     size_t traffic;      /* bytes transferred since the last measurement */
@@ -309,6 +310,8 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size);
 /* ---- socket_buffers.c: the kernel's buffers ---- */
 
 void socket_buffers_open(struct client_socket *sock);
+/* Must be called when the socket has reached the thread that will serve it. */
+void socket_buffers_establish(struct client_socket *sock);
 /* Includes the socket in the measurements until its buffers are empty. */
 void socket_buffers_watch(struct client_socket *sock);
 void socket_buffers_count_sent(struct client_socket *sock, size_t bytes);
@@ -347,6 +350,9 @@ void client_socket_free_input(struct client_socket *sock);
 
 /* ---- socket_output.c ---- */
 
+/* Closes a closing socket if the kernel has sent all output. Returns true if
+ * the socket was closed. */
+bool client_socket_close_if_sent(struct client_socket *sock);
 /* Queues a packet without copying it. The packet must remain valid until
  * client_sockets_flush(). */
 void client_socket_queue(struct client_socket *sock, struct slice packet);

@@ -100,7 +100,7 @@ void net_client_set_budget(struct net_client *net,
 {
     size_t base = budget->socket_receive;
 
-    for (size_t i = 0; base != 0 && i < net->listeners_count; i++) {
+    for (size_t i = 0; i < net->listeners_count; i++) {
         int fd = event_get_fd(&net->listeners[i].event);
 
         socket_limit_unsent(fd, budget->socket_send);

@@ -40,9 +40,11 @@ static void set_grant(struct client_socket *sock, size_t bytes, bool busy)
     total->busy_sockets += (size_t)busy - sock->buffers.busy;
     sock->buffers.granted = (uint32_t)bytes;
     sock->buffers.busy = busy;
-    list_remove(&sock->buffers.enlarged);
-    if (bytes > 0 && !busy) {
-        list_push_back(&sock->sockets->enlarged, &sock->buffers.enlarged);
+    list_remove(&sock->buffers.idle);
+    if (!busy) {
+        list_push_back(bytes > 0 ? &sock->sockets->enlarged
+                                 : &sock->sockets->initial,
+                       &sock->buffers.idle);
     }
 }
 
@@ -82,20 +84,45 @@ static void resize_busy_socket(struct client_socket *sock)
     set_grant(sock, size - min_size(size, base), true);
 }
 
-/* An idle socket keeps its buffer while half of the budget is free, because
+/* Returns the list of the idle sockets to shrink next, which may be empty. An
+ * idle socket keeps a larger buffer while half of the budget is free, because
  * the kernel may drop a burst that exceeds a reduced buffer. */
-static void shrink_idle_sockets(struct client_sockets *sockets)
+static struct list *sockets_to_shrink(struct client_sockets *sockets)
 {
     const struct net_total *total = sockets->total;
 
-    for (int i = 0; i < SHRINKS_MAX && !list_empty(&sockets->enlarged) &&
-                    total->granted > total->held_max / BUDGET_SHARE / 2;
-         i++) {
-        struct client_socket *sock = LIST_ENTRY(
-            sockets->enlarged.next, struct client_socket, buffers.enlarged);
+    return list_empty(&sockets->oversized) &&
+                   total->granted > total->held_max / BUDGET_SHARE / 2
+               ? &sockets->enlarged
+               : &sockets->oversized;
+}
 
-        (void)socket_resize_receive_buffer(sock->stream.fd,
-                                           total->receive_base);
+static void move_to_oversized(struct client_sockets *sockets, struct list *from)
+{
+    LIST_EACH (from, at, after) {
+        list_remove(at);
+        list_push_back(&sockets->oversized, at);
+    }
+}
+
+static void shrink_idle_sockets(struct client_sockets *sockets)
+{
+    size_t base = sockets->total->receive_base;
+
+    if (base < sockets->receive_base) {
+        move_to_oversized(sockets, &sockets->initial);
+        move_to_oversized(sockets, &sockets->enlarged);
+    }
+    sockets->receive_base = base;
+    for (int i = 0; i < SHRINKS_MAX; i++) {
+        struct list *list = sockets_to_shrink(sockets);
+        struct client_socket *sock;
+
+        if (list_empty(list)) {
+            return;
+        }
+        sock = LIST_ENTRY(list->next, struct client_socket, buffers.idle);
+        (void)socket_resize_receive_buffer(sock->stream.fd, base);
         sock->buffers.fixed = true;
         set_grant(sock, 0, false);
     }
@@ -104,16 +131,22 @@ static void shrink_idle_sockets(struct client_sockets *sockets)
 /* Turns autotuning off, provided that the kernel can turn it on again. */
 void socket_buffers_open(struct client_socket *sock)
 {
-    int fd = sock->stream.fd;
+    sock->buffers.fixed = socket_set_autotuning(sock->stream.fd, false);
+}
 
-    sock->buffers.fixed = sock->sockets->total->receive_base != 0 &&
-                          socket_set_autotuning(fd, false);
+void socket_buffers_establish(struct client_socket *sock)
+{
+    struct client_sockets *sockets = sock->sockets;
+
+    sockets->receive_base =
+        max_size(sockets->receive_base, sockets->total->receive_base);
+    set_grant(sock, 0, false);
 }
 
 void socket_buffers_watch(struct client_socket *sock)
 {
     if (list_empty(&sock->buffers.link) && sock->established &&
-        sock->stream.fd >= 0 && sock->sockets->total->receive_base != 0) {
+        sock->stream.fd >= 0) {
         list_push_back(&sock->sockets->watched, &sock->buffers.link);
     }
 }
@@ -142,7 +175,7 @@ void socket_buffers_count_received(struct client_socket *sock, size_t bytes)
         buffers->received = 0;
     }
     buffers->received += (uint32_t)bytes;
-    if (base != 0 && buffers->received >= base / 4 && sock->established) {
+    if (buffers->received >= base / 4 && sock->established) {
         buffers->received = 0;
         buffers->busy_sweep = sock->sockets->sweeps;
         resize_busy_socket(sock);
@@ -200,5 +233,8 @@ void socket_buffers_release(struct client_socket *sock)
 {
     list_remove(&sock->buffers.link);
     set_kernel_bytes(sock, 0);
-    set_grant(sock, 0, false);
+    if (sock->established) {
+        set_grant(sock, 0, false);
+        list_remove(&sock->buffers.idle);
+    }
 }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "io/socket.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -33,6 +34,19 @@ static void close_gracefully(struct client_socket *sock)
     client_socket_close(sock, sock->why);
 }
 
+/* The socket stays open while the client does not read, so that the kernel's
+ * buffer still counts as the client's memory. */
+bool client_socket_close_if_sent(struct client_socket *sock)
+{
+    if (!sock->closing || sock->lingers || sock->output.unsent > 0 ||
+        sock->output.first_item != 0 || stream_has_output(&sock->stream) ||
+        socket_has_unsent_bytes(sock->stream.fd)) {
+        return false;
+    }
+    close_gracefully(sock);
+    return true;
+}
+
 static bool kernel_queue_is_empty(int fd, uint16_t request)
 {
     int bytes = 0;
@@ -49,7 +63,7 @@ bool client_socket_has_lingered(const struct client_socket *sock)
            kernel_queue_is_empty(sock->stream.fd, FIONREAD);
 }
 
-/* Sends the end of the stream, and leaves the socket open for reading. */
+/* Sends the end of the stream, and leaves the socket open. */
 static void half_close(struct client_socket *sock)
 {
     tls_stream_destroy(sock->stream.tls);
@@ -86,7 +100,8 @@ static void update_state_after_write(struct client_socket *sock)
 
     if (sock->closing && sock->output.unsent == 0 &&
         !stream_has_output(&sock->stream)) {
-        if (sock->lingers && !client_socket_has_lingered(sock)) {
+        if (sock->lingers ? !client_socket_has_lingered(sock)
+                          : socket_has_unsent_bytes(sock->stream.fd)) {
             half_close(sock);
         } else {
             close_gracefully(sock);

@@ -44,7 +44,6 @@ struct memory_budget memory_budget_get(const struct config *config)
     uint64_t total = key_or(config->memory_max, memory_usable());
     uint64_t tree = key_or(config->tree_memory_max, default_tree_limit(total));
     uint64_t margin = margin_of(total, tree);
-    bool limit_sockets = config->client_memory_max == 0;
     /* Even a small server must be able to send a reply of the maximum size. */
     uint64_t reply = config->reply_size_max + 4 * MIB;
 
@@ -57,10 +56,8 @@ struct memory_budget memory_budget_get(const struct config *config)
                           clamp(total / 4, reply, UNLIMITED)),
         .clients_min = key_or(config->client_memory_max, margin / 3),
         .connections = clamp(total / 16, 0, margin / 3),
-        .socket_send =
-            limit_sockets && total < 4 * LARGE_SERVER_BYTES ? total / 2048 : 0,
-        .socket_receive =
-            limit_sockets ? clamp(total / 8192, MIB / 64, MIB / 8) : 0,
+        .socket_send = total < 4 * LARGE_SERVER_BYTES ? total / 2048 : 0,
+        .socket_receive = clamp(total / 8192, MIB / 64, MIB / 8),
         .http =
             key_or(config->http_memory_max, clamp(total / 8, reply, UNLIMITED)),
         .writes = clamp(total / 32, MIB, UNLIMITED),

@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import ctypes
 import itertools
 import os
 import re
@@ -29,6 +30,8 @@ DEADLINE_S = 120
 # These settings only keep a busy machine from causing timeouts.
 CONFIG = 'leaderTimeoutMs=10000\nsyncLimit=15\nmaxSessionTimeout=600000\n'
 CLIENT_MEMORY = 'client_memory_bytes'
+CLONE_NEWNET = 0x40000000
+ENTER_NETWORK: List[str] = []  # See ethernet_sized_packets().
 NUMBERS = itertools.count()
 
 
@@ -65,7 +68,7 @@ class Limited:
         self.tls.load_cert_chain(certificate)
         self.tls_ports = {s: self.ensemble.ports.take() for s in self.servers}
         for server, cgroup in zip(self.servers, self.cgroups):
-            server.prefix = cgroup.enter
+            server.prefix = [*ENTER_NETWORK, *cgroup.enter]
             server.config += (
                 'secureClientPort=%d\nsecureClientPortAddress=127.0.0.1\n'
                 'ssl.keyStore.location=%s\nssl.trustStore.location=%s\n' %
@@ -312,6 +315,25 @@ def kernel_bytes(port: int) -> int:
                if row[1].endswith(':%04X' % port))
 
 
+@contextlib.contextmanager
+def ethernet_sized_packets() -> Iterator[None]:
+    """Moves this thread into a new network namespace. The server never reduces
+    a buffer below two packets, which have 64 KiB on a default loopback."""
+    libc = ctypes.CDLL(None)
+    with open('/proc/thread-self/ns/net') as original:
+        if libc.unshare(CLONE_NEWNET) != 0:
+            raise named_tests.Skip('network namespaces are unavailable')
+        try:
+            subprocess.run('ip link set lo mtu 1500 up'.split(), check=True)
+            # Servers are started by another thread.
+            ENTER_NETWORK[:] = ['nsenter', '--net=%s/ns/net'
+                                % os.path.realpath('/proc/thread-self')]
+            yield
+        finally:
+            ENTER_NETWORK.clear()
+            equal(libc.setns(original.fileno(), CLONE_NEWNET), 0)
+
+
 def check_stalled_readers(config: str, rounds: int) -> None:
     """The leader's replies to the syncs release all reads at once."""
     with limited(3, 128, config) as group:
@@ -440,6 +462,40 @@ def test_replies_that_fit_into_the_kernel_count_as_client_memory() -> None:
             equal(conn.read_reply().err, 0)
             wait_for(lambda: metric(server, CLIENT_MEMORY) < 10000,
                      'an empty buffer')
+
+
+def test_replies_for_closed_sessions_stay_within_the_limit() -> None:
+    with ethernet_sized_packets(), contextlib.ExitStack() as stack, \
+            limited(1, 128, 'clientMemoryMax=8M\n') as group:
+        server, path = group.servers[0], group.fill(50000, 1)[0]
+        Path('/proc/sys/net/ipv4/tcp_rmem').write_text('4096 4096 4096')
+        for number in range(400):
+            conn = stack.enter_context(connect(server))
+            conn.send_request(1, 'getData', path=path)
+            conn.sock.recv(1, socket.MSG_PEEK)
+            conn.send_request(2, 'closeSession')
+            if number % 2 == 0:
+                conn.sock.shutdown(socket.SHUT_WR)
+        wait_for(lambda: kernel_bytes(server.address[1]) < 8 * MB,
+                 'the release of the buffers', 20)
+        equal(conn.read_reply().err, 0)
+        equal(conn.read_reply().xid, 2)
+
+
+def test_a_lower_limit_shrinks_the_buffers_of_quiet_clients() -> None:
+    def sizes() -> List[int]:
+        report = subprocess.check_output(
+            ['ss', '-Htmn', 'sport = :%d' % server.address[1]], text=True)
+        return [int(size) for size in re.findall(r'rb(\d+)', report)]
+
+    with ethernet_sized_packets(), limited(1, 1024) as group, \
+            contextlib.ExitStack() as stack:
+        server, cgroup = group.servers[0], group.cgroups[0]
+        for _ in range(300):
+            stack.enter_context(connect(server))
+        assert min(sizes()) > 100000
+        cgroup.write(cgroup.limit, 128 * MB)
+        wait_for(lambda: max(sizes()) < 20000, 'smaller buffers')
 
 
 def test_idle_clients_give_up_their_buffers_when_memory_shrinks() -> None:
