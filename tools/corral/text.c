@@ -260,7 +260,7 @@ void cli_size_format(int64_t bytes, char text[16])
         unit++;
     }
     if (unit < 0) {
-        (void)snprintf(text, 16, "%" PRId64, bytes);
+        (void)snprintf(text, 16, "%d", (int)bytes);
     } else {
         (void)snprintf(text, 16, "%.1f%c", value, units[unit]);
     }
