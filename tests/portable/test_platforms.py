@@ -66,6 +66,29 @@ def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
                 'CORRAL_BUILD': programs})
 
 
+def check_current_toolchain(compiler: str, *scripts: str) -> None:
+    with configured(*toolchains.current(compiler)) as build:
+        run('make', JOBS, cwd=build)
+        run('make', JOBS, 'system-programs', 'tests/unit-tls', cwd=build)
+        assert re.search(r'libssl\.so\.[4-9]', run('ldd', build + '/corrald'))
+        run('tests/unit-tls', cwd=build)
+        for script in scripts:
+            run(sys.executable,
+                '%s/tests/system/security/test_%s.py' % (SOURCE, script),
+                env={'PYTHONPATH': SOURCE + '/tests', 'CORRAL_BUILD': build,
+                     'LONG': ''})
+
+
+def test_tls_works_with_the_newest_gcc_and_openssl() -> None:
+    check_current_toolchain('gcc', 'cert', 'renewal', 'revocation',
+                            'revoked_server', 'tls', 'tls_dir', 'tls_host',
+                            'tls_http')
+
+
+def test_tls_works_with_the_newest_clang_and_openssl() -> None:
+    check_current_toolchain('clang', 'tls')
+
+
 def compile_with_musl(build: str, file: str) -> None:
     """Compiles without optimization, at which two warnings are spurious."""
     include = toolchains.musl_prefix() + '/include'

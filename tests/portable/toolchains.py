@@ -128,6 +128,40 @@ def glibc_2_28() -> List[str]:
 
 
 @cached
+def newest(path: str) -> None:
+    """Provides the newest GCC, clang and OpenSSL."""
+    os.rmdir(path)
+    download('micromamba', 'create', '-y', '-p', path, '-c', 'conda-forge',
+             'gcc_impl_linux-64', 'clang', 'openssl>=4', cwd=CACHE)
+
+
+@cached
+def newest_openssl(path: str) -> None:
+    """Separates OpenSSL from the other headers and libraries of newest()."""
+    os.makedirs(path + '/include')
+    os.symlink(newest() + '/include/openssl', path + '/include/openssl')
+    for name in 'ssl', 'crypto':
+        for file in glob.glob('%s/lib/lib%s.so*' % (newest(), name)):
+            os.symlink(file, os.path.join(path, os.path.basename(file)))
+
+
+def current(compiler: str) -> List[str]:
+    """Returns the arguments of configure for the newest "gcc" or "clang" and
+    OpenSSL. All other libraries are those of this system."""
+    if os.uname().machine != 'x86_64':
+        raise Skip('the newest toolchains are for x86-64')
+    openssl = newest_openssl()
+    return [
+        'CC={0}/bin/{1} --sysroot=/ -B/usr/lib/{2}'.format(
+            newest(), compiler.replace('gcc', 'x86_64-conda-linux-gnu-gcc'),
+            MULTIARCH),
+        'CPPFLAGS=-isystem %s/include -idirafter /usr/include/%s'
+        % (openssl, MULTIARCH),
+        'LDFLAGS=-L{0} -Wl,-rpath,{0} -Wl,-rpath-link,/usr/lib/{1}'.format(
+            openssl, MULTIARCH)]
+
+
+@cached
 def musl_prefix(path: str) -> None:
     """Builds libevent and OpenSSL with musl. For the other libraries it links
     only the system's headers, which is enough to compile against them."""
