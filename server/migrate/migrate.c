@@ -462,7 +462,7 @@ static const char *stage_name(const struct migrate *migrate)
             return "copying";
         case MIGRATE_FOLLOWING:
             if (migrate->server_id == 0) {
-                return "complete";
+                return size_check_is_current(migrate) ? "complete" : "copying";
             }
             return migrate->sizes.done ? "following" : "copying";
         case MIGRATE_LEAVING:

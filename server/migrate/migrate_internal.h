@@ -110,6 +110,9 @@ void digest_check_work(struct migrate *migrate);
 
 /* ---- sizes.c */
 
+/* Returns false if the data may contain a large znode that no completed search
+ * has seen. */
+bool size_check_is_current(const struct migrate *migrate);
 /* Starts a search if the result may have changed. */
 void size_check_tick(struct migrate *migrate);
 /* Runs one slice of the search. Call this while sizes.walking is true. */

@@ -16,25 +16,34 @@
 #define NODES_PER_SLICE 1000
 #define PATH_SHOWN_MAX 100
 
+bool size_check_is_current(const struct migrate *migrate)
+{
+    const struct size_check *sizes = &migrate->sizes;
+
+    return sizes->done && !sizes->walking &&
+           (sizes->suspect <= sizes->zxid || migrate->last <= sizes->zxid);
+}
+
 void size_check_tick(struct migrate *migrate)
 {
     struct size_check *sizes = &migrate->sizes;
     int64_t now_ms = clock_monotonic_ms();
     struct inspect_point point;
     struct loop_view view;
-    bool outdated;
+    bool switching = migrate->server_id == 0, outdated;
 
-    /* Without a ZooKeeper leader, a search could delay the switchover. */
+    /* Clients wait during the switchover, so search then only if necessary, and
+     * without a pause. */
     if (sizes->walking || migrate->stage != MIGRATE_FOLLOWING ||
-        migrate->server_id == 0) {
+        (switching && size_check_is_current(migrate))) {
         return;
     }
     loop_view(migrate->loop, &view);
     inspect_point(view.replica, &point);
     outdated = point.zxid != sizes->zxid &&
                (sizes->suspect > sizes->zxid || sizes->problem[0] != '\0');
-    if (point.whole &&
-        (!sizes->done || (outdated && now_ms >= sizes->due_ms))) {
+    if (point.whole && (!sizes->done ||
+                        (outdated && (switching || now_ms >= sizes->due_ms)))) {
         inspect_freeze_state(view.replica);
         sizes->walking = true;
         sizes->cursor = NULL;

@@ -6,9 +6,11 @@ watch and write. Requires Debian's zookeeper package."""
 import http.server
 import json
 import os
+import shlex
 import shutil
 import struct
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -288,6 +290,29 @@ def test_a_znode_that_clients_could_not_read_prevents_the_switchover() -> None:
         assert zk.retry(zk.get, '/big')[0] == big
         zk.stop()
         m.check_takeover()
+
+
+def test_a_large_znode_in_the_last_transactions_is_found() -> None:
+    """Corral is paused while the stop command writes the znode."""
+    write = ('import sys; from kazoo.client import KazooClient; '
+             'zk = KazooClient(sys.argv[1]); zk.start(); '
+             'zk.create("/big", bytes(15 << 20 | 1)); zk.stop()')
+    apache_server.require()
+    alone = 'standaloneEnabled=false\n'
+    with Migration(alone, alone, ['-Djute.maxbuffer=16777216'], servers=1,
+                   heap='512m') as m:
+        ours, theirs = m.new.servers[0], m.old.servers[0]
+        m.old.start().wait_serving()
+        m.follow()
+        options = m.by_shell()
+        options[options.index('--stop') + 1] = (
+            'kill -STOP %d; %s; kill -KILL %d; kill -CONT %d' % (
+                ours.pid, shlex.join([sys.executable, '-c', write,
+                                      theirs.hosts]), theirs.pid, ours.pid))
+        done = m.corral('finish', *options)
+        assert done.returncode == 1 and 'unfit for clients' in done.stdout \
+            and 'servers were restarted' in done.stdout, done.stdout
+        assert 'event=migrate_too_large path=/big' in ours.log_text()
 
 
 def test_migrate_sends_localhost_as_the_host_header() -> None:
