@@ -403,8 +403,10 @@ static void print_export_summary(const struct export_state *state)
     (void)printf("ZooKeeper will continue after zxid 0x%" PRIx64 ".\n",
                  snapshot_zxid(loaded));
     if (state->options->voters_count > 0) {
-        (void)puts("Give every voter its own copy of this directory as dataDir "
-                   "before you start any of them.");
+        (void)printf("Before you start any voter, copy the contents of %s/ID "
+                     "into the empty\ndataDir of each voter, where ID is the "
+                     "voter's server ID.\n",
+                     state->options->to);
     }
     if (state->ttls > 0) {
         (void)printf("%zu znodes have a TTL. Start ZooKeeper with "

@@ -31,7 +31,9 @@ def write(conn: zkwire.Conn) -> int:
 def export(member: Member) -> str:
     out = os.path.join(member.directory, 'export')
     shutil.rmtree(out, ignore_errors=True)
-    capture([CORRALD, '--export', out, member.config_path], 0)
+    said = capture([CORRALD, '--export', out, member.config_path], 0).stdout
+    if not os.path.exists(os.path.join(out, 'version-2')):
+        assert 'copy the contents of %s/ID ' % out in said, said
     return out
 
 
