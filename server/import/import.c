@@ -220,14 +220,15 @@ static int check_in_place(const struct import_options *options,
     }
     if (has_outdated_voters(options, directory->epoch_current,
                             buf_bytes(&loaded->config))) {
-        (void)printf("ZooKeeper's configuration:\n%.*s\n",
+        (void)printf("ZooKeeper's last reconfiguration:\n%.*s\n",
                      (int)loaded->config.len,
                      (const char *)loaded->config.data);
         (void)snprintf(
             text, APACHE_TEXT_SIZE, "%s",
-            "ZooKeeper was reconfigured, and zoo.cfg lists other voters. Use "
-            "the server, group and weight lines of ZooKeeper's configuration. "
-            "If ZooKeeper no longer uses that configuration, run 'corrald "
+            "ZooKeeper was reconfigured, and zoo.cfg lists other voters. Run "
+            "'zkCli.sh config' against a running ZooKeeper server to see the "
+            "current voters. If they differ from zoo.cfg, use those server, "
+            "group and weight lines. If zoo.cfg is correct, run 'corrald "
             "--import' instead");
         return ERR_INVALID;
     }

@@ -367,6 +367,8 @@ def check_stale_dynamic_file_is_refused(member: Member) -> None:
     Path(copy, 'version-2/currentEpoch').write_text('9')
     said = capture([CORRALD, '--import-first', str(config)], 1).stderr
     assert 'zoo.cfg lists other voters' in said, said
+    # The voters may also have been edited since that reconfiguration.
+    assert "Run 'zkCli.sh config'" in said, said
 
 
 if __name__ == '__main__':
