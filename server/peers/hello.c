@@ -151,8 +151,8 @@ static const char *check_same_ensemble(const struct peer_conn *conn,
         case LINEAGE_UNRELATED:
             return other_ensemble;
         case LINEAGE_IMPORT_AHEAD:
-            return "the import is ahead of the other server (replace the next "
-                   "ZooKeeper server)";
+            return "the import is ahead of the other server (start or "
+                   "replace another server)";
         case LINEAGE_UNDECIDED:
             return still_loading;
         case LINEAGE_RELATED:

@@ -212,7 +212,8 @@ def test_leader_of_a_failed_switchover_does_not_erase_later_writes() -> None:
         failed.start()
         change(source, create=['/acknowledged'])
         give(source, undone, other)
-        undone.start().wait_log('the import is ahead of the other server')
+        undone.start().wait_log('the import is ahead of the other server '
+                                '(start or replace another server)')
         equal(failed.mode(), None)
         serve(other)
         for member in servers.servers:
