@@ -19,7 +19,7 @@ int lock_wait_query(struct corral *client, corral_done_fn *done, void *arg)
                          &(struct completion){.done = done, .arg = arg});
 }
 
-static bool reports_wait(const struct corral_result *result)
+bool lock_wait_is_reported(const struct corral_result *result)
 {
     return result->code == CORRAL_OK && result->stat->czxid == 0 &&
            result->stat->version == ZK_PROBE_LOCK_WAIT;
@@ -28,7 +28,7 @@ static bool reports_wait(const struct corral_result *result)
 bool lock_wait_handle_result(struct corral *client,
                              const struct corral_result *result)
 {
-    bool waiting = reports_wait(result);
+    bool waiting = lock_wait_is_reported(result);
 
     /* A read-only client gets a new session after the recovery. */
     client->conn.session.lock_wait_is_over =
@@ -46,8 +46,8 @@ static int query_wait(struct corral *client, struct corral_result **result)
 bool lock_wait_is_active(struct corral *client)
 {
     struct corral_result *result = NULL;
-    bool active =
-        query_wait(client, &result) == CORRAL_OK && reports_wait(result);
+    bool active = query_wait(client, &result) == CORRAL_OK &&
+                  lock_wait_is_reported(result);
 
     corral_result_free(result);
     return active;

@@ -1,8 +1,8 @@
 /* Detects that the servers are holding back new locks after a recovery
  * (replica/clients/lock_wait.c). A single attempt to acquire a lock must ask
  * first, because a create request that is held back also delays all later
- * requests of the session. Except for lock_wait_is_active(), these functions
- * must be called on the client's thread. */
+ * requests of the session. lock_wait_is_possible() and
+ * lock_wait_handle_result() must be called on the client's thread. */
 #ifndef CORRAL_CLIENT_LOCK_WAIT_H
 #define CORRAL_CLIENT_LOCK_WAIT_H
 
@@ -18,6 +18,8 @@
 bool lock_wait_is_possible(struct corral *client);
 /* Sends the query, which servers of any kind tolerate. */
 int lock_wait_query(struct corral *client, corral_done_fn *done, void *arg);
+/* Returns true if the result of the query says that locks are held back. */
+bool lock_wait_is_reported(const struct corral_result *result);
 /* Records the result of the query. Returns true if locks are held back. */
 bool lock_wait_handle_result(struct corral *client,
                              const struct corral_result *result);

@@ -10,7 +10,8 @@ import re
 import shutil
 import signal
 import subprocess
-from typing import Any, Iterator
+from pathlib import Path
+from typing import Any, Callable, Iterator
 
 from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
@@ -247,6 +248,51 @@ def test_waiting_commands_explain_the_wait_and_can_be_ended() -> None:
         with waiting('restore', '--yes', backup) as restore:
             equal(restore.wait(60), 0)
         assert lock_wait(server)
+
+
+def test_every_command_that_creates_ephemerals_explains_the_wait() -> None:
+    with CorralServer('maxSessionTimeout=600000\n') as server, \
+            contextlib.ExitStack() as stack:
+        def start(command: str, stdin: str = '') -> Callable[[], str]:
+            """Returns a function that reads the command's messages."""
+            path = os.path.join(server.directory, command.replace('/', '_'))
+            with open(path, 'w') as errors:
+                process = stack.enter_context(subprocess.Popen(
+                    [CORRAL, *command.split()], text=True, stderr=errors,
+                    env=dict(os.environ, CORRAL_SERVERS=server.hosts),
+                    stdin=subprocess.PIPE, stdout=subprocess.DEVNULL))
+            stack.callback(process.kill)
+            assert process.stdin
+            process.stdin.write(stdin)
+            process.stdin.close()
+            return Path(path).read_text
+
+        backup = os.path.join(server.directory, 'backup')
+        server.corral('queue', 'put', '/queue', 'item')
+        server.corral('backup', backup)
+        # These commands outlive the restore, and wait in a new session.
+        commands = {command: start(command) for command in (
+            'member join /group a -- sleep 600',
+            '--renew-session member join /group b',
+            '--renew-session partition /partitions 1',
+            '--renew-session queue take --repeat /queue')}
+        wait_for(lambda: server.corral('queue', 'count', '/queue') == '0\n' and
+                 {'a', 'b', 'partitions'} <=
+                 set(re.findall(r'\w+', server.corral('tree'))),
+                 'the commands to start', 60)
+        for command, messages in commands.items():
+            assert 'held back' not in messages(), command
+        server.corral('restore', '--yes', backup)
+        commands.update({command: start(command) for command in (
+            'barrier enter /barrier 1', 'elect /election',
+            'lock --wait 200ms /lock -- true', 'member join /group c',
+            'partition /partitions 1', 'queue put /queue item',
+            'queue take /queue', 'semaphore -n 1 /semaphore',
+            '_zkcli -server %s create -e /zkcli' % server.hosts)})
+        commands['multi'] = start('multi', 'create /a\ncreate -e /b\n')
+        for command, messages in commands.items():
+            wait_for(lambda: 'held back' in messages(), command, 60)
+        assert 'held back' not in server.corral('queue', 'count', '/queue')
 
 
 if __name__ == '__main__':

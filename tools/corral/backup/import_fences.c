@@ -15,6 +15,7 @@
 #include "proto/path.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/ensemble/fence.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/text.h"
 
 /* A subtree ACL of the file. The paths include the chroot. */
@@ -293,13 +294,17 @@ static int read_fence_levels(struct corral *client, const char *path,
 /* Returns the distance from path up to the innermost enforced subtree ACL, or
  * -1 if none is known. The servers reveal the distance only for an existing
  * znode, so an empty ephemeral znode is briefly created if path is missing. */
-static int find_fence_levels(struct corral *client, const char *path)
+static int find_fence_levels(const struct fence_plan *plan, const char *path)
 {
     const struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
+    struct corral *client = plan->client;
     int levels;
 
-    if (read_fence_levels(client, path, &levels) != CORRAL_NO_NODE ||
-        corral_create_wait(client, path, "", 0, &options, NULL) != CORRAL_OK) {
+    if (read_fence_levels(client, path, &levels) != CORRAL_NO_NODE) {
+        return levels;
+    }
+    cli_explain_lock_wait(plan->import->cli, client);
+    if (corral_create_wait(client, path, "", 0, &options, NULL) != CORRAL_OK) {
         return levels;
     }
     (void)read_fence_levels(client, path, &levels);
@@ -328,7 +333,7 @@ static bool still_covers_target(const struct fence_plan *plan,
                            ? fence->source
                            : fence->line->fence;
     int levels = cli_path_is_within(fence->target, path)
-                     ? find_fence_levels(plan->client, path)
+                     ? find_fence_levels(plan, path)
                      : -1;
 
     if (levels < 0 || strcmp(fence->line->fence, "/") != 0) {

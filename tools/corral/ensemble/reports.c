@@ -5,6 +5,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "client-lib/lock_wait.h"
+#include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
@@ -118,6 +120,43 @@ bool cli_report_lock_wait(struct cli *cli)
     buf_deinit(&text);
     mem_free(logins);
     return waiting;
+}
+
+/* Runs on the client's thread. */
+static void on_lock_wait_result(void *cli, const struct corral_result *result)
+{
+    if (lock_wait_is_reported(result)) {
+        cli_notice(cli, "After the recovery, new locks and other ephemeral "
+                        "znodes are held back until former lock holders have "
+                        "timed out. 'corral status' shows the remaining time.");
+    }
+}
+
+void cli_explain_lock_wait(struct cli *cli, struct corral *client)
+{
+    /* Ignore errors, which the command's own request will report. */
+    (void)lock_wait_query(client, on_lock_wait_result, cli);
+}
+
+/* Runs on the client's thread, before the listeners of the command's recipe. */
+static void on_session_event(void *arg, const struct corral_event *event)
+{
+    struct cli *cli = arg;
+
+    if (event->state == CORRAL_STATE_CONNECTED &&
+        client_expirations(cli->client) > 0) {
+        cli_explain_lock_wait(cli, cli->client);
+    }
+}
+
+void cli_explain_lock_wait_in_each_session(struct cli *cli)
+{
+    cli_explain_lock_wait(cli, cli->client);
+    /* The listener lasts as long as the client, which in the shell outlives
+     * the command. */
+    if (cli->renew_session && !cli->shell) {
+        (void)corral_listen(cli->client, on_session_event, cli);
+    }
 }
 
 bool cli_server_open(struct cli *cli, const char *hosts,

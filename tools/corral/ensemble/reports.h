@@ -22,6 +22,13 @@ uint64_t cli_query_server_number(struct cli *cli, const char *address);
 /* Returns true, after telling the user, if the servers are holding back locks
  * after a recovery. */
 bool cli_report_lock_wait(struct cli *cli);
+/* Tells the user if the client's server is holding back ephemeral znodes after
+ * a recovery. Does not block. Call this function before creating the znode,
+ * because a request that is held back also delays later requests. */
+void cli_explain_lock_wait(struct cli *cli, struct corral *client);
+/* Calls cli_explain_lock_wait() for the main client, now and after each renewal
+ * of its session. */
+void cli_explain_lock_wait_in_each_session(struct cli *cli);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
 bool cli_server_open(struct cli *cli, const char *hosts,

@@ -8,6 +8,7 @@
 #include "base/array_size.h"
 #include "base/mem.h"
 #include "proto/client.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/nodes/multi.h"
 #include "tools/corral/output.h"
 
@@ -232,6 +233,18 @@ static int report_failed_op(struct cli *cli, const struct multi *multi,
     return cli_fail(cli, code, "multi", NULL);
 }
 
+static bool creates_ephemeral(const struct multi *multi)
+{
+    for (size_t i = 0; i < multi->count; i++) {
+        enum corral_kind kind = multi->ops[i].create.kind;
+
+        if (kind == CORRAL_EPHEMERAL || kind == CORRAL_EPHEMERAL_SEQUENTIAL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int execute_multi(struct cli *cli, const struct multi *multi)
 {
     const struct corral_result *answer;
@@ -240,6 +253,9 @@ static int execute_multi(struct cli *cli, const struct multi *multi)
 
     if (client == NULL) {
         return status;
+    }
+    if (creates_ephemeral(multi)) {
+        cli_explain_lock_wait(cli, client);
     }
     code = corral_multi_wait(client, multi->ops, multi->count,
                              cli_reset_result_slot(cli));

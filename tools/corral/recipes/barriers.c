@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "client-lib/recipe_support.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
@@ -221,6 +222,7 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
     if (client == NULL) {
         return status;
     }
+    cli_explain_lock_wait_in_each_session(cli);
     code = cli_has_opt(args, OPTION_AT_LEAST)
                ? corral_double_barrier_create_at_least(client, args->words[0],
                                                        (int)count, &barrier)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/corral/ensemble/members.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
@@ -84,6 +85,7 @@ static int join_group(struct cli *cli, const struct cli_args *args,
 {
     const char *data = cli_opt_value(args, CLI_OPTION_DATA);
 
+    cli_explain_lock_wait_in_each_session(cli);
     return cli_fail(cli,
                     corral_member_join(cli->client, args->words[0],
                                        args->words[1], data,

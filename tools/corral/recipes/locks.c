@@ -232,6 +232,11 @@ static int acquire_lock(struct lock_command *hold)
 
     hold->began_ms = clock_monotonic_ms();
     hold->query_after_ms = JOIN_SLOW_MS;
+    /* A short wait would end before check_slow_join() asks for the reason. */
+    if (hold->args->wait_ms > 0 &&
+        hold->args->wait_ms <= JOIN_SLOW_MS + POLL_INTERVAL_MS) {
+        cli_explain_lock_wait(cli, hold->client);
+    }
     do {
         int64_t left = end - clock_monotonic_ms();
 

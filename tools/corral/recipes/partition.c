@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/recipe_support.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/supervisor.h"
@@ -256,6 +257,7 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
     options.count = parts.count = (int)count;
     cli_discard_events(cli);
     cli_signals_intercept(cli);
+    cli_explain_lock_wait_in_each_session(cli);
     code = corral_partition_join(parts.client, args->words[0], &options,
                                  &parts.partition);
     if (code != CORRAL_OK) {

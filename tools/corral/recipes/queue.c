@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
@@ -32,7 +33,7 @@ static int code_without_item(int code)
 }
 
 static int open_queue(struct cli *cli, const char *path,
-                      const struct corral_queue_options *options,
+                      const struct corral_queue_options *options, bool writes,
                       struct corral_queue **queue)
 {
     int status, code;
@@ -40,6 +41,9 @@ static int open_queue(struct cli *cli, const char *path,
 
     if (client == NULL) {
         return status;
+    }
+    if (writes) {
+        cli_explain_lock_wait_in_each_session(cli);
     }
     code = corral_queue_open(client, path, options, queue);
     return cli_fail(cli, code, "queue", path);
@@ -62,7 +66,7 @@ int cli_queue_put(struct cli *cli, const struct cli_args *args)
     if (status != CLI_OK) {
         return status;
     }
-    status = open_queue(cli, path, &default_options, &queue);
+    status = open_queue(cli, path, &default_options, true, &queue);
     if (status == CLI_OK) {
         status = cli_fail(cli,
                           code_without_item(corral_queue_put_wait(
@@ -78,7 +82,8 @@ int cli_queue_count(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
     int count;
-    int status = open_queue(cli, args->words[0], &default_options, &queue);
+    int status =
+        open_queue(cli, args->words[0], &default_options, false, &queue);
 
     if (status != CLI_OK) {
         return status;
@@ -418,7 +423,7 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
             "the command or its interpreter was not found or is not executable",
             args->command[0]);
     }
-    status = open_queue(cli, args->words[0], &options, &queue);
+    status = open_queue(cli, args->words[0], &options, true, &queue);
     if (status != CLI_OK) {
         return status;
     }

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client-lib/acl_text.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/pipeline.h"
 #include "tools/corral/zkcli/zkcli.h"
 
@@ -347,16 +348,20 @@ static int create_node(struct zkcli *shell, const char *path, const char *data,
                        const struct corral_create_options *options)
 {
     bool has_acl = options->acl->count > 0;
+    bool ephemeral = options->kind == CORRAL_EPHEMERAL ||
+                     options->kind == CORRAL_EPHEMERAL_SEQUENTIAL;
     int code = has_acl ? zkcli_connect(shell) : CORRAL_INVALID_ACL;
 
+    if (code == CORRAL_OK && ephemeral) {
+        cli_explain_lock_wait(shell->cli, shell->cli->client);
+    }
     if (code == CORRAL_OK) {
         code = corral_create_wait(shell->cli->client, path, data,
                                   data != NULL ? strlen(data) : 0, options,
                                   RESULT(shell));
     }
     if (code == CORRAL_OK) {
-        shell->leaves_session |= options->kind == CORRAL_EPHEMERAL ||
-                                 options->kind == CORRAL_EPHEMERAL_SEQUENTIAL;
+        shell->leaves_session |= ephemeral;
         zkcli_print(stderr, "Created %s", shell->cli->answer->path);
     } else if (code == CORRAL_INVALID_ACL) {
         char *text = zkcli_exception_text(code, has_acl ? path : "");
