@@ -142,6 +142,8 @@ enum zk_history_flag {
      * data, because the servers compute that data instead of writing it in
      * transactions. */
     ZK_HISTORY_NOT_RECORDED = 64,
+    /* In a GAP entry: the gap consists only of the restore of a backup. */
+    ZK_HISTORY_RESTORED = 128,
 };
 
 /* An entry's stat reveals only the low 31 bits of the znode's sequence counter.

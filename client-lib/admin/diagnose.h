@@ -28,6 +28,7 @@ struct server_history {
     struct server_gap {
         int64_t ended;
         uint64_t from, to; /* The history is missing between these zxids. */
+        bool restored;     /* True if the gap is the restore of a backup. */
     } gaps[STATE_GAPS_MAX];
     size_t gaps_count;
 };

@@ -74,10 +74,13 @@ static void parse_history_fields(struct server_history *history,
     while (history->gaps_count < STATE_GAPS_MAX &&
            (gap = find_value(gap, "history_gap\t")) != NULL) {
         struct server_gap *next = &history->gaps[history->gaps_count++];
+        const char *restore = find_value(gap, "history_restore\t");
 
         next->ended = strtoll(gap, &rest, 10);
         next->from = strtoull(rest, &rest, 16);
         next->to = strtoull(rest, NULL, 16);
+        next->restored =
+            restore != NULL && strtoull(restore, NULL, 16) == next->to;
     }
 }
 

@@ -66,6 +66,8 @@ void json_write_history_entry(struct json *json,
         json_text(json, "path", entry->path);
         write_author(json, entry);
         json_write_znode_state(json, entry, with_data);
+    } else if ((entry->flags & CORRAL_ENTRY_RESTORED) != 0) {
+        json_bool(json, "restored", true);
     }
 }
 

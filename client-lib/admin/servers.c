@@ -692,6 +692,9 @@ static void write_history_status(struct json *json,
         json_hex(json, "from", (int64_t)history->gaps[i].from);
         json_hex(json, "to", (int64_t)history->gaps[i].to);
         json_int(json, "ended", history->gaps[i].ended);
+        if (history->gaps[i].restored) {
+            json_bool(json, "restored", true);
+        }
         json_close(json, '}');
     }
     json_close(json, ']');

@@ -138,7 +138,10 @@ enum corral_entry_flag {
     /* Set together with DATA_LOST if the znode is the usage counter of a quota.
      * The servers compute the data of such a znode, so the history does not
      * record that data. */
-    CORRAL_ENTRY_NOT_RECORDED = 64
+    CORRAL_ENTRY_NOT_RECORDED = 64,
+    /* In a GAP entry: a backup was restored at this zxid, and no other change
+     * is missing. Servers up to release 0.6.0 do not set this flag. */
+    CORRAL_ENTRY_RESTORED = 128
 };
 
 /* Describes a znode after a change. DELETED and EXPIRED entries describe the

@@ -26,6 +26,7 @@ import { escapeInvisible, formatAge, formatDate } from "./text.js";
  * @property {string | null} address
  * @property {string | null} users a comma-separated list
  * @property {boolean} [by_server]
+ * @property {boolean} [restored] set if a gap is the restore of a backup
  */
 /** @typedef {Event & State} Change */
 
@@ -134,7 +135,10 @@ export function hidesAuthors(changes) {
 }
 
 /** @param {Change} gap */
-export function gapText({ time, zxid }) {
+export function gapText({ time, zxid, restored }) {
+    if (restored) {
+        return `All znodes were restored from a backup at ${formatDate(time)} (zxid ${zxid}).`;
+    }
     return `Gap in the history: this server did not record some changes up to ${
         formatDate(time)} (zxid ${zxid}). Another server may have recorded them.`;
 }

@@ -88,5 +88,8 @@ void health_print_history(const struct history_status *history, struct buf *out)
                 out, "history_gap\t%" PRId64 " 0x%" PRIx64 " 0x%" PRIx64 "\n",
                 chapter->began, history->chapters[i - 1].last, chapter->first);
         }
+        if (history->restored[i]) {
+            buf_printf(out, "history_restore\t0x%" PRIx64 "\n", chapter->first);
+        }
     }
 }

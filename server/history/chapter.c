@@ -97,6 +97,16 @@ bool chapter_follows_without_gap(const struct chapter *chapter)
            chapter_last_zxid(chapter->older, 0) == chapter->head.base;
 }
 
+bool chapter_follows_restore(const struct chapter *chapter)
+{
+    const struct chapter *older = chapter->older;
+
+    /* Unlike a restore, a snapshot starts a new log generation. */
+    return chapter->head.replaces && older != NULL &&
+           older->head.generation == chapter->head.generation &&
+           chapter_last_zxid(older, 0) == chapter->head.base - 1;
+}
+
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now)
 {
     return chapter->has_base &&

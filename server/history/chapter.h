@@ -85,6 +85,9 @@ bool chapter_may_reach_segment(const struct chapter *chapter, zxid_t first);
 /* Returns true if the chapter follows the preceding chapter without a known
  * gap. */
 bool chapter_follows_without_gap(const struct chapter *chapter);
+/* Returns true if the only transaction between the preceding chapter and this
+ * chapter is the restore of a backup. */
+bool chapter_follows_restore(const struct chapter *chapter);
 /* Returns true if the whole chapter, up to chapter_last_zxid(), had been
  * indexed when its index was last open. */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);

@@ -452,6 +452,7 @@ void history_status(const struct history *history,
     const struct retention *retention = &history->sources.retention;
     const struct chapter *live = retention_current_chapter(retention);
     const char *reason = history->sources.redactor.disabled_reason;
+    size_t i = 0;
 
     if (reason == NULL && live == NULL) {
         reason = retention_pause_reason(retention) != NULL
@@ -467,4 +468,7 @@ void history_status(const struct history *history,
         .rebuilds = history->sources.indexing.rebuilds};
     status->chapters_count =
         retention_describe_chapters(retention, status->chapters);
+    for (const struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        status->restored[i++] = chapter_follows_restore(c);
+    }
 }

@@ -287,7 +287,10 @@ void query_answer_changes(struct query_context *query, zxid_t quiet)
             query_get_index(query, chapter) == NULL) {
             if (response->entries_count == 0 && query->err == 0) {
                 query_set_outcome_unknown(
-                    query, "this server's history has a gap after that zxid");
+                    query,
+                    chapter_follows_restore(chapter)
+                        ? "a backup was restored after that zxid"
+                        : "this server's history has a gap after that zxid");
                 return;
             }
             all = false;

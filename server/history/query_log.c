@@ -153,6 +153,7 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
     zxid_t base = chapter->head.base;
     struct change_position gap = {
         base < log->before.zxid ? base : log->before.zxid, GAP_PART};
+    struct zk_history_entry *entry;
 
     if (gap.zxid <= query->request.since_zxid ||
         !position_is_before(gap, log->before) ||
@@ -164,9 +165,11 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
     if (!page_has_space(query, query->request.path, NULL)) {
         return false;
     }
-    page_add_entry(query, ZK_HISTORY_GAP,
-                   (struct node_ref){chapter, gap, query->request.path}, NULL)
-        ->time = chapter->head.began_ms;
+    entry = page_add_entry(query, ZK_HISTORY_GAP,
+                           (struct node_ref){chapter, gap, query->request.path},
+                           NULL);
+    entry->time = chapter->head.began_ms;
+    entry->flags |= chapter_follows_restore(chapter) ? ZK_HISTORY_RESTORED : 0;
     advance_cursor(log, gap);
     return true;
 }

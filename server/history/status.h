@@ -29,6 +29,8 @@ struct history_status {
      * last zxid is the one that the chapter is expected to end with. */
     struct zk_history_chapter chapters[HISTORY_CHAPTERS_MAX];
     size_t chapters_count;
+    /* The result of chapter_follows_restore() for each chapter. */
+    bool restored[HISTORY_CHAPTERS_MAX];
 };
 
 #endif

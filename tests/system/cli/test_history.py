@@ -653,7 +653,12 @@ def test_query_outside_the_history_reports_the_available_range() -> None:
         created, = cli.json('create', '/a', 'lost by the restore')
         zxid = hex(created['stat']['czxid'])
         cli(*operator, 'restore', '--yes', backup)
-        assert 'is missing changes up to this zxid' in cli('log')
+        status, log, error = cli.result('log')
+        assert status == 0 and b'  restore  all znodes were' in log, log
+        assert b'gap' not in log + error and b'missing' not in log, error
+        equal([(one['type'], one.get('restored'))
+               for one in cli.json(*operator, 'log', '/a')],
+              [('gap', True), ('created', None)])
         assert '--operator' in said(cli, 'get', '/a', '--at', zxid,
                                     status=6)
         assert 'add --at' in said(cli, *operator, 'revert', '--deleted', '/a',

@@ -14,6 +14,7 @@ from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
 from harness.fenced import SUPER, SUPER_CONFIG
 from harness.history_wire import LOG, Wire
+from harness.keep_going import keep_going
 
 CONFIG = SUPER_CONFIG + '4lw.commands.whitelist=*\n'
 
@@ -52,22 +53,33 @@ def test_history_gap_is_reported_even_without_a_quorum() -> None:
         assert '\ncorral_history_gaps 1\n' in scraped
         assert re.search(r'corral_requests_total\{op="history"\} [1-9]',
                          scraped)
-        error = Cli(first.hosts).result('log', '/b')[2]
-        assert b'the history has a gap' in error, error
+        for server in ensemble.servers:
+            assert 'restored from a backup' in Cli(server.hosts)('log', '/b')
         second.kill()
         wait_for(lambda: 'not currently' in first.word('srvr'), 'no quorum')
         history = history_of(first)
         equal((history['state'], history['since'], history['first']),
               ('on', before['began'], '0x0'))
         equal(history['gaps'], [{'from': before['last'], 'to': after['first'],
-                                 'ended': after['began']}])
+                                 'ended': after['began'], 'restored': True}])
         status, out, _ = root.result('status')
         equal(status, 7)
         assert re.search(
             r'\nHistory of server 1: covers the last .*, '
-            r'uses [\d.]+( bytes|[KM]) of 100.0M; gap ending .* ago '
+            r'uses [\d.]+( bytes|[KM]) of 100.0M; backup\srestored\s.*\sago\s'
             r'\(%s\sto\s%s\)\n' % (before['last'], after['first']),
             out.decode()), out
+
+
+def test_every_server_shows_a_restore_even_after_a_restart() -> None:
+    with Ensemble(config=CONFIG).running() as ensemble:
+        leader = ensemble.leader()
+        leader.corral('backup', ensemble.directory + '/backup')
+        leader.corral('restore', '--yes', ensemble.directory + '/backup')
+        keep_going(ensemble)
+        for server in ensemble.servers:
+            log = server.corral('log', '/')
+            assert 'restored from a backup' in log and 'gap' not in log, log
 
 
 def test_paused_or_disabled_history_is_reported_but_still_healthy() -> None:

@@ -216,7 +216,7 @@ def test_redacted_values_are_not_shown() -> None:
     equal(texts('.is-created button'), ['Undo…'])
 
 
-def test_the_timeline_shows_a_gap_after_a_restore() -> None:
+def test_the_timeline_shows_a_restore() -> None:
     anna('create', '/config', 'typo')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root('backup', directory + '/backup')
@@ -225,7 +225,9 @@ def test_the_timeline_shows_a_gap_after_a_restore() -> None:
     anna('set', '/config', 'restored')
     page.driver.refresh()
     show_history('/config')
-    page.see(r'restored(?s:.*)Gap in the history: (?s:.*)typo', '.timeline')
+    page.see(r'restored(?s:.*)restored from a backup(?s:.*)typo', '.timeline')
+    page.go('deleted')
+    page.see('restored from a backup', '.deletions')
 
 
 def test_a_page_shows_an_indexing_notice_until_its_result_arrives() -> None:

@@ -316,8 +316,9 @@ def test_a_restore_appears_as_a_gap_in_the_history() -> None:
         after = fresh('GET', '/v1/history').json['chapters'][-1]
         equal((after['cause'], after['after_gap'], after['bytes']),
               ('replaced', True, None))
-        equal([one['type'] for one in fresh('GET', '/v1/log/gap').json[
-            'changes']], ['set', 'gap', 'created'])
+        equal([(one['type'], one.get('restored'))
+               for one in fresh('GET', '/v1/log/gap').json['changes']],
+              [('set', None), ('gap', True), ('created', None)])
 
 
 def test_queries_fail_if_history_is_disabled_or_does_not_go_back_far_enough(

@@ -89,6 +89,10 @@ def test_server_redacts_its_history_after_a_snapshot_sync() -> None:
         return_by_snapshot(ensemble, away)
         equal(values(away.address, '/key'), [None, b'public'])
         equal(values(away.address, '/other'), [b'secret', b'public'])
+        # Unlike a restore, the snapshot is reported as missing changes.
+        log = away.corral('log', '/other')
+        assert 'is missing changes' in log and 'history has a gap' in log, log
+        assert 'gap ending' in ' '.join(away.corral('status').split())
 
 
 def test_redactions_continue_after_old_records_are_pruned() -> None:

@@ -79,6 +79,7 @@ Test(history_files, snapshot_sync_after_an_empty_chapter_leaves_a_gap)
     take_copy("set /a 3");
     expect_text(state_of("/a", 2), "unknown");
     expect_text(log_of("/a"), "gap /a@3, created /a=1@1");
+    cr_expect_eq(past.reply.history.entries[0].flags & ZK_HISTORY_RESTORED, 0);
 }
 
 Test(history_files, restoring_a_backup_leaves_a_gap_in_the_history)
@@ -92,6 +93,8 @@ Test(history_files, restoring_a_backup_leaves_a_gap_in_the_history)
     cr_expect_eq(past.reply.history.chapters[0].last, 2);
     cr_expect_eq(past.reply.history.chapters[1].cause, ZK_HISTORY_REPLACED);
     expect_text(state_of("/a", 3), "/a=3");
+    expect_text(log_of("/a"), "gap /a@3, set /a=2@2, created /a=1@1");
+    cr_expect(past.reply.history.entries[0].flags & ZK_HISTORY_RESTORED);
 }
 
 Test(history_files, a_restore_leaves_a_gap_even_without_a_new_base_snapshot)

@@ -383,3 +383,12 @@ Test(history_query,
         cr_expect_eq(past.reply.history.entries_count, i < 3 ? 2 : 0);
     }
 }
+
+Test(history_query, a_snapshot_that_skips_one_change_is_not_a_restore)
+{
+    change("create /a 1");
+    settle();
+    take_copy("set /a 2");
+    expect_text(log_of("/a"), "gap /a@2, created /a=1@1");
+    cr_expect_eq(past.reply.history.entries[0].flags & ZK_HISTORY_RESTORED, 0);
+}

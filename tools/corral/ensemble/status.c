@@ -302,8 +302,9 @@ static void describe_history(const struct server_history *history,
         const struct server_gap *gap = &history->gaps[i];
 
         cli_age_format(now_ms > gap->ended ? now_ms - gap->ended : 0, age);
-        buf_printf(line, "; gap ending %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")",
-                   age, gap->from, gap->to);
+        buf_printf(line, "; %s %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")",
+                   gap->restored ? "backup restored" : "gap ending", age,
+                   gap->from, gap->to);
     }
 }
 

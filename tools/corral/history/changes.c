@@ -39,19 +39,24 @@ void cli_print_change(const struct cli *cli, const struct corral_entry *entry)
 {
     bool removes = entry->kind == CORRAL_ENTRY_DELETED ||
                    entry->kind == CORRAL_ENTRY_EXPIRED;
+    bool restored = (entry->flags & CORRAL_ENTRY_RESTORED) != 0;
     char time[40], kind[16];
 
     cli_time_format(entry->time, time);
     cli_print(cli, CLI_DIM, time);
     (void)printf("  0x%" PRIx64 "  ", (uint64_t)entry->zxid);
-    (void)snprintf(kind, sizeof(kind), "%-9s", corral_entry_text(entry->kind));
+    (void)snprintf(kind, sizeof(kind), "%-9s",
+                   restored ? "restore" : corral_entry_text(entry->kind));
     cli_print(cli,
               removes                               ? CLI_RED
               : entry->kind == CORRAL_ENTRY_CREATED ? CLI_GREEN
                                                     : CLI_YELLOW,
               kind);
     if (entry->kind == CORRAL_ENTRY_GAP) {
-        (void)puts("this server's history is missing changes up to this zxid");
+        (void)puts(
+            restored
+                ? "all znodes were restored from a backup"
+                : "this server's history is missing changes up to this zxid");
         return;
     }
     cli_print_name(cli, entry->path);

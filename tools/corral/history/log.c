@@ -363,7 +363,8 @@ static int print_log_pages(struct log_listing *log)
                 return CLI_OK;
             }
             print_log_entry(log, entry);
-            if (entry->kind == CORRAL_ENTRY_GAP && !log->gap) {
+            if (entry->kind == CORRAL_ENTRY_GAP && !log->gap &&
+                (entry->flags & CORRAL_ENTRY_RESTORED) == 0) {
                 log->gap = true;
                 log->gap_zxid = entry->zxid;
             }

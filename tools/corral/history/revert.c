@@ -478,9 +478,9 @@ static int run_plan(struct cli *cli, const struct cli_args *args,
         status = show_and_apply(&job);
     } else if (status == CLI_UNKNOWN && options->moment == CORRAL_AT_NOW &&
                !cli->json) {
-        cli_notice(cli, "if the znode was deleted during a gap in the history "
-                        "(for example, by a restore), add --at with the last "
-                        "zxid before the gap");
+        cli_notice(cli, "if the znode was removed by a restore or during a gap "
+                        "in the history, add --at with the last zxid before "
+                        "that restore or gap");
     }
     corral_plan_free(job.plan);
     cli_history_deinit(&job.history);
