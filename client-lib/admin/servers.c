@@ -613,23 +613,40 @@ int servers_query_status(const struct server_access *access,
     return err;
 }
 
-uint64_t servers_query_number(const struct server_access *access,
-                              const char *address)
+/* Returns the state of one server, or a zeroed state after an error. */
+static struct server_state query_one_server(const struct server_access *access,
+                                            const char *address)
 {
     struct servers none = {0}, found;
+    struct server_state state = {0};
     struct secure *secure;
-    uint64_t number = 0;
     const char *why;
 
     if (secure_create(&access->client, &secure) != CORRAL_OK) {
-        return 0;
+        return state;
     }
     if (query_hosts(address, secure, access, &none, &found, &why) == 0) {
-        number = found.items[0].state.number;
+        state = found.items[0].state;
     }
     servers_deinit(&found);
     secure_release(secure);
-    return number;
+    return state;
+}
+
+uint64_t servers_query_number(const struct server_access *access,
+                              const char *address)
+{
+    return query_one_server(access, address).number;
+}
+
+bool servers_has_cluster_id(const struct server_access *access,
+                            const char *address,
+                            const uint8_t id[CLUSTER_ID_SIZE])
+{
+    struct server_data data = query_one_server(access, address).data;
+
+    return data.state == DATA_COMPLETE &&
+           memcmp(data.cluster_id, id, CLUSTER_ID_SIZE) == 0;
 }
 
 void servers_query_lock_wait(const struct server_access *access,

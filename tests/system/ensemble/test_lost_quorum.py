@@ -125,8 +125,9 @@ def restore_lost(e: Ensemble, zxid: int) -> None:
     """Restores the lost write from an archive that contains files of both
     ensembles."""
     two = e.servers[1]
-    two.corral('restore', '--yes', '--archive', archive_of(e), '--at',
-               hex(zxid), os.path.join(e.directory, 'backup'))
+    said = two.corral('restore', '--yes', '--archive', archive_of(e), '--at',
+                      hex(zxid), os.path.join(e.directory, 'backup'))
+    assert 'held back' in said, said  # The backup is from the old ensemble.
     assert names(two) == ['kept', 'late', 'zookeeper']
 
 

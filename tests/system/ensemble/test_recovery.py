@@ -224,12 +224,13 @@ def test_fencing_tokens_keep_rising_after_a_restore_on_another_server(
         for _ in range(3):
             old.restart()
         before, old_cursor = token(old), cursor(old)
-        new.corral('restore', '--yes', backup)
+        new.corral('restore', '--yes', '--no-lock-wait', backup)
         first = token(new)
         assert first > before
         new.corral('follow', '--once', '--from', old_cursor, '/',
                    status=TOO_OLD)
-        newer.corral('restore', '--yes', '--min-zxid', hex(first), backup)
+        newer.corral('restore', '--yes', '--no-lock-wait', '--min-zxid',
+                     hex(first), backup)
         assert token(newer) > first
 
 

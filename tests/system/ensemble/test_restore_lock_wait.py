@@ -9,9 +9,11 @@ from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
+from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.server_process import ServerProcess
-from test_lock_wait import is_in_use, lock_holder, lock_wait, recover
+from test_lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
+                            recover)
 
 LONG_WAIT = 'maxSessionTimeout=600000\n'
 EPHEMERAL, CONTAINER = 1, 4
@@ -75,6 +77,33 @@ def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
         server.stop()
         recover(server, '--no-lock-wait')
         abandon_ephemeral(server.start())
+
+
+def test_a_backup_from_another_ensemble_starts_a_wait() -> None:
+    """Neither tree has an ephemeral znode, but the old ensemble may have
+    granted a lock after the backup."""
+    with CorralServer() as old, Ensemble(config=LONG_WAIT).running() as e:
+        backup, leader = back_up(old), e.leader()
+        leader.corral('restore', '--yes', '--no-lock-wait', backup)
+        e.wait_serving()
+        equal(lock_wait(e.leader()), None)
+        assert 'held back' in e.leader().corral('restore', '--yes', backup)
+        keep_going(e)
+        for server in e.servers:
+            server.corral('lock', '--wait', '0', '/lock', '--', 'true',
+                          status=TIMED_OUT)
+
+
+def test_older_leaders_accept_a_backup_from_another_ensemble() -> None:
+    for version, notice in ('0.6.0', 'held back'), ('0.5.0', 'will not wait'):
+        released = releases.program(version)
+        with CorralServer() as old, Ensemble(servers=1, config=LONG_WAIT) as e:
+            new, = e.servers
+            setattr(new, 'binary', released)
+            e.running()
+            text = new.corral('restore', '--yes', back_up(new))
+            assert 'held back' not in text, text
+            assert notice in new.corral('restore', '--yes', back_up(old))
 
 
 def test_the_wait_covers_the_longest_stored_session_timeout() -> None:

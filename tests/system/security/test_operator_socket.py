@@ -478,7 +478,9 @@ def administer(ensemble: Ensemble, *how: str) -> None:
         lead(2)
         backup = ensemble.directory + '/backup'
         CLI(*how, 'backup', backup)
-        CLI(*how, 'restore', '--yes', backup)
+        status, _, error = CLI.result(*how, 'restore', '--yes', backup)
+        # The command recognizes the backup as this ensemble's own.
+        assert status == 0 and b'held back' not in error, error
         CLI(*how, 'status', '--wait', '30s')
     for words in (['sessions'], ['top', '--once'], ['usage'],
                   ['upgrade', 'finish']):

@@ -42,7 +42,9 @@ struct restore {
      * Errors are not reported during that search. */
     bool again;
     bool lock_wait_reported;
-    enum zk_restore_step first_step; /* Selects the wait for locks. */
+    /* The wait for locks that the options select; see choose_first_step(). */
+    enum zk_restore_step first_step;
+    const uint8_t *cluster_id; /* Identifies the backup's ensemble. */
     /* The czxid of the new tree's config znode, or 0 if unknown. */
     int64_t zxid;
     int64_t before; /* The czxid of the old tree's config znode. */
@@ -76,8 +78,8 @@ const struct cli_option cli_restore_options[] = {
     {OPTION_MIN_ZXID, "min-zxid", "ZXID",
      .help = "make new zxids and fencing tokens greater than ZXID"},
     {OPTION_LOCK_WAIT, "lock-wait",
-     .help = "delay new locks even if the replaced tree has no ephemeral "
-             "znodes; use this option when you restore into a new ensemble"},
+     .help = "delay new locks even if the backup comes from this ensemble "
+             "and the replaced tree has no ephemeral znodes"},
     {OPTION_NO_LOCK_WAIT, "no-lock-wait",
      .help = "do not delay new locks; use this option only if all former lock "
              "holders have stopped"},
@@ -215,7 +217,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     int code = client_restore_wait(restore->client, step, records,
                                    cli_reset_result_slot(cli));
 
-    if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT) {
+    if (code == CORRAL_BAD_ARGUMENTS && step == ZK_RESTORE_BEGIN_WAIT &&
+        restore->first_step == ZK_RESTORE_BEGIN_WAIT) {
         return cli_error(
             cli, CLI_FAILED,
             "restore: the leader runs an older release that does not support "
@@ -223,7 +226,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
             "all former lock holders and use --no-lock-wait)");
     }
     if (code == CORRAL_BAD_ARGUMENTS && zk_restore_step_begins((int32_t)step)) {
-        if (step == ZK_RESTORE_BEGIN_WAIT_IF_HELD) {
+        if (step != ZK_RESTORE_BEGIN_NO_WAIT) {
             cli_warn(cli, "the leader runs an older release and will not wait "
                           "for former lock holders after the restore");
         }
@@ -278,6 +281,23 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     }
 }
 
+/* Returns the step that begins the restore on the server at host. The tree of
+ * one ensemble does not show the lock holders of another ensemble, so the
+ * servers must wait unless the backup is known to be their own. */
+static enum zk_restore_step choose_first_step(struct cli *cli,
+                                              const struct restore *restore,
+                                              const char *host)
+{
+    if (restore->again) {
+        return ZK_RESTORE_BEGIN_NO_WAIT;
+    }
+    if (restore->first_step == ZK_RESTORE_BEGIN_WAIT_IF_HELD &&
+        !cli_server_has_cluster_id(cli, host, restore->cluster_id)) {
+        return ZK_RESTORE_BEGIN_WAIT;
+    }
+    return restore->first_step;
+}
+
 /* Connects to each of the hosts in turn and asks it to begin the restore, until
  * one replies as the leader. cli->hosts points into hosts afterward. */
 static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
@@ -304,8 +324,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
             status = send_restore_step(cli, restore,
-                                       restore->again ? ZK_RESTORE_BEGIN_NO_WAIT
-                                                      : restore->first_step,
+                                       choose_first_step(cli, restore, host),
                                        (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -600,8 +619,9 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
 
 int cli_restore(struct cli *cli, const struct cli_args *args)
 {
-    struct restore restore = {.hosts = cli->hosts};
     struct backup_file file;
+    struct restore restore = {.hosts = cli->hosts,
+                              .cluster_id = file.head.cluster_id};
     struct tree *tree = NULL;
     int status = backup_file_open(cli, args->words[0], &file);
     int code;
