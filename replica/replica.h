@@ -65,7 +65,8 @@ struct replica_config {
     bool sasl_failed_stay; /* The allowSaslFailedClients setting. */
     bool sasl_acls;        /* True if ACLs may use the sasl scheme. */
     bool x509_acls;        /* True if ACLs may use the x509 scheme. */
-    /* True if only administrators may write to the root of a new ensemble. */
+    /* True if only administrators may write to the root of a new ensemble, or
+     * change an open ACL of the root. */
     bool restricts_root;
     /* True if an x509 ID may come from a subject alternative name (SAN) as well
      * as from the subject. */

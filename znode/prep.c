@@ -425,7 +425,8 @@ static bool may_set_root_acl(const struct prep_work *work,
     const struct prep_context *context = work->context;
     const struct pending *pending = &work->prep->pending;
 
-    return context->administrators.len == 0 || context->skip_acl ||
+    return (context->administrators.len == 0 && !context->restricts_root) ||
+           context->skip_acl ||
            acl_auth_is_listed(context->administrators, context->author.auth,
                               context->author.auth_count) ||
            !pending_acl_allows(pending, root, ZK_PERM_ADMIN, acl_anybody,

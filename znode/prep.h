@@ -40,6 +40,8 @@ struct prep_context {
     /* The IDs that may change quotas and an open ACL of "/", in the format of
      * acl_auth_is_listed(). */
     struct slice administrators;
+    /* Reserves an open ACL of "/" even if that list is empty. */
+    bool restricts_root;
     /* the maximum number of ephemeral znodes per session */
     size_t ephemerals_max;
     /* The maximum number of children of a znode, and the maximum encoded size

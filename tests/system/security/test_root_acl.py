@@ -2,6 +2,8 @@
 """Tests that an application cannot become an administrator by changing an open
 ACL of the root."""
 
+import re
+
 from harness import named_tests
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -67,6 +69,18 @@ def test_tls_dir_protects_a_root_that_was_used() -> None:
         assert WARNING not in corral(hosts, 'admin', 'status')
         corral(hosts, 'alice', 'create', '/b', status=DENIED)
         corral(hosts, 'admin', 'create', '/b')
+
+
+def test_tls_dir_protects_the_root_without_administrators() -> None:
+    with CorralServer() as server:
+        server.corral('create', '/a')
+        server.config = certificates().config + 'administrators=\n'
+        server.restart()
+        for user in 'alice', 'admin':
+            certificates().corral(server.hosts, user, 'setacl', '/', 'creator',
+                                  status=DENIED)
+        socket = re.findall(r'operator_socket path=(\S+)', server.log_text())
+        Cli('')('--socket', socket[-1], 'setacl', '/', 'world:anyone:r')
 
 
 if __name__ == '__main__':
