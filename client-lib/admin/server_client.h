@@ -21,8 +21,8 @@ struct server_access {
     /* NULL unless the caller acts as the operator of a server on this machine
      */
     const struct operator_link *operator_link;
-    /* Set if the server at client.hosts sends the operator's password as one of
-     * the logins. Applies to the sessions on other servers. */
+    /* Set if the server at client.hosts sends a password to the other
+     * servers. Applies to the sessions on other servers. */
     const struct tls_upgrade *upgrade;
     /* A server that takes longer than this to reply is considered unhealthy. */
     int timeout_ms;

@@ -60,7 +60,7 @@ static bool accepts_tls(const struct tls_upgrade *upgrade,
         why = "that port leads to another server";
     }
     if (why != NULL) {
-        char *text = text_printf("the operator's password needs TLS on port %u "
+        char *text = text_printf("the password needs TLS on port %u "
                                  "(use corral --operator --tls-dir DIR): %s",
                                  (unsigned)name->port, why);
 

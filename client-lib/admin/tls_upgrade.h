@@ -1,4 +1,4 @@
-/* Moves a session that will carry the operator's password from a server's
+/* Moves a session that will carry a password from a server's
  * plaintext port to that server's TLS port, if the server has one.
  *
  * The server is asked for that port in plaintext. This protects the password

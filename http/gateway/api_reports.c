@@ -168,14 +168,16 @@ static void enqueue_report_job(struct call *call, struct report_job *job,
     server_access_copy_init(&job->own, &ensemble->options, REPORT_TIMEOUT_MS);
     job->own.access.logins = &job->login;
     if (as_operator) {
+        use_operator_credentials(job, ensemble->operator_file);
+    } else {
+        use_caller_credentials(job, call->session);
+    }
+    if (job->user.len > 0) {
         server_access_copy_init(&job->upgrade_texts, &ensemble->upgrade.options,
                                 0);
         job->upgrade = ensemble->upgrade;
         job->upgrade.options = job->upgrade_texts.access.client;
         job->own.access.upgrade = &job->upgrade;
-        use_operator_credentials(job, ensemble->operator_file);
-    } else {
-        use_caller_credentials(job, call->session);
     }
     list_push_back(&gateway->report_jobs, &job->link);
     gateway->report_jobs_count++;

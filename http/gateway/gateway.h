@@ -40,8 +40,8 @@ struct gateway_ensemble {
      * callers who are administrators on this server. If this is NULL, each
      * caller's own credentials are used. */
     const char *operator_file;
-    /* Protects the operator credentials. The referenced strings must outlive
-     * the gateway. */
+    /* Protects the passwords that are sent to other servers. The referenced
+     * strings must outlive the gateway. */
     struct tls_upgrade upgrade;
 };
 

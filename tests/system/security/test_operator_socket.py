@@ -524,10 +524,12 @@ def test_secrets_use_tls_while_servers_switch_to_tls_dir() -> None:
 
 
 @contextlib.contextmanager
-def eavesdropper(ensemble: Ensemble) -> Iterator[Callable[[], List[str]]]:
+def eavesdropper(ensemble: Ensemble, password: bytes = b''
+                 ) -> Iterator[Callable[[], List[str]]]:
     """Starts the servers, and captures the packets of the test's private
-    network. Yields a function that returns the hosts to which the password of
-    server 1 has been sent unencrypted since the previous call."""
+    network. Yields a function that returns the hosts to which the password has
+    been sent unencrypted since the previous call. The default is the operator's
+    password of server 1."""
     found: 'queue.Queue[Optional[str]]' = queue.Queue()
 
     def listen() -> None:
@@ -549,7 +551,7 @@ def eavesdropper(ensemble: Ensemble) -> Iterator[Callable[[], List[str]]]:
     for member in ensemble.servers:
         member.start()
     CLI('status', '--wait', '30s')
-    password = operator_login(ensemble)
+    password = password or operator_login(ensemble)
     with socket.socket(socket.AF_INET, socket.SOCK_RAW,
                        socket.IPPROTO_TCP) as tap:
         tap.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 24)
@@ -589,6 +591,18 @@ def test_the_password_uses_tls_for_each_server_that_offers_it() -> None:
             CLI('backup', backup)
             CLI('restore', '--yes', backup)
             assert '127.0.0.2' not in receivers()
+
+
+def test_the_api_protects_the_password_of_an_ordinary_user() -> None:
+    with Machines(ssl_keys) as ensemble:
+        port = ensemble.servers[0].enable_http()
+        with eavesdropper(ensemble, b'app:long-password') as receivers:
+            login = base64.b64encode(b'app:long-password').decode()
+            load = Api('127.0.0.1', port)('GET', '/v1/load',
+                                          Authorization='Basic ' + login)
+            equal(load.status, 200)
+            assert b'needs TLS' not in load.body, load.body
+            assert set(receivers()) <= {'127.0.0.1'}
 
 
 def test_each_server_reports_its_tls_port() -> None:
