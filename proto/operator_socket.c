@@ -13,6 +13,7 @@
     X(tls_cert)         \
     X(tls_key)          \
     X(tls_password)     \
+    X(trust_password)   \
     X(prefers_tls)      \
     X(tls_any_name)     \
     X(revoked_keys)     \

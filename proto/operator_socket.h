@@ -40,6 +40,7 @@ struct operator_info {
     const char *credentials; /* the operator's "super:PASSWORD" */
     /* The absolute paths of the server's TLS files, and their password. */
     const char *tls_ca, *tls_cert, *tls_key, *tls_password;
+    const char *trust_password; /* for tls_ca, if tls_password does not fit */
     /* Set if clients should send secrets only to the TLS address. */
     const char *prefers_tls;
     const char *tls_any_name; /* set if server names are not verified */

@@ -46,7 +46,7 @@ struct operator_socket {
     struct buf bound; /* the addresses of the listeners, separated by commas */
     /* The secrets are read at startup, because a read could block the loop. */
     struct buf credentials; /* the line in OPERATOR_FILE, or empty */
-    char *tls_password;
+    char *tls_password, *trust_password;
 };
 
 /* ---- the socket file ---- */
@@ -177,10 +177,21 @@ static void read_secrets(struct operator_socket *operator_socket)
     mem_free(path);
     operator_socket->tls_password =
         config_store_password(config_tls_key_store(tls, false));
+    operator_socket->trust_password =
+        config_store_password(config_tls_trust_store(tls, false));
+    /* Release 0.6.0 of corral reads only tls_password. */
     if (operator_socket->tls_password == NULL) {
         operator_socket->tls_password =
-            config_store_password(config_tls_trust_store(tls, false));
+            mem_copy_text(operator_socket->trust_password);
     }
+}
+
+static void free_password(char *password)
+{
+    if (password != NULL) {
+        explicit_bzero(password, strlen(password));
+    }
+    mem_free(password);
 }
 
 static bool is_specific_host(const char *host)
@@ -290,6 +301,7 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
         .revoked_keys = revoked,
         .tls_key = key,
         .tls_password = operator_socket->tls_password,
+        .trust_password = operator_socket->trust_password,
         /* Only a certificate in tlsDir is known to work for clients. */
         .prefers_tls = config->tls_dir != NULL ? "true" : NULL,
         .tls_any_name = tls->check_server_name ? NULL : "true",
@@ -356,11 +368,8 @@ void operator_socket_close(struct operator_socket *operator_socket)
     if (unix_socket_is_stale(operator_socket->path)) {
         (void)unlink(operator_socket->path);
     }
-    if (operator_socket->tls_password != NULL) {
-        explicit_bzero(operator_socket->tls_password,
-                       strlen(operator_socket->tls_password));
-    }
-    mem_free(operator_socket->tls_password);
+    free_password(operator_socket->tls_password);
+    free_password(operator_socket->trust_password);
     buf_wipe(&operator_socket->credentials);
     buf_deinit(&operator_socket->bound);
     mem_free(operator_socket->path);

@@ -360,9 +360,13 @@ static void set_client_tls_options(struct web *web,
 {
     const struct config_tls *tls = &web->config->client_tls;
     const struct config_store *own = config_tls_key_store(tls, false);
+    const struct config_store *trust = config_tls_trust_store(tls, false);
+    char *trust_password = config_store_password(trust);
 
+    gateway_use_trust_password(trust_password);
+    mem_free(trust_password);
     options->tls = CORRAL_TLS_ANY_NAME;
-    options->tls_ca = config_tls_trust_store(tls, false)->file;
+    options->tls_ca = trust->file;
     options->tls_cert = own->file;
     options->tls_key = own->key_file;
     web->password = config_store_password(own);

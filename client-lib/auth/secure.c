@@ -22,7 +22,8 @@ enum {
     FILES
 };
 
-static _Atomic(char *) server_list; /* see secure_use_server_list() */
+static _Atomic(char *) server_list;    /* see secure_use_server_list() */
+static _Atomic(char *) trust_password; /* see secure_use_trust_password() */
 
 /* Identifies a version of a file. */
 struct stamp {
@@ -86,7 +87,9 @@ static int load_tls_context(struct secure *secure)
         .own_key = secure->files[FILE_KEY],
         /* A PKCS#12 trust store also needs the password. PEM files ignore
          * it. */
-        .trust = {.file = secure->files[FILE_CA], .password = secure->password},
+        .trust = {.file = secure->files[FILE_CA],
+                  .password = secure->password,
+                  .other_password = atomic_load(&trust_password)},
         .peer =
             secure->mode == CORRAL_TLS_INSECURE ? TLS_PEER_ANY : TLS_PEER_MUST,
     };
@@ -117,13 +120,23 @@ void secure_release(struct secure *secure)
     mem_free(secure);
 }
 
-void secure_use_server_list(const char *path)
+static void set_once(_Atomic(char *) *variable, const char *text)
 {
-    char *copy = mem_copy_text(path), *unset = NULL;
+    char *copy = mem_copy_text(text), *unset = NULL;
 
-    if (!atomic_compare_exchange_strong(&server_list, &unset, copy)) {
+    if (!atomic_compare_exchange_strong(variable, &unset, copy)) {
         mem_free(copy);
     }
+}
+
+void secure_use_server_list(const char *path)
+{
+    set_once(&server_list, path);
+}
+
+void secure_use_trust_password(const char *password)
+{
+    set_once(&trust_password, password);
 }
 
 /* Returns the path of the list in the file's directory, or NULL unless the file

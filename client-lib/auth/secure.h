@@ -13,6 +13,9 @@ struct tls_stream;
  * of revoked keys, because the process acts for that server. Only the first
  * path that is not NULL takes effect. */
 void secure_use_server_list(const char *path);
+/* Works like secure_use_server_list(), for the password of that server's trust
+ * store. The password is tried if tls_password does not open tls_ca. */
+void secure_use_trust_password(const char *password);
 
 /* Loads the TLS files named in options, or sets *secure to NULL if TLS is off.
  * Returns BAD_ARGUMENTS if a file is unusable or the options conflict, with

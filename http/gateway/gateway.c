@@ -384,6 +384,11 @@ void gateway_use_revoked_keys(const char *path)
     secure_use_server_list(path);
 }
 
+void gateway_use_trust_password(const char *password)
+{
+    secure_use_trust_password(password);
+}
+
 struct gateway *gateway_create(struct http *http,
                                const struct gateway_ensemble *ensembles,
                                size_t count, size_t sessions_max)

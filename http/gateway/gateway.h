@@ -48,6 +48,9 @@ struct gateway_ensemble {
 /* Makes the gateways of this process refuse the servers whose keys are in this
  * list of revoked keys. The path is copied. */
 void gateway_use_revoked_keys(const char *path);
+/* Makes the gateways of this process try this password for a trust store. The
+ * password is copied, and may be NULL. */
+void gateway_use_trust_password(const char *password);
 /* Creates the gateway and registers its route. Must be called before
  * http_start(). The ensembles are copied. There must be at least one, and the
  * first is the default for requests that name none. sessions_max limits the

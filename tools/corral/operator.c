@@ -490,6 +490,7 @@ static void switch_to_socket(struct cli *cli, const struct operator_link *link)
                                             .root_client = cli->root_client,
                                             .barriers = cli->barriers};
     secure_use_server_list(link->info.revoked_keys);
+    secure_use_trust_password(link->info.trust_password);
     cli->operator_options = choose_transport(cli, &operator_state->link);
     cli->operator_state = operator_state;
     cli->operator_link = &operator_state->link;

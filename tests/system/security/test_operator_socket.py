@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List, Optional
 
 from harness import SOURCE, named_tests, zkwire
-from harness.certificates import Authority, jaas_file
+from harness.certificates import Authority, jaas_file, openssl
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
@@ -602,6 +602,30 @@ def test_the_api_protects_the_password_of_an_ordinary_user() -> None:
                                           Authorization='Basic ' + login)
             equal(load.status, 200)
             assert b'needs TLS' not in load.body, load.body
+            assert set(receivers()) <= {'127.0.0.1'}
+
+
+def test_the_stores_can_have_different_passwords() -> None:
+    def pkcs12_stores(ensemble: Any, member: Member) -> str:
+        keys = ssl_keys(ensemble, member)
+        for kind, file in re.findall(r'ssl.(\w+).location=(.*)', keys):
+            store = '%s/%s.p12' % (member.directory, kind)
+            openssl('pkcs12', '-export', '-in', file, '-out', store,
+                    '-passout', 'pass:' + kind,
+                    *['-nokeys'] * (kind == 'trustStore'))
+            keys = keys.replace(file, store) + \
+                'ssl.%s.password=%s\n' % (kind, kind)
+        return keys
+
+    with Machines(pkcs12_stores) as ensemble:
+        port = ensemble.servers[0].enable_http()
+        with eavesdropper(ensemble) as receivers:
+            CLI('sessions')
+            login = base64.b64encode(operator_login(ensemble)).decode()
+            sessions = Api('127.0.0.1', port)('GET', '/v1/sessions',
+                                              Authorization='Basic ' + login)
+            equal(sessions.status, 200)
+            assert b'needs TLS' not in sessions.body, sessions.body
             assert set(receivers()) <= {'127.0.0.1'}
 
 
