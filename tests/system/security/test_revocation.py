@@ -282,6 +282,16 @@ def test_only_a_comment_undoes_a_revocation() -> None:
         wait_for_status(e.hosts, ' ok ')
 
 
+def test_a_renewal_adds_the_list_to_an_older_client_directory() -> None:
+    with tls_ensemble(servers=1) as e:
+        scene = Scene(e)
+        key = scene.cert('revoke', '127.0.0.1')[0]['fingerprint']
+        file = Path(scene.ca, 'clients/alice/revoked.txt')
+        file.unlink()
+        scene.cert('renew')
+        assert key in file.read_text()
+
+
 def test_a_faulty_list_still_denies_the_other_keys() -> None:
     with tls_ensemble(servers=1) as e:
         scene = Single(e)

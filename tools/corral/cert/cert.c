@@ -433,6 +433,9 @@ static int renew(struct cert_directory *directory, const struct cli_args *args)
     status = load_ca(directory, true);
     if (status == CLI_OK) {
         renewal.ca_expiry = cert_expiry(&directory->entries[0]->pair);
+        status = cert_directory_load_revoked(directory);
+    }
+    if (status == CLI_OK) {
         status = cert_directory_scan(directory);
     }
     if (status == CLI_OK && renews_ca) {
