@@ -535,6 +535,17 @@ static void correct_isolated_servers(struct server_state *states, size_t count)
     }
 }
 
+static const char *rejected_files_advice(const struct server_state *state)
+{
+    return strstr(state->certificates_rejected, "list lacks keys") != NULL
+               ? "install the latest revoked.txt; if that list is incomplete, "
+                 "first run 'corral cert revoke FINGERPRINT' for each line of "
+                 "the file revoked-keys in the server's dataDir"
+               : "the server keeps a usable certificate, and revoked keys stay "
+                 "revoked; correct the files before you restart the server "
+                 "(search its log for certificates_failed)";
+}
+
 /* Reports a server whose revocation list differs from the longest list, which
  * is normally the newest. */
 static void check_revocation_list(struct server_state *state,
@@ -592,10 +603,7 @@ static void check_tls_files(struct server_state *states, size_t count)
             (void)snprintf(state->problem, sizeof(state->problem),
                            "new TLS files were rejected: %s",
                            state->certificates_rejected);
-            state->advice =
-                "the server keeps a usable certificate, and revoked keys stay "
-                "revoked; correct the files before you restart the server "
-                "(search its log for certificates_failed)";
+            state->advice = rejected_files_advice(state);
         } else {
             check_revocation_list(state, states, count);
         }

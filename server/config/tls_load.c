@@ -231,9 +231,9 @@ static void report_unlisted_keys(struct tls_load *load, size_t count)
     buf_printf(
         &load->list_why,
         "tlsDir: %s: the file lacks %zu of the revoked keys, which remain "
-        "revoked (restore the file, or add the lines of " REMEMBERED_KEYS_FILE
-        " in dataDir; to undo a revocation, put # at the start of the key's "
-        "line)",
+        "revoked (restore the file, or run corral cert revoke FINGERPRINT "
+        "for each line of " REMEMBERED_KEYS_FILE " in dataDir and install the "
+        "new list; to undo a revocation, put # at the start of the key's line)",
         load->tls->revoked_keys_file, count);
     load->list_summary =
         load->revoked.has_text

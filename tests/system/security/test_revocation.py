@@ -292,6 +292,20 @@ def test_a_renewal_adds_the_list_to_an_older_client_directory() -> None:
         assert key in file.read_text()
 
 
+def test_the_status_explains_how_to_complete_a_list() -> None:
+    with tls_ensemble(servers=1) as e:
+        scene = Single(e)
+        scene.list.write_text('sha256:%064d\n' % 1)  # a key of an earlier CA
+        scene.member.wait_log('revoked_keys=1')
+        scene.cert('revoke', 'billing')
+        scene.install_list(scene.member)
+        wait_for_status(e.hosts, 'corral cert revoke FINGERPRINT')
+        scene.member.wait_log('corral cert revoke FINGERPRINT')
+        scene.cert('revoke', *scene.remembered.read_text().split())
+        scene.install_list(scene.member)
+        wait_for_status(e.hosts, ' ok ')
+
+
 def test_a_faulty_list_still_denies_the_other_keys() -> None:
     with tls_ensemble(servers=1) as e:
         scene = Single(e)
