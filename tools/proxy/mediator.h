@@ -60,7 +60,7 @@ void mediator_destroy(struct mediator *mediator); /* Accepts NULL. */
 /* Handles bytes that follow the application's handshake request. */
 void mediator_from_client(struct mediator *mediator, struct slice bytes,
                           int64_t now_ms);
-/* Returns true if an auth request was discarded because of password_refusal.
+/* Returns true if a request was discarded because of password_refusal.
  * The caller must then close the application's connection. */
 bool mediator_has_refused_password(const struct mediator *mediator);
 /* Handles bytes from the server. On the first connection, the bytes begin with

@@ -200,13 +200,24 @@ static void discard_request(struct mediator *m, struct slice packet,
     }
 }
 
+/* Returns true if a SASL request contains a DIGEST-MD5 response (RFC 2831),
+ * from which an eavesdropper can guess the password. The requests do not name
+ * their mechanism. */
+static bool has_digest_response(struct slice packet)
+{
+    static const char field[] = "response=";
+
+    return memmem(packet.ptr, packet.len, field, sizeof(field) - 1) != NULL;
+}
+
 static bool is_refused_password(const struct mediator *m, struct slice packet)
 {
     struct zk_request_header header;
 
     return m->shared->password_refusal != NULL &&
            client_header_decode(slice_after(packet, PREFIX), &header) == 0 &&
-           header.type == ZK_OP_AUTH;
+           (header.type == ZK_OP_AUTH ||
+            (header.type == ZK_OP_SASL && has_digest_response(packet)));
 }
 
 bool mediator_has_refused_password(const struct mediator *m)

@@ -33,8 +33,9 @@ struct relay_settings {
     size_t users_count;
     bool allows_anyone; /* `users` is ignored, and remote clients may connect */
     bool no_early_moves; /* only the ordinary deadlines apply */
-    /* If not NULL, a connection that sends an auth request is closed with this
-     * static warning, and the request is not forwarded. */
+    /* If not NULL, a connection that sends an auth request or a DIGEST-MD5
+     * response is closed with this static warning, and the request is not
+     * forwarded. */
     const char *password_refusal;
     void (*warn)(void *arg, const char *text);
     void *arg;

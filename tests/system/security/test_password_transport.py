@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Iterator
 
 from harness import named_tests, zkwire
+from harness.certificates import jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
@@ -28,7 +29,8 @@ config: Path = named_tests.UNSET
 def case_fixture() -> Iterator[None]:
     global tap, config
     with CorralServer(certificates().config + 'client.portUnification=true\n'
-                      'admin.enableServer=false\n') as server:
+                      'java.security.auth.login.config=%s\n'
+                      'admin.enableServer=false\n' % jaas_file()) as server:
         with contextlib.closing(Wiretap(server.address)) as tap:
             config = Path(server.directory, 'config')
             configure('tls-dir = ' + certificates().client('admin'))
@@ -111,6 +113,9 @@ def test_the_proxy_does_not_forward_a_password() -> None:
         conn.send(zkwire.request(-4, 'auth', scheme='digest',
                                  auth=b'ops:' + PASSWORD))
         wait_for(lambda: conn.read_frame() is None, 'the close')
+    application('-t', '1s', '--sasl', 'DIGEST-MD5:bob', 'ls', '/', status=7,
+                env={'CORRAL_SASL_PASSWORD': 'secret'})
+    assert b'response=' not in tap.seen
     application('ls', '/')
     err = proxy.end()[2]
     assert REFUSAL.decode() in err and 'CORRAL_TLS=off' in err, err
