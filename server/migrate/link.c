@@ -109,7 +109,12 @@ int link_fill(struct link *link, int timeout_ms)
     }
     got = blocking_recv(&link->stream, buf_extend(&link->input, READ_SIZE),
                         READ_SIZE, make_wait_limit(link, timeout_ms));
-    link->input.len = left + (got > 0 ? (size_t)got : 0);
+    link->input.len = left;
+    if (got > 0 && link->is_revoked != NULL &&
+        link->is_revoked(link->arg, link->stream.tls)) {
+        return set_link_error(link, "ZooKeeper's key has been revoked");
+    }
+    link->input.len += got > 0 ? (size_t)got : 0;
     if (got >= 0) {
         return got > 0
                    ? 0

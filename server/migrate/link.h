@@ -13,6 +13,9 @@ struct server_line;
 struct link {
     struct stream stream;
     int stop_fd; /* borrowed; cancels blocking calls when it becomes readable */
+    /* If set, checks the server's key whenever input has arrived. */
+    bool (*is_revoked)(void *arg, const struct tls_stream *stream);
+    void *arg;
     struct buf input;
     size_t taken; /* bytes of input already consumed */
     struct buf output;
@@ -20,9 +23,9 @@ struct link {
 };
 
 /* Connects to the server's quorum port, using TLS unless tls is NULL. link must
- * be zeroed except for stop_fd. If check_name is true, the server's certificate
- * must match its host name. Returns ERR_IO with the reason in link->why, or
- * ERR_CLOSED if cancelled. */
+ * be zeroed except for stop_fd, is_revoked and arg. If check_name is true, the
+ * server's certificate must match its host name. Returns ERR_IO with the reason
+ * in link->why, or ERR_CLOSED if cancelled. */
 int link_open(struct link *link, const struct server_line *server,
               const struct tls_context *tls, bool check_name);
 /* Closes the link. It is safe to call this on a link that is not open. */

@@ -16,15 +16,18 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "base/text.h"
 #include "io/mailbox.h"
 #include "io/thread.h"
 #include "io/tls/tls.h"
 #include "proto/server_id.h"
 #include "server/config/config.h"
+#include "server/config/tls_load.h"
 #include "server/migrate/login.h"
 
 #define PAUSE_MS 100 /* pause after every server has been tried */
 #define LOG_INTERVAL_MS 30000
+#define REVOKED_INTERVAL_MS 1000
 #define CHUNKS_AHEAD 2
 #define EVENTS_AT_ONCE 1000
 /* The id that we present to ZooKeeper. It cannot collide with a configured
@@ -56,6 +59,8 @@ struct source {
     uint64_t
         generation; /* incremented only by the source thread, under the mutex */
     int64_t noted_ms;
+    struct tls_revoked revoked; /* used only by the source thread */
+    int64_t revoked_due_ms;     /* when the lists must be read again */
 };
 
 static void lock_source(struct source *source)
@@ -154,13 +159,55 @@ static void report_leader_found(struct source *source,
     source_post(source, &event);
 }
 
-static struct tls_context *create_tls_context(const struct config *config,
-                                              struct buf *why)
+/* Combines the list with the keys that were revoked earlier. The listeners save
+ * those keys, and report any errors in the files. */
+static void read_revoked_keys(struct source *source)
 {
+    const struct config *config = source->config;
+    char *remembered =
+        text_printf("%s/" REMEMBERED_KEYS_FILE, config->data_dir);
+    struct tls_revoked earlier = source->revoked;
+    struct buf text = {0};
+
+    source->revoked = (struct tls_revoked){0};
+    tls_revoked_read_valid(&earlier, remembered, NULL);
+    tls_revoked_read_valid(&source->revoked, config->peer_tls.revoked_keys_file,
+                           &text);
+    tls_revoked_inherit(&source->revoked, &earlier, buf_bytes(&text));
+    source->revoked_due_ms = clock_monotonic_ms() + REVOKED_INTERVAL_MS;
+    tls_revoked_deinit(&earlier);
+    buf_deinit(&text);
+    mem_free(remembered);
+}
+
+static bool is_peer_revoked(void *arg, const struct tls_stream *stream)
+{
+    struct source *source = arg;
+    struct tls_fingerprint key;
+
+    if (clock_monotonic_ms() < source->revoked_due_ms) {
+        return false;
+    }
+    read_revoked_keys(source);
+    return tls_peer_fingerprint(stream, &key) &&
+           tls_revoked_contains(&source->revoked, key);
+}
+
+/* Returns NULL without TLS, or on failure. Makes the link deny revoked keys. */
+static struct tls_context *
+create_tls_context(struct source *source, struct link *link, struct buf *why)
+{
+    const struct config *config = source->config;
     struct tls_context *tls = NULL;
 
     if (config->peers_use_tls) {
         (void)config_tls_create_context(&config->peer_tls, false, &tls, why);
+    }
+    if (tls != NULL && config->peer_tls.revoked_keys_file != NULL) {
+        read_revoked_keys(source);
+        tls_context_set_revoked(tls, &source->revoked);
+        link->is_revoked = is_peer_revoked;
+        link->arg = source;
     }
     return tls;
 }
@@ -172,7 +219,7 @@ static bool try_server(struct source *source, const struct server_line *server)
     const struct config *config = source->config;
     struct link link = {.stream.fd = -1, .stop_fd = source->stop_fd};
     struct buf why = {0};
-    struct tls_context *tls = create_tls_context(config, &why);
+    struct tls_context *tls = create_tls_context(source, &link, &why);
     struct follow *follow = NULL;
     uint32_t epoch;
     int err = 0;
@@ -288,6 +335,7 @@ void source_stop(struct source *source)
         mem_free(posted);
     }
     mailbox_deinit(&source->events);
+    tls_revoked_deinit(&source->revoked);
     CHECK(pthread_cond_destroy(&source->begun_cond) == 0);
     CHECK(pthread_mutex_destroy(&source->mutex) == 0);
     mem_free(source);

@@ -182,7 +182,7 @@ for part in server/admin server/clients server/config server/migrate \
         server/admin) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
             shared="$shared|history/status" ;;
         server/migrate) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
-            shared="$shared|import/[a-z_/]+" ;;
+            shared="$shared|config/tls_load|import/[a-z_/]+" ;;
         *) shared='config/[a-z]+|loop_input|certificates|view|admin_job' ;;
     esac
     if grep -rsnE --include='*.[ch]' '#include "(server|tools)/' $part |

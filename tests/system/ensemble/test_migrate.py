@@ -208,6 +208,42 @@ JAAS = """%s {
 """
 
 
+def test_a_revocation_closes_the_link_to_zookeeper() -> None:
+    apache_server.require()
+    with tempfile.TemporaryDirectory() as place:
+        certs = Certificates(place + '/certs')
+        certs.cert('server', 'old')
+        old, store = Path(certs.directory, 'servers/old'), Path(place, 'old.pem')
+        store.write_text((old / 'tls.key').read_text() +
+                         (old / 'tls.crt').read_text())
+        with Migration('standaloneEnabled=false\nsslQuorum=true\n'
+                       'ssl.quorum.keyStore.location=%s\n'
+                       'ssl.quorum.trustStore.location=%s/ca.crt\n'
+                       'ssl.quorum.trustStore.type=PEM\n' % (store, certs.server),
+                       certs.config, servers=1) as m:
+            member = m.new.servers[0]
+
+            def wait_for_state(text: str) -> None:
+                wait_for(lambda: text in request(
+                    m.admin[member.id], '/commands/migrate',
+                    certs.context(certs.client('admin')))[1], text, 60)
+
+            m.old.start().wait_serving()
+            member.start().wait_log('migrate_leader')
+            wait_for_state('"following"')
+            certs.cert('revoke', 'old')
+            wait_for_state('certificate revoked')
+            # The key stays revoked without the list, until a comment undoes it.
+            wait_for(Path(member.data_dir, 'revoked-keys').exists, 'the keys')
+            file = Path(certs.server, 'revoked.txt')
+            text = file.read_text()
+            member.kill()
+            file.unlink()
+            member.start().wait_log('migrate_looking.*certificate revoked')
+            file.write_text('#' + text)
+            wait_for_state('"following"')
+
+
 def test_manual_migration_works_with_tls_and_sasl() -> None:
     """The single ZooKeeper server requires TLS and a password from its
     learners, and is stopped manually."""
