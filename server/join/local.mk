@@ -9,5 +9,6 @@ server_join_sources = \
 	server/join/service.c \
 	server/join/settings.c \
 	server/join/steps.c \
+	tools/config_file.c tools/config_file.h \
 	tools/security_options.c tools/security_options.h
 EXTRA_DIST += server/join/README

@@ -177,7 +177,7 @@ for part in server/admin server/clients server/config server/migrate \
     server/peers server/sasl tools/bench tools/corral tools/dump; do
     case $part in
         server/config) shared=none ;;
-        tools/corral) shared='security_options|(guard|proxy)/[a-z_]+' ;;
+        tools/corral) shared='config_file|security_options|(guard|proxy)/[a-z_]+' ;;
         tools/*) shared=security_options ;;
         server/admin) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
             shared="$shared|history/status" ;;

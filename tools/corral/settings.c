@@ -18,8 +18,6 @@
 #include "tools/corral/text.h"
 #include "tools/corral/user_files.h"
 
-#define FILE_SIZE_MAX ((size_t)64 * 1024)
-
 /* The keys are applied in this order. Those from KEY_TLS on apply only to the
  * file's servers, and those from KEY_AUTH_FILE on are credentials. */
 enum key {
@@ -199,60 +197,6 @@ static void expand_tls_dir(struct cli_settings *settings)
     }
 }
 
-/* Returns why the file cannot be trusted, or NULL. Anyone who can modify the
- * file can have the user's credentials sent to a server of their choice. */
-static const char *check_permissions(const struct stat *info)
-{
-    /* Permit /dev/null. Only root can create a device, but any user can create
-     * a named pipe. */
-    if (S_ISCHR(info->st_mode)) {
-        return NULL;
-    }
-    if ((info->st_mode & S_IWOTH) != 0) {
-        return "all users can modify it (use chmod o-w)";
-    }
-    return info->st_uid == geteuid() || info->st_uid == 0
-               ? NULL
-               : "it belongs to another user (set CORRAL_CONFIG=/dev/null to "
-                 "ignore it)";
-}
-
-/* Returns true if the text enables TLS. The text may contain errors. */
-static bool asks_for_tls(struct slice text)
-{
-    struct slice line;
-    bool found = false;
-
-    while (text_next_line(&text, &line)) {
-        struct slice key = slice_trim(parse_field(&line, '='));
-
-        if (slice_equal_text(key, "tls")) {
-            return !slice_equal_text(slice_trim(line), "off");
-        }
-        found |= slice_starts_with(key, SLICE_LITERAL("tls-"));
-    }
-    return found;
-}
-
-/* Inspects the file for a command that does not use the file's settings, and
- * that must therefore work even if the file is invalid. */
-static bool unused_file_asks_for_tls(void)
-{
-    bool required, found;
-    char *path = cli_config_file_path(&required);
-    struct buf text = {0};
-    struct stat info;
-    const char *why;
-
-    found = path != NULL && stat(path, &info) == 0 &&
-            (S_ISREG(info.st_mode) || check_permissions(&info) == NULL) &&
-            text_file_read(path, FILE_SIZE_MAX, &text, &why) == 0 &&
-            asks_for_tls(buf_bytes(&text));
-    buf_wipe(&text);
-    mem_free(path);
-    return found;
-}
-
 static int read_file(struct cli *cli)
 {
     struct cli_settings *settings = cli->settings;
@@ -263,26 +207,26 @@ static int read_file(struct cli *cli)
     bool required;
     int status = CLI_OK;
 
-    settings->path = cli_config_file_path(&required);
+    settings->path = config_file_path(&required);
     if (settings->path == NULL) {
         return CLI_OK;
     }
     if (stat(settings->path, &info) == 0) {
-        why = check_permissions(&info);
+        why = config_file_check_permissions(&info);
     } else if (required) {
         why = errno_text(errno);
     } else {
         /* This includes an inaccessible home directory, as after su(1). */
         return CLI_OK;
     }
-    if (why != NULL ||
-        text_file_read(settings->path, FILE_SIZE_MAX, &text, &why) != 0) {
+    if (why != NULL || text_file_read(settings->path, CONFIG_FILE_SIZE_MAX,
+                                      &text, &why) != 0) {
         status = cli_error(cli, CLI_USAGE,
                            "cannot use the configuration file %.512s: %s",
                            settings->path, why);
     }
     rest = buf_bytes(&text);
-    settings->asks_for_tls = asks_for_tls(rest);
+    settings->asks_for_tls = config_text_asks_for_tls(rest);
     for (unsigned number = 1; status == CLI_OK && text_next_line(&rest, &line);
          number++) {
         line = slice_trim(line);
@@ -423,7 +367,7 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
     }
     if (use == CLI_SETTINGS_NONE) {
         cli->refuses_passwords =
-            defaults_to_plaintext(cli) && unused_file_asks_for_tls();
+            defaults_to_plaintext(cli) && config_file_asks_for_tls();
         return CLI_OK;
     }
     settings = cli->settings = MEM_NEW(struct cli_settings);
@@ -449,7 +393,7 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
 int cli_check_password(const struct cli *cli, const char *scheme)
 {
     return cli->refuses_passwords && strcmp(scheme, "ip") != 0
-               ? cli_error(cli, CLI_USAGE, CLI_PASSWORD_REFUSAL)
+               ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
                : CLI_OK;
 }
 

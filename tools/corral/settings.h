@@ -6,12 +6,8 @@
 #ifndef CORRAL_TOOLS_CORRAL_SETTINGS_H
 #define CORRAL_TOOLS_CORRAL_SETTINGS_H
 
+#include "tools/config_file.h"
 #include "tools/corral/cli.h"
-
-#define CLI_PASSWORD_REFUSAL                                                \
-    "cannot send a password unencrypted: corral's configuration file asks " \
-    "for TLS, but does not apply to these servers (specify --tls-dir or "   \
-    "another TLS option, or set CORRAL_TLS=off to allow plaintext)"
 
 /* Describes how a command uses the connection settings. */
 enum cli_settings_use {

@@ -36,25 +36,6 @@ char *cli_state_file_path(const char *name)
     return path;
 }
 
-char *cli_config_file_path(bool *required)
-{
-    const char *directory = getenv("XDG_CONFIG_HOME");
-    const char *home = getenv("HOME");
-    char *path = text_copy_env("CORRAL_CONFIG");
-
-    *required = path != NULL && path[0] != '\0';
-    if (*required) {
-        return path;
-    }
-    mem_free(path);
-    if (directory != NULL && directory[0] == '/') {
-        return text_printf("%s/corral/config", directory);
-    }
-    return home != NULL && home[0] == '/'
-               ? text_printf("%s/.config/corral/config", home)
-               : NULL;
-}
-
 char *cli_resolve_path(const char *path, const char *file)
 {
     const char *home = getenv("HOME");

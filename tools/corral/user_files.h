@@ -8,10 +8,6 @@
  * the directory if necessary. Returns NULL if the user has no home or state
  * directory. The caller must free the result. */
 char *cli_state_file_path(const char *name);
-/* Returns the path of the configuration file, or NULL if the user has no home
- * or configuration directory. Sets *required to true if CORRAL_CONFIG names the
- * file. The caller must free the result. */
-char *cli_config_file_path(bool *required);
 /* Resolves a path that appears in the given file. Expands a leading "~/", and
  * treats a relative path as relative to the file's directory. The caller must
  * free the result. */

@@ -77,7 +77,7 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
         .name = name,
         .options = &ensembles->options[i],
         .password_refusal =
-            cli->refuses_passwords ? CLI_PASSWORD_REFUSAL : NULL};
+            cli->refuses_passwords ? CONFIG_FILE_PASSWORD_REFUSAL : NULL};
     if (hosts_create(hosts, &parsed, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, hosts);
     }

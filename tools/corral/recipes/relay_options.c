@@ -135,8 +135,9 @@ struct relay_settings relay_options_settings(struct relay_options *options,
         .users = options->users,
         .users_count = options->users_count,
         .no_early_moves = options->cli->no_early_moves,
-        .password_refusal =
-            options->cli->refuses_passwords ? CLI_PASSWORD_REFUSAL : NULL,
+        .password_refusal = options->cli->refuses_passwords
+                                ? CONFIG_FILE_PASSWORD_REFUSAL
+                                : NULL,
         .warn = print_warning,
         .arg = options,
     };
