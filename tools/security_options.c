@@ -208,6 +208,11 @@ security_client_options(const struct security_options *access)
     return options;
 }
 
+bool security_defaults_to_plaintext(const struct security_options *access)
+{
+    return access->options.tls == CORRAL_TLS_OFF && !access->tls_chosen;
+}
+
 void security_prompt_for_password(struct security_options *access)
 {
     const struct corral_options options = security_client_options(access);

@@ -100,6 +100,8 @@ bool security_is_env_variable(const char *item);
  * strings remain valid as long as access does. */
 struct corral_options
 security_client_options(const struct security_options *access);
+/* Returns true if TLS is off although the user has not turned it off. */
+bool security_defaults_to_plaintext(const struct security_options *access);
 /* Prompts for the SASL password if it is missing and standard input is a
  * terminal. */
 void security_prompt_for_password(struct security_options *access);

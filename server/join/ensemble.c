@@ -11,6 +11,7 @@
 #include "client-lib/report.h"
 #include "proto/server_id.h"
 #include "server/join/join_internal.h"
+#include "tools/config_file.h"
 
 #define AUTH_FILE_MAX ((size_t)1024 * 1024)
 
@@ -73,8 +74,18 @@ static void save_warning(void *arg, enum corral_log_level level,
     (void)pthread_mutex_unlock(&ensemble->mutex);
 }
 
-static bool send_logins(struct join_ensemble *ensemble)
+/* Returns false after reporting an error if a password needs TLS, as it would
+ * in corral. */
+static bool check_password(const struct join *join)
 {
+    return !security_defaults_to_plaintext(&join->ensemble.security) ||
+           !config_file_asks_for_tls() ||
+           join_fail(CONFIG_FILE_PASSWORD_REFUSAL);
+}
+
+static bool send_logins(struct join *join)
+{
+    struct join_ensemble *ensemble = &join->ensemble;
     struct slice rest = buf_bytes(&ensemble->logins), line;
 
     while (text_next_line(&rest, &line)) {
@@ -89,6 +100,10 @@ static bool send_logins(struct join_ensemble *ensemble)
                              "as digest:USER:PASSWORD");
         }
         scheme = text_copy(slice_trim(parse_field(&line, ':')));
+        if (strcmp(scheme, "ip") != 0 && !check_password(join)) {
+            mem_free(scheme);
+            return false;
+        }
         /* The next request reports an authentication failure. */
         (void)corral_add_auth(ensemble->client, scheme, line.ptr, line.len,
                               NULL, NULL);
@@ -103,6 +118,10 @@ static bool open_session(struct join *join)
     struct corral_options options =
         security_client_options(&ensemble->security);
 
+    if (options.sasl != NULL && strcasecmp(options.sasl, "DIGEST-MD5") == 0 &&
+        !check_password(join)) {
+        return false;
+    }
     options.hosts = join->options->host;
     options.no_replay = 1; /* so that no request waits for a reconnection */
     options.fail_fast = true;
@@ -114,7 +133,7 @@ static bool open_session(struct join *join)
         return join_fail("cannot connect to %s: %s", options.hosts,
                          corral_reason());
     }
-    return send_logins(ensemble);
+    return send_logins(join);
 }
 
 void join_ensemble_close(struct join *join)

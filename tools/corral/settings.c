@@ -338,12 +338,6 @@ static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
     return status;
 }
 
-/* Returns true if TLS is off although the user has not turned it off. */
-static bool defaults_to_plaintext(const struct cli *cli)
-{
-    return cli->access.options.tls == CORRAL_TLS_OFF && !cli->access.tls_chosen;
-}
-
 int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
 {
     struct cli_settings *settings = cli->settings;
@@ -366,8 +360,8 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
                          settings->path);
     }
     if (use == CLI_SETTINGS_NONE) {
-        cli->refuses_passwords =
-            defaults_to_plaintext(cli) && config_file_asks_for_tls();
+        cli->refuses_passwords = security_defaults_to_plaintext(&cli->access) &&
+                                 config_file_asks_for_tls();
         return CLI_OK;
     }
     settings = cli->settings = MEM_NEW(struct cli_settings);
@@ -383,7 +377,8 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
         if (!cli->operator_requested) {
             status = apply_security_settings(cli, use);
             cli->refuses_passwords =
-                defaults_to_plaintext(cli) && settings->asks_for_tls;
+                security_defaults_to_plaintext(&cli->access) &&
+                settings->asks_for_tls;
         }
     }
     set_error_location(cli, 0);
