@@ -57,9 +57,17 @@ void server_client_open(const struct server_access *access, const char *hosts,
                         struct server_client *opened)
 {
     struct corral_options options = access->client;
+    const char *refusal = access->refusal == NULL
+                              ? NULL
+                              : access->refusal(access->refusal_arg, hosts);
     struct buf upgraded = {0};
 
     *opened = (struct server_client){0};
+    if (refusal != NULL) {
+        opened->code = CORRAL_BAD_ARGUMENTS;
+        save_last_warning(opened, CORRAL_LOG_ERROR, refusal);
+        return;
+    }
     options.hosts = hosts;
     options.timeout_ms = SESSION_MS;
     options.base = NULL;

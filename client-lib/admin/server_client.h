@@ -24,6 +24,10 @@ struct server_access {
     /* Set if the server at client.hosts sends a password to the other
      * servers. Applies to the sessions on other servers. */
     const struct tls_upgrade *upgrade;
+    /* If set, returns why the credentials must not be sent to hosts, or NULL.
+     * Several threads call this function at once. */
+    const char *(*refusal)(const void *arg, const char *hosts);
+    const void *refusal_arg;
     /* A server that takes longer than this to reply is considered unhealthy. */
     int timeout_ms;
 };

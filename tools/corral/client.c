@@ -100,12 +100,14 @@ static bool is_side_session(const struct cli *cli)
  * receives them. Returns NULL after reporting an error. */
 static struct corral *open_client(struct cli *cli, const char *hosts)
 {
+    const char *refusal = cli_session_refusal(cli, hosts);
     struct corral_options options;
     struct corral *client = NULL;
     sigset_t all, before;
     int code;
 
-    if (cli_check_passwords(cli) != CLI_OK) {
+    if (refusal != NULL) {
+        (void)cli_error(cli, CLI_USAGE, "%s", refusal);
         return NULL;
     }
     if (cli->operator_link == NULL) {

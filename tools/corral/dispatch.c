@@ -47,7 +47,10 @@ static int connect_and_run(struct cli *cli, const struct cli_command *command,
     if ((command->flags & CLI_LOCAL) == 0) {
         status = cli_operator_begin(cli, command->flags, args->wait_ms);
         if (status == CLI_OK && (command->flags & CLI_NO_SESSION) == 0) {
-            status = cli_check_passwords(cli);
+            status = cli_check_passwords(
+                cli, (command->flags & (CLI_PROXY | CLI_OWN_SERVERS)) != 0
+                         ? NULL
+                         : cli->hosts);
         }
     }
     if (status == CLI_OK && ((command->flags & CLI_CLIENT) == 0 ||

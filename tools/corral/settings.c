@@ -385,27 +385,56 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
     return status;
 }
 
+/* Returns true if the hosts are the proxy of the guard that has started this
+ * process. The guard decides for itself whether to forward a password. */
+static bool is_own_guard(const char *hosts)
+{
+    char *guard = text_copy_env(CLI_GUARD_VARIABLE);
+    bool found =
+        hosts != NULL && guard != NULL && cli_hosts_are_subset(hosts, guard);
+
+    mem_free(guard);
+    return found;
+}
+
+static bool is_refused(const struct cli *cli, const char *hosts,
+                       const char *scheme)
+{
+    return cli->refuses_passwords && strcmp(scheme, "ip") != 0 &&
+           !is_own_guard(hosts);
+}
+
+static bool has_refused_password(const struct cli *cli, const char *hosts)
+{
+    const char *sasl = cli_client_options(cli).sasl;
+    /* An eavesdropper can guess the password from a DIGEST-MD5 exchange. */
+    bool found = sasl != NULL && strcasecmp(sasl, "DIGEST-MD5") == 0 &&
+                 is_refused(cli, hosts, "sasl");
+
+    for (size_t i = cli->auths_first; i < cli->auths_count && !found; i++) {
+        found = is_refused(cli, hosts, cli->auths[i].scheme);
+    }
+    return found;
+}
+
 int cli_check_password(const struct cli *cli, const char *scheme)
 {
-    return cli->refuses_passwords && strcmp(scheme, "ip") != 0
+    return is_refused(cli, cli->hosts, scheme)
                ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
                : CLI_OK;
 }
 
-int cli_check_passwords(const struct cli *cli)
+int cli_check_passwords(const struct cli *cli, const char *hosts)
 {
-    const char *sasl = cli_client_options(cli).sasl;
-    int status = CLI_OK;
+    return has_refused_password(cli, hosts)
+               ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
+               : CLI_OK;
+}
 
-    /* An eavesdropper can guess the password from a DIGEST-MD5 exchange. */
-    if (sasl != NULL && strcasecmp(sasl, "DIGEST-MD5") == 0) {
-        status = cli_check_password(cli, "sasl");
-    }
-    for (size_t i = cli->auths_first; i < cli->auths_count && status == CLI_OK;
-         i++) {
-        status = cli_check_password(cli, cli->auths[i].scheme);
-    }
-    return status;
+const char *cli_session_refusal(const struct cli *cli, const char *hosts)
+{
+    return has_refused_password(cli, hosts) ? CONFIG_FILE_PASSWORD_REFUSAL
+                                            : NULL;
 }
 
 void cli_settings_free(struct cli *cli)

@@ -9,6 +9,10 @@
 #include "tools/config_file.h"
 #include "tools/corral/cli.h"
 
+/* The variable in which a guard tells its command the addresses of its proxy.
+ */
+#define CLI_GUARD_VARIABLE "CORRAL_GUARD_SERVERS"
+
 /* Describes how a command uses the connection settings. */
 enum cli_settings_use {
     CLI_SETTINGS_ALL,
@@ -29,8 +33,12 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use);
  * spelled a server differently. Reports any error and returns the exit status.
  */
 int cli_check_password(const struct cli *cli, const char *scheme);
-/* Applies cli_check_password() to the credentials of a new connection. */
-int cli_check_passwords(const struct cli *cli);
+/* Applies cli_check_password() to the credentials that a command will send to
+ * hosts. hosts is NULL if the command chooses its own servers. */
+int cli_check_passwords(const struct cli *cli, const char *hosts);
+/* Returns why a new session on hosts must not receive the credentials, or NULL.
+ * Any thread may call this function. */
+const char *cli_session_refusal(const struct cli *cli, const char *hosts);
 /* Frees the settings. cli->hosts may point into them. */
 void cli_settings_free(struct cli *cli);
 

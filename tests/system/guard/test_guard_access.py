@@ -152,7 +152,8 @@ def test_the_guard_reads_credentials_from_the_environment() -> None:
     with state_file() as state, Guard(hosts, state, 'env', env=env) as guard:
         equal([line.split('=')[0] for line in guard.rest().decode().split('\n')
                if line.startswith('CORRAL_') and
-               not line.startswith('CORRAL_CONFIG=')], ['CORRAL_SERVERS'])
+               not line.startswith('CORRAL_CONFIG=')],
+              ['CORRAL_SERVERS', 'CORRAL_GUARD_SERVERS'])
 
 
 def test_sessions_are_closed_over_tls_and_sasl() -> None:

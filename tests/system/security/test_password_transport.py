@@ -6,7 +6,7 @@ import base64
 import contextlib
 import re
 from pathlib import Path
-from typing import Iterator
+from typing import Iterator, List
 
 from harness import named_tests, zkwire
 from harness.certificates import jaas_file
@@ -14,6 +14,7 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
+from harness.programs import CORRAL
 from harness.server_process import free_port
 from harness.tls_dir import certificates
 from harness.wiretap import Wiretap
@@ -120,6 +121,19 @@ def test_the_proxy_does_not_forward_a_password() -> None:
     err = proxy.end()[2]
     assert REFUSAL.decode() in err and 'CORRAL_TLS=off' in err, err
     assert PASSWORD not in tap.seen
+
+
+def test_a_guarded_command_can_send_a_password_to_its_guard() -> None:
+    def guard(*words: str) -> List[str]:
+        return ['guard', '--state', str(config.with_name('state')), '--',
+                CORRAL, '-t', '30s', '--auth', AUTH, *words]
+
+    # The guard takes no client certificate from the file.
+    tls = '--tls-dir', certificates().client('admin')
+    assert 'ops' in cli(tap.hosts)(*tls, *guard('whoami'))
+    for words in (['-s', alias(), 'whoami'], ['migrate', 'abort', alias()]):
+        is_refused(cli(tap.hosts), ' '.join([*tls, *guard(*words)]))
+    assert 'ops' in cli(alias(), CORRAL_TLS='off')(*guard('whoami'))
 
 
 def test_the_console_does_not_forward_a_password() -> None:

@@ -8,6 +8,7 @@
 #include "client-lib/lock_wait.h"
 #include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
+#include "tools/corral/settings.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
 #define REPLY_TIMEOUT_MAX_MS 3000
@@ -24,6 +25,11 @@ static struct server_login *make_credentials(const struct cli *cli)
     return logins;
 }
 
+static const char *session_refusal(const void *cli, const char *hosts)
+{
+    return cli_session_refusal(cli, hosts);
+}
+
 static struct server_access
 make_server_access(struct cli *cli, const struct server_login *logins)
 {
@@ -31,6 +37,8 @@ make_server_access(struct cli *cli, const struct server_login *logins)
                                    .logins_count =
                                        cli->auths_count - cli->auths_first,
                                    .operator_link = cli->operator_link,
+                                   .refusal = session_refusal,
+                                   .refusal_arg = cli,
                                    .timeout_ms = cli->timeout_ms};
 
     if (access.timeout_ms > REPLY_TIMEOUT_MAX_MS) {

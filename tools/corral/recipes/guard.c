@@ -14,6 +14,7 @@
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/relay_options.h"
 #include "tools/corral/recipes/supervisor.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 #include "tools/corral/user_files.h"
 #include "tools/guard/notify_relay.h"
@@ -253,19 +254,19 @@ static void start_signal_handling(struct guard *guard)
 
 /* ---- Starting the command ---- */
 
-/* Returns the CORRAL_SERVERS setting that points the command at the relay. The
+/* Returns a setting of the variable that points the command at the relay. The
  * caller must free the result.
  *
  * The relay is listed twice, because the Java client waits one second before
  * retrying a single address. The second entry is "localhost" because
  * ZooKeeper's C client does not accept an IPv6 address there. */
-static char *make_servers_variable(const struct guard *guard)
+static char *make_servers_variable(const struct guard *guard, const char *name)
 {
     struct slice chroot = hosts_chroot(guard->options.hosts);
     unsigned port = relay_port(guard->relay);
 
-    return text_printf("CORRAL_SERVERS=127.0.0.1:%u,localhost:%u%.*s", port,
-                       port, (int)chroot.len, (const char *)chroot.ptr);
+    return text_printf("%s=127.0.0.1:%u,localhost:%u%.*s", name, port, port,
+                       (int)chroot.len, (const char *)chroot.ptr);
 }
 
 /* Returns true if a variable must be removed from the command's environment.
@@ -287,7 +288,8 @@ static bool is_hidden_variable(const char *variable)
 static int start_command(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
-    char *env[] = {make_servers_variable(guard),
+    char *env[] = {make_servers_variable(guard, "CORRAL_SERVERS"),
+                   make_servers_variable(guard, CLI_GUARD_VARIABLE),
                    guard->notify_relay != NULL
                        ? notify_relay_env_variable(guard->notify_relay)
                        : NULL,
@@ -305,6 +307,7 @@ static int start_command(struct guard *guard)
         file->processes[1] = saved_process_from_pid(guard->job.keeper.command);
     }
     mem_free(env[0]);
+    mem_free(env[1]);
     return status;
 }
 
