@@ -16,6 +16,11 @@
  * "ip" ACL entry matches this text. */
 #define OPERATOR_SOCKET_ADDRESS "operator-socket"
 
+/* The operator's digest credentials consist of this prefix and of random bytes
+ * in hexadecimal. */
+#define OPERATOR_LOGIN_PREFIX "super:"
+#define OPERATOR_PASSWORD_BYTES ((size_t)24)
+
 /* Tells a user how to become the operator. */
 #define OPERATOR_ADVICE                                                   \
     "run 'corral --operator' as the server's user (or with sudo for the " \

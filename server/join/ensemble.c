@@ -8,6 +8,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/report.h"
 #include "proto/server_id.h"
 #include "server/join/join_internal.h"
@@ -76,11 +77,17 @@ static void save_warning(void *arg, enum corral_log_level level,
 
 /* Returns false after reporting an error if a password needs TLS, as it would
  * in corral. */
-static bool check_password(const struct join *join)
+static bool check_password(const struct join *join, struct slice login)
 {
-    return !security_defaults_to_plaintext(&join->ensemble.security) ||
-           !config_file_asks_for_tls() ||
-           join_fail(CONFIG_FILE_PASSWORD_REFUSAL);
+    const char *refusal;
+
+    if (!security_defaults_to_plaintext(&join->ensemble.security)) {
+        return true;
+    }
+    refusal = config_file_asks_for_tls()
+                  ? CONFIG_FILE_PASSWORD_REFUSAL
+                  : tls_upgrade_refusal(join->options->host, login);
+    return refusal == NULL || join_fail("%s", refusal);
 }
 
 static bool send_logins(struct join *join)
@@ -100,7 +107,7 @@ static bool send_logins(struct join *join)
                              "as digest:USER:PASSWORD");
         }
         scheme = text_copy(slice_trim(parse_field(&line, ':')));
-        if (strcmp(scheme, "ip") != 0 && !check_password(join)) {
+        if (strcmp(scheme, "ip") != 0 && !check_password(join, line)) {
             mem_free(scheme);
             return false;
         }
@@ -119,7 +126,7 @@ static bool open_session(struct join *join)
         security_client_options(&ensemble->security);
 
     if (options.sasl != NULL && strcasecmp(options.sasl, "DIGEST-MD5") == 0 &&
-        !check_password(join)) {
+        !check_password(join, SLICE_LITERAL(""))) {
         return false;
     }
     options.hosts = join->options->host;

@@ -12,9 +12,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "proto/operator_socket.h"
 #include "store/owner.h"
-
-#define PASSWORD_SIZE 24
 
 static int write_file(const char *path, const struct buf *line)
 {
@@ -39,14 +38,14 @@ void operator_create_password(const char *data_dir, struct buf *out)
     char *path = text_printf("%s/" OPERATOR_FILE, data_dir);
     char *next = text_printf("%s.tmp", path);
     struct buf line = {0};
-    uint8_t password[PASSWORD_SIZE];
+    uint8_t password[OPERATOR_PASSWORD_BYTES];
     size_t from;
     int err;
 
     CHECK(getrandom(password, sizeof(password), 0) == sizeof(password));
     buf_append_text(&line, "digest:");
     from = line.len;
-    buf_append_text(&line, "super:");
+    buf_append_text(&line, OPERATOR_LOGIN_PREFIX);
     for (size_t i = 0; i < sizeof(password); i++) {
         buf_printf(&line, "%02x", password[i]);
     }

@@ -111,7 +111,7 @@ for part in '' /admin /clients /config /log /maintenance /migrate /peers \
 server/history server/import server/import/files http client-lib/admin server' '*'
 done
 check server/join 'base io io/tls proto store server/import server client-lib
-tools' '*'
+client-lib/admin tools' '*'
 check tools/container 'base io/tls server tools/container' '*'
 for topic in '' /auth /compat /guard /history /net /session; do
     check client-lib$topic 'base io io/tls proto client-lib' '*'

@@ -12,6 +12,7 @@
 #include "base/parse.h"
 #include "base/portable.h"
 #include "base/text_file.h"
+#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/net/hosts.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
@@ -433,8 +434,18 @@ int cli_check_passwords(const struct cli *cli, const char *hosts)
 
 const char *cli_session_refusal(const struct cli *cli, const char *hosts)
 {
-    return has_refused_password(cli, hosts) ? CONFIG_FILE_PASSWORD_REFUSAL
-                                            : NULL;
+    const char *refusal =
+        has_refused_password(cli, hosts) ? CONFIG_FILE_PASSWORD_REFUSAL : NULL;
+
+    if (cli->operator_link != NULL ||
+        !security_defaults_to_plaintext(&cli->access)) {
+        return refusal;
+    }
+    for (size_t i = 0; i < cli->auths_count && refusal == NULL; i++) {
+        refusal =
+            tls_upgrade_refusal(hosts, slice_from_text(cli->auths[i].cert));
+    }
+    return refusal;
 }
 
 void cli_settings_free(struct cli *cli)

@@ -37,7 +37,7 @@ int cli_check_password(const struct cli *cli, const char *scheme);
  * hosts. hosts is NULL if the command chooses its own servers. */
 int cli_check_passwords(const struct cli *cli, const char *hosts);
 /* Returns why a new session on hosts must not receive the credentials, or NULL.
- * Any thread may call this function. */
+ * Any thread may call this function, which may query the hosts and block. */
 const char *cli_session_refusal(const struct cli *cli, const char *hosts);
 /* Frees the settings. cli->hosts may point into them. */
 void cli_settings_free(struct cli *cli);

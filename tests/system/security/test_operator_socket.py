@@ -29,6 +29,7 @@ from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
+from harness.processes import capture
 from harness.programs import BUILD, CORRAL, CORRALD
 from harness.proxy import Proxy
 from harness.tls_dir import request
@@ -627,6 +628,33 @@ def test_the_stores_can_have_different_passwords() -> None:
             equal(sessions.status, 200)
             assert b'needs TLS' not in sessions.body, sessions.body
             assert set(receivers()) <= {'127.0.0.1'}
+
+
+class RemoteMachines(Machines):
+    """The servers have addresses that do not look like loopback addresses."""
+
+    def host(self, index: int) -> str:
+        return '192.0.2.%d' % (index + 11) if index > 0 else '127.0.0.1'
+
+
+def test_the_password_from_a_file_needs_tls_if_a_host_offers_it() -> None:
+    for number in 12, 13:
+        subprocess.run('ip address add 192.0.2.%d/32 dev lo' % number,
+                       shell=True, check=True)
+    with RemoteMachines(lambda e, member: ssl_keys(e, member) if member.id < 3
+                        else '') as ensemble:
+        local, secure, plain = ensemble.servers
+        auth = '--auth-file', local.data_dir + '/operator.auth'
+        with eavesdropper(ensemble) as receivers:
+            says(2, 'offers TLS', '-s', secure.hosts, *auth, 'whoami')
+            says(1, '192.0.2.12:2181: .*offers TLS', *auth, 'sessions')
+            assert 'offers TLS' in capture(
+                [CORRALD, '--join', secure.hosts, *auth, '-d',
+                 ensemble.directory + '/new'], 1).stderr
+            equal(receivers(), [local.host, plain.host])
+            says(0, 'super', '-s', secure.hosts, *auth, 'whoami',
+                 CORRAL_TLS='off')
+            equal(receivers(), [secure.host])
 
 
 def test_each_server_reports_its_tls_port() -> None:
