@@ -5,7 +5,6 @@ difference only when they compare digests, once in 128 transactions."""
 
 from typing import Dict, List, Optional
 
-from harness import zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 
@@ -34,7 +33,7 @@ def digests(member: Member) -> Dict[int, str]:
 def write_and_compare(members: List[Member], login: str) -> None:
     """Writes through three digest comparisons, and checks the last digest."""
     leader, count = find_leader(members), 3 * DIGEST_INTERVAL
-    with zkwire.open_session(leader.address, login) as conn:
+    with leader.open_session(login) as conn:
         conn.must('create', path=PATH)
         for _ in range(count):
             conn.send_request(conn.next_xid(), 'setData', path=PATH,

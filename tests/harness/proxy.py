@@ -29,8 +29,10 @@ class Proxy:
     def __init__(self, target: Tuple[str, int],
                  address: Tuple[str, int] = ('127.0.0.1', 0)) -> None:
         self.target = target
-        self.listener = socket.create_server(address)
-        self.address: Tuple[str, int] = self.listener.getsockname()
+        self.listener = socket.create_server(
+            address,
+            family=socket.AF_INET6 if ':' in address[0] else socket.AF_INET)
+        self.address: Tuple[str, int] = self.listener.getsockname()[:2]
         self.hosts = '%s:%d' % self.address
         self.lock = threading.Lock()
         self.left: Dict[str, Optional[int]] = {'up': None, 'down': None}

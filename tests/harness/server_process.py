@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import Any, Dict, List, Optional, Tuple
 
-from harness import processes
+from harness import processes, zkwire
 from harness.checks import ServerFailed, wait_for
 from harness.programs import CORRAL
 
@@ -126,6 +126,10 @@ class ServerProcess:
                 if not parts[-1]:
                     return b''.join(parts).decode('utf-8', 'replace')
         raise socket.timeout('%r: no reply to %s' % (self, word))
+
+    def open_session(self, login: str = '') -> Any:
+        """Works like zkwire.open_session(). A subclass can add TLS."""
+        return zkwire.open_session(self.address, login)
 
     def _fields(self, word: str, pattern: str,
                 deadline_s: Optional[float] = None) -> Dict[str, str]:

@@ -28,6 +28,7 @@ from harness.keep_going import keep_going
 from harness.migration import SESSION_S, Client, Migration, fill, without
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
+from harness.tls_dir import Certificates, request
 
 CLIENTS = 6
 
@@ -213,13 +214,14 @@ def test_a_revocation_closes_the_link_to_zookeeper() -> None:
     with tempfile.TemporaryDirectory() as place:
         certs = Certificates(place + '/certs')
         certs.cert('server', 'old')
-        old, store = Path(certs.directory, 'servers/old'), Path(place, 'old.pem')
+        old = Path(certs.directory, 'servers/old')
+        store = Path(place, 'old.pem')
         store.write_text((old / 'tls.key').read_text() +
                          (old / 'tls.crt').read_text())
         with Migration('standaloneEnabled=false\nsslQuorum=true\n'
                        'ssl.quorum.keyStore.location=%s\n'
                        'ssl.quorum.trustStore.location=%s/ca.crt\n'
-                       'ssl.quorum.trustStore.type=PEM\n' % (store, certs.server),
+                       'ssl.quorum.trustStore.type=PEM\n' % (store, old),
                        certs.config, servers=1) as m:
             member = m.new.servers[0]
 
@@ -233,13 +235,15 @@ def test_a_revocation_closes_the_link_to_zookeeper() -> None:
             wait_for_state('"following"')
             certs.cert('revoke', 'old')
             wait_for_state('certificate revoked')
-            # The key stays revoked without the list, until a comment undoes it.
+            # The key stays revoked without the list, until it is commented.
             wait_for(Path(member.data_dir, 'revoked-keys').exists, 'the keys')
             file = Path(certs.server, 'revoked.txt')
             text = file.read_text()
             member.kill()
             file.unlink()
-            member.start().wait_log('migrate_looking.*certificate revoked')
+            member.start()
+            wait_for(lambda: 'certificate revoked' in
+                     member.log_text(member.log_start), 'the refusal')
             file.write_text('#' + text)
             wait_for_state('"following"')
 

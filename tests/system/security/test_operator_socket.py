@@ -529,8 +529,8 @@ def eavesdropper(ensemble: Ensemble, password: bytes = b''
                  ) -> Iterator[Callable[[], List[str]]]:
     """Starts the servers, and captures the packets of the test's private
     network. Yields a function that returns the hosts to which the password has
-    been sent unencrypted since the previous call. The default is the operator's
-    password of server 1."""
+    been sent unencrypted since the previous call. The default is the
+    operator's password of server 1."""
     found: 'queue.Queue[Optional[str]]' = queue.Queue()
 
     def listen() -> None:

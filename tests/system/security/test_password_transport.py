@@ -56,14 +56,14 @@ def is_refused(program: Cli, line: str, stdin: str = '') -> None:
     assert status != 0 and REFUSAL in err, (line, stdin, status, err)
 
 
-def test_every_command_refuses_every_other_spelling() -> None:
-    for hosts in (alias(), tap.hosts + ',' + alias(), alias() + '/zookeeper',
-                  '[::ffff:127.0.0.1]:%d' % tap.address[1]):
-        for line in ('whoami', 'status', 'sessions', 'backup -', 'proxy',
-                     'lock /a -- true', 'guard -- true',
-                     'migrate abort ' + tap.hosts):
-            is_refused(cli(hosts, CORRAL_AUTH=AUTH), line)
-            is_refused(cli(''), '-s %s --auth %s %s' % (hosts, AUTH, line))
+def test_every_command_refuses_another_spelling() -> None:
+    """See test_connection_kinds.py for the other spellings."""
+    hosts = '[::ffff:127.0.0.1]:%d' % tap.address[1]
+    for line in ('whoami', 'status', 'sessions', 'backup -', 'proxy',
+                 'lock /a -- true', 'guard -- true',
+                 'migrate abort ' + tap.hosts):
+        is_refused(cli(hosts, CORRAL_AUTH=AUTH), line)
+        is_refused(cli(''), '-s %s --auth %s %s' % (hosts, AUTH, line))
 
 
 def test_every_source_of_a_password_is_refused() -> None:

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Tests that each kind of client refuses a running server whose key is in the
-client's list of revoked keys."""
+"""Tests how clients find and reload their list of revoked keys. For each kind
+of client and each way of naming a server, see test_connection_kinds.py."""
 
 import contextlib
 import ctypes
@@ -16,7 +16,7 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
 from harness.processes import capture
-from harness.programs import CORRAL, CORRAL_BENCH, CORRALD
+from harness.programs import CORRAL, CORRAL_BENCH
 from harness.server_process import free_port
 from harness.wiretap import Wiretap
 
@@ -44,24 +44,17 @@ def case_fixture() -> Iterator[None]:
                 assert b'long-password' not in tap.seen
 
 
-def test_each_program_refuses_the_server_under_each_name() -> None:
+def test_each_tls_option_refuses_the_server() -> None:
     cert('revoke', 'localhost')
-    tls, commands = ['--tls-dir', admin], []
-    for hosts in tap.hosts, 'localhost:%d' % tap.address[1]:
-        corral = [CORRAL, '-s', hosts, '--auth', AUTH]
-        commands += [
-            [*corral, *tls, 'whoami'],
-            [*corral, *tls, '--tls-any-name', 'whoami'],
-            [*corral, '--tls-ca', admin + '/ca.crt', 'whoami'],
-            [*corral, *tls, '--tls-ca', top + '/tls/ca.crt', 'whoami'],
-            [*corral, *tls, 'status'],
-            [*corral, *tls, '4lw', 'srvr'],
-            [*corral, *tls, 'migrate', 'status', hosts],
-            [*corral, *tls, 'guard', '--state', top + '/' + hosts, '--',
-             CORRAL, '-t', '2s', 'whoami'],
-            [CORRAL_BENCH, '-s', hosts, *tls, '-c', '1', '-n', '1', 'get'],
-            [CORRALD, '--join', hosts, *tls, '--auth', AUTH,
-             '-d', tempfile.mkdtemp(dir=top)]]
+    tls = ['--tls-dir', admin]
+    corral = [CORRAL, '-s', tap.hosts, '--auth', AUTH]
+    commands = [
+        [*corral, *tls, '--tls-any-name', 'whoami'],
+        [*corral, '--tls-ca', admin + '/ca.crt', 'whoami'],
+        [*corral, *tls, '--tls-ca', top + '/tls/ca.crt', 'whoami'],
+        [*corral, *tls, 'status'],
+        [*corral, *tls, '4lw', 'srvr'],
+        [CORRAL_BENCH, '-s', tap.hosts, *tls, '-c', '1', '-n', '1', 'get']]
     # Some programs keep trying until their timeout.
     with ThreadPoolExecutor(6) as pool:
         for done in pool.map(lambda words: capture(words, merge=True),
