@@ -18,8 +18,8 @@
 #include "client-lib/result.h"
 #include "proto/operator_socket.h"
 #include "tools/corral/output.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/recipes/recipes.h"
-#include "tools/corral/settings.h"
 #include "tools/guard/reaper.h"
 
 enum { WHY_SIZE = 256 + 4, POLL_INTERVAL_MS = 100, NOTICE_AFTER_MS = 600 };

@@ -6,6 +6,7 @@
 #include "tools/corral/names.h"
 #include "tools/corral/operator.h"
 #include "tools/corral/output.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 

@@ -41,6 +41,7 @@ corral_SOURCES = \
 	tools/corral/recipes/guard.c \
 	tools/corral/help.c tools/corral/help.h \
 	tools/corral/topics.c \
+	tools/corral/passwords.c tools/corral/passwords.h \
 	tools/corral/settings.c tools/corral/settings.h \
 	tools/corral/backup/import.c \
 	tools/corral/backup/import.h \

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,8 +11,8 @@
 #include "base/parse.h"
 #include "base/portable.h"
 #include "base/text_file.h"
-#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/net/hosts.h"
+#include "tools/config_file.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -384,68 +383,6 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
     }
     set_error_location(cli, 0);
     return status;
-}
-
-/* Returns true if the hosts are the proxy of the guard that has started this
- * process. The guard decides for itself whether to forward a password. */
-static bool is_own_guard(const char *hosts)
-{
-    char *guard = text_copy_env(CLI_GUARD_VARIABLE);
-    bool found =
-        hosts != NULL && guard != NULL && cli_hosts_are_subset(hosts, guard);
-
-    mem_free(guard);
-    return found;
-}
-
-static bool is_refused(const struct cli *cli, const char *hosts,
-                       const char *scheme)
-{
-    return cli->refuses_passwords && strcmp(scheme, "ip") != 0 &&
-           !is_own_guard(hosts);
-}
-
-static bool has_refused_password(const struct cli *cli, const char *hosts)
-{
-    const char *sasl = cli_client_options(cli).sasl;
-    /* An eavesdropper can guess the password from a DIGEST-MD5 exchange. */
-    bool found = sasl != NULL && strcasecmp(sasl, "DIGEST-MD5") == 0 &&
-                 is_refused(cli, hosts, "sasl");
-
-    for (size_t i = cli->auths_first; i < cli->auths_count && !found; i++) {
-        found = is_refused(cli, hosts, cli->auths[i].scheme);
-    }
-    return found;
-}
-
-int cli_check_password(const struct cli *cli, const char *scheme)
-{
-    return is_refused(cli, cli->hosts, scheme)
-               ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
-               : CLI_OK;
-}
-
-int cli_check_passwords(const struct cli *cli, const char *hosts)
-{
-    return has_refused_password(cli, hosts)
-               ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
-               : CLI_OK;
-}
-
-const char *cli_session_refusal(const struct cli *cli, const char *hosts)
-{
-    const char *refusal =
-        has_refused_password(cli, hosts) ? CONFIG_FILE_PASSWORD_REFUSAL : NULL;
-
-    if (cli->operator_link != NULL ||
-        !security_defaults_to_plaintext(&cli->access)) {
-        return refusal;
-    }
-    for (size_t i = 0; i < cli->auths_count && refusal == NULL; i++) {
-        refusal =
-            tls_upgrade_refusal(hosts, slice_from_text(cli->auths[i].cert));
-    }
-    return refusal;
 }
 
 void cli_settings_free(struct cli *cli)

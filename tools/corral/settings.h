@@ -6,12 +6,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_SETTINGS_H
 #define CORRAL_TOOLS_CORRAL_SETTINGS_H
 
-#include "tools/config_file.h"
 #include "tools/corral/cli.h"
-
-/* The variable in which a guard tells its command the addresses of its proxy.
- */
-#define CLI_GUARD_VARIABLE "CORRAL_GUARD_SERVERS"
 
 /* Describes how a command uses the connection settings. */
 enum cli_settings_use {
@@ -28,17 +23,6 @@ enum cli_settings_use {
  * reads the file, and later calls fail if the settings in effect are not
  * permitted for this use. Reports any error and returns the exit status. */
 int cli_settings_apply(struct cli *cli, enum cli_settings_use use);
-/* Checks that credentials of this scheme may be sent. A password is refused if
- * the file asks for TLS but does not apply, because the user may only have
- * spelled a server differently. Reports any error and returns the exit status.
- */
-int cli_check_password(const struct cli *cli, const char *scheme);
-/* Applies cli_check_password() to the credentials that a command will send to
- * hosts. hosts is NULL if the command chooses its own servers. */
-int cli_check_passwords(const struct cli *cli, const char *hosts);
-/* Returns why a new session on hosts must not receive the credentials, or NULL.
- * Any thread may call this function, which may query the hosts and block. */
-const char *cli_session_refusal(const struct cli *cli, const char *hosts);
 /* Frees the settings. cli->hosts may point into them. */
 void cli_settings_free(struct cli *cli);
 

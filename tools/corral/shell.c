@@ -15,6 +15,7 @@
 #include "tools/corral/help.h"
 #include "tools/corral/operator.h"
 #include "tools/corral/output.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"

@@ -8,7 +8,7 @@
 #include "client-lib/lock_wait.h"
 #include "client-lib/recipe_support.h"
 #include "tools/corral/output.h"
-#include "tools/corral/settings.h"
+#include "tools/corral/passwords.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
 #define REPLY_TIMEOUT_MAX_MS 3000

@@ -10,7 +10,7 @@
 #include "proto/address.h"
 #include "tools/corral/ensemble/web.h"
 #include "tools/corral/output.h"
-#include "tools/corral/settings.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/text.h"
 
 #define DEFAULT_LISTEN "127.0.0.1:8080"

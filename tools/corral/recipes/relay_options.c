@@ -11,7 +11,7 @@
 #include "client-lib/auth/secure.h"
 #include "proto/client.h"
 #include "tools/corral/output.h"
-#include "tools/corral/settings.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/text.h"
 
 static bool find_user(const char *name, uid_t *user)

@@ -12,7 +12,7 @@
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "base/zookeeper_version.h"
-#include "tools/corral/settings.h"
+#include "tools/corral/passwords.h"
 #include "tools/corral/zkcli/zkcli.h"
 
 #define CONFIG_PATH "/zookeeper/config"
