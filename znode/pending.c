@@ -49,7 +49,7 @@ bool pending_find(const struct pending *pending, struct slice path,
         *view = entry->view;
         return entry->exists;
     }
-    node = tree_find(pending->tree, path);
+    node = tree_find_checked(pending->tree, path);
     if (node == NULL || session_is_closing(pending, znode_owner(node))) {
         return false;
     }
@@ -256,7 +256,7 @@ struct pending_entry *pending_entry_for_change(struct pending *pending,
     if (entry != NULL) {
         save_entry_for_undo(pending, entry);
     } else {
-        const struct znode *node = tree_find(pending->tree, path);
+        const struct znode *node = tree_find_checked(pending->tree, path);
 
         if (node == NULL) {
             return NULL;
@@ -275,7 +275,8 @@ static struct pending_entry *get_entry_for_update(struct pending *pending,
     struct pending_entry *entry = pending_entry_find(pending, path);
 
     if (entry == NULL) {
-        return create_entry(pending, path, tree_find(pending->tree, path));
+        return create_entry(pending, path,
+                            tree_find_checked(pending->tree, path));
     }
     save_entry_for_undo(pending, entry);
     return entry;
@@ -441,8 +442,13 @@ static void mark_entry_deleted(struct pending *pending,
 void pending_delete(struct pending *pending, struct slice path)
 {
     struct pending_entry *entry = get_entry_for_update(pending, path);
+    const struct znode *node = tree_find(pending->tree, path);
 
     CHECK(entry->exists);
+    /* The deletion relies on the count, which no digest covers. */
+    if (node != NULL && znode_czxid(node) == entry->view.czxid) {
+        tree_check_children_count(pending->tree, node);
+    }
     mark_entry_deleted(pending, entry);
 }
 

@@ -13,6 +13,8 @@
 /* The approximate memory per znode in the hash table and the dirty list. A
  * higher value would make existing trees exceed their treeMemoryMax. */
 #define NODE_OVERHEAD 24
+/* The number of children that cost one unit of the budget to count. */
+#define CHILDREN_PER_UNIT 4
 
 static const struct zk_acl open_acl[] = {
     {ZK_PERM_ALL,
@@ -242,6 +244,52 @@ const struct znode *tree_find(const struct tree *tree, struct slice path)
         return tree->root;
     }
     return find_by_hash(tree, path, hash_path(tree, path));
+}
+
+/* Aborts if a memory error hides the znode from lookups. The search relies on
+ * neither the bucket's filter nor the stored hashes, and a damaged pointer is
+ * unlikely to lead to a hash that belongs in this bucket. */
+static void check_znode_is_absent(const struct tree *tree, struct slice path,
+                                  uint32_t hash)
+{
+    size_t index = hash_table_bucket_index(&tree->nodes, hash);
+
+    for (struct hash_link *link = hash_table_bucket(&tree->nodes, hash)->first;
+         link != NULL; link = link->chain) {
+        CHECK(hash_table_bucket_index(&tree->nodes, link->hash) == index);
+        CHECK(!node_has_path(znode_from_link(link), path));
+    }
+}
+
+const struct znode *tree_find_checked(const struct tree *tree,
+                                      struct slice path)
+{
+    const struct znode *node;
+    uint32_t hash;
+
+    if (path.len == 1 && path.ptr[0] == '/') {
+        return tree->root;
+    }
+    hash = hash_path(tree, path);
+    node = find_by_hash(tree, path, hash);
+    if (node == NULL) {
+        check_znode_is_absent(tree, path, hash);
+    }
+    return node;
+}
+
+void tree_check_children_count(const struct tree *tree,
+                               const struct znode *node)
+{
+    size_t count = 0;
+
+    for (const struct znode *child =
+             node_is_ephemeral(node) ? NULL : node->first_child;
+         child != NULL; child = child->next) {
+        count++;
+    }
+    budget_charge(tree->budget, count / CHILDREN_PER_UNIT);
+    CHECK(count == node->children_count);
 }
 
 void tree_prefetch(const struct tree *tree, struct slice path)

@@ -36,6 +36,13 @@ struct budget *tree_budget(const struct tree *tree);
  * next modified. */
 
 const struct znode *tree_find(const struct tree *tree, struct slice path);
+/* The next two functions abort after a memory error that would make a leader
+ * propose a transaction that no intact server can apply. The first is like
+ * tree_find(), but confirms that a missing znode does not exist. */
+const struct znode *tree_find_checked(const struct tree *tree,
+                                      struct slice path);
+void tree_check_children_count(const struct tree *tree,
+                               const struct znode *node);
 /* These functions prefetch memory for a lookup of path in two stages.
  * tree_prefetch() loads the hash bucket. Once the bucket is cached,
  * tree_prefetch_node() loads the znode that the lookup will probably find. */

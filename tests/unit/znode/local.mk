@@ -14,6 +14,7 @@ tests_unit_znode_SOURCES = \
 	tests/unit/znode/test_memory.c \
 	tests/unit/znode/test_model.c \
 	tests/unit/znode/test_prep.c \
+	tests/unit/znode/test_prep_corruption.c \
 	tests/unit/znode/test_prep_keeper.c \
 	tests/unit/znode/test_prep_pending.c \
 	tests/unit/znode/test_prep_quota.c \
