@@ -19,7 +19,7 @@ static bool delivers_while_catching_up(const struct zab *zab, zxid_t zxid)
 {
     return zxid_epoch(zxid) == zab->link.epoch && !zab->link.ack_leader_due &&
            !zab->link.new_leader_acked && zab->snap.state == SNAP_NONE &&
-           !zab_is_recovering(zab) && !zab_is_fresh_import(zab);
+           !zab_is_fresh_import(zab);
 }
 
 const char *follower_on_commit(struct zab *zab, zxid_t zxid,

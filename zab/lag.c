@@ -79,8 +79,13 @@ bool lag_exceeds_limit(const struct zab *zab, const struct zab_peer *learner)
            lag_ticks(zab, learner) > zab_lag_limit_ticks(zab);
 }
 
+bool lag_is_high(const struct zab *zab, const struct zab_peer *learner)
+{
+    return !learner->sync.in_place &&
+           lag_ticks(zab, learner) > zab_lag_limit_ticks(zab) / 2;
+}
+
 bool lag_permits_serving(const struct zab *zab, const struct zab_peer *learner)
 {
-    return !lag_is_limited(zab, learner) || learner->sync.in_place ||
-           lag_ticks(zab, learner) <= zab_lag_limit_ticks(zab) / 2;
+    return !lag_is_limited(zab, learner) || !lag_is_high(zab, learner);
 }

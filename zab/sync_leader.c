@@ -257,8 +257,8 @@ static void send_new_leader(struct zab *zab, size_t peer,
 }
 
 /* Sends a lagging learner the COMMIT that it missed, up to the last proposal
- * sent to it. If NEW_LEADER is withheld for the lag, the learner needs COMMITs
- * to purge its log. */
+ * sent to it. A learner with a high lag can wait indefinitely for NEW_LEADER,
+ * and needs COMMITs meanwhile to purge its log. */
 static void send_commit(struct zab *zab, size_t peer,
                         struct zab_effects *effects)
 {
@@ -270,7 +270,7 @@ static void send_commit(struct zab *zab, size_t peer,
         zxid = learner->sync.sent;
     }
     if ((learner->sync.stage < LEARNER_NEW_LEADER &&
-         lag_permits_serving(zab, learner)) ||
+         !lag_is_high(zab, learner)) ||
         zab->phase < ZAB_PHASE_LEADING ||
         zxid <= learner->sync.committed_sent) {
         return;

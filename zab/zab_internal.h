@@ -525,6 +525,9 @@ void lag_on_tick(struct zab *zab);
 uint64_t lag_ticks(const struct zab *zab, const struct zab_peer *learner);
 /* Returns true if the lag limit applies to the learner and is exceeded. */
 bool lag_exceeds_limit(const struct zab *zab, const struct zab_peer *learner);
+/* Returns true if a synchronizing learner lags by more than half of the limit,
+ * whether or not the limit applies to that learner. */
+bool lag_is_high(const struct zab *zab, const struct zab_peer *learner);
 /* Returns true if a synchronizing learner is far enough below the limit that it
  * will not have to disconnect its clients again at once. */
 bool lag_permits_serving(const struct zab *zab, const struct zab_peer *learner);

@@ -168,6 +168,24 @@ Test(zab_follower, lagging_learner_delivers_commits_but_does_not_serve)
     fixture_finish(f);
 }
 
+Test(zab_follower, resynchronizing_learner_delivers_commits_but_does_not_vote)
+{
+    fixture_init_recovering(f);
+    run_to_ack_epoch(f, 5);
+    leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(5, 7));
+    leader_sends_chunk(f, 5, 1, true);
+    fixture_settle(f);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 8), 2);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 8));
+    fixture_settle(f);
+    cr_assert_eq(f->delivered, Z(5, 8));
+    cr_assert_eq(zab_role(f->zab), ZAB_LOOKING);
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    run_to_follower_info(f);
+    cr_assert_not(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
 /* Early ACKs advance the leader's send window, but count toward a quorum only
  * from ACK_NEW_LEADER onward (ZOOKEEPER-4685). */
 Test(zab_follower,

@@ -197,6 +197,28 @@ Test(zab_lag, observer_stays_and_its_lag_is_measured_at_every_age)
     cr_assert_null(fixture_dropped(&f, 3));
 }
 
+Test(zab_lag, observer_that_catches_up_is_sent_commits)
+{
+    struct learner_history has;
+
+    init(2);
+    fixture_lead(&f, BIT(2));
+    has = fixture_history(&f);
+    for (unsigned i = 0; i < 8; i++) {
+        zxid_t zxid = fixture_propose(&f, 200000);
+
+        fixture_write_all(&f);
+        peer_ack(&f, 2, zxid);
+    }
+    fixture_heartbeats(&f, LIMIT, BIT(2));
+    peer_connect(&f, 3, true);
+    peer_follower_info(&f, 3, has.epoch_current);
+    peer_ack_epoch(&f, 3, &has);
+    fixture_settle(&f);
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
+    cr_assert_not_null(fixture_sent(&f, PEER_COMMIT, 3));
+}
+
 Test(zab_lag, setting_applies_the_limit_to_observers)
 {
     init(2);
