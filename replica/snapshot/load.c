@@ -23,6 +23,7 @@ void load_clear_tree(struct replica *r)
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
     r->cleanup = (struct cleanup){0};
+    r->digests.count = 0;
     r->digests.check = SELF_CHECK_NONE;
     tree_load_begin(r->tree);
     session_load_begin(r->sessions);
@@ -47,7 +48,6 @@ void load_begin(struct replica *r)
      * tree completed before the snapshot did. */
     r->load.tree_outdated = r->load.count <= r->load.last_outdated;
     r->checkpoint.seq = 0;
-    r->digests.count = 0;
     members_record_set(r, 0, NULL);
     r->zxid_delivered = 0;
     r->epochs.size = 0;

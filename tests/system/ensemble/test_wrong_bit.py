@@ -110,6 +110,22 @@ def test_alarm_ends_without_writes_once_a_quorum_agrees() -> None:
         equal(diverged(servers), [sick.id])
 
 
+def test_alarm_ends_without_writes_after_a_restore() -> None:
+    with Ensemble().running() as servers:
+        leader = servers.leader()
+        sick, missing = servers.followers()
+        backup = os.path.join(servers.directory, 'backup')
+        leader.corral('backup', backup)
+        missing.stop()
+        damage(sick, leader)
+        wait_for(lambda: 'corrupt_servers' in leader.word('hlth'), 'the alarm')
+        leader.corral('restore', '--yes', backup)
+        wait_for(lambda: not any('data_disputed' in member.word('hlth')
+                                 for member in (leader, sick)), 'the end')
+        missing.start().wait_serving()
+        keep_going(servers)
+
+
 def test_leader_sends_no_snapshot_with_an_unnoticed_wrong_bit() -> None:
     with Ensemble().running() as servers:
         leader, late = servers.leader(), servers.followers()[0]
