@@ -376,6 +376,29 @@ const struct zab_handover *zab_last_handover(const struct zab *zab)
     return &zab->health.handover;
 }
 
+static bool is_better_successor(const struct zab *zab, const struct zab_peer *a,
+                                const struct zab_peer *b)
+{
+    unsigned rank_a = health_rank(zab, a->id), rank_b = health_rank(zab, b->id);
+
+    return rank_a != rank_b ? rank_a < rank_b
+                            : lag_ticks(zab, a) < lag_ticks(zab, b);
+}
+
+uint64_t zab_healthiest_learner(const struct zab *zab, uint64_t learners)
+{
+    const struct zab_peer *best = NULL;
+
+    for (; learners != 0; learners &= learners - 1) {
+        const struct zab_peer *peer = &zab->peers[__builtin_ctzll(learners)];
+
+        if (best == NULL || is_better_successor(zab, peer, best)) {
+            best = peer;
+        }
+    }
+    return best == NULL ? 0 : best->id;
+}
+
 void health_on_disk_space(struct zab *zab, bool low)
 {
     zab->peers[zab->self].health.low = low;

@@ -407,6 +407,9 @@ struct zab_handover {
     uint32_t sync_ms;
 };
 const struct zab_handover *zab_last_handover(const struct zab *zab);
+/* Returns the ID of the best successor in a bitmask of learners, judged by
+ * their disks and then by their lag. Returns 0 if the bitmask is empty. */
+uint64_t zab_healthiest_learner(const struct zab *zab, uint64_t learners);
 
 /* Returns the size of the member table, which exceeds every index in use. */
 size_t zab_slots_count(const struct zab *zab);

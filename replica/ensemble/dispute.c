@@ -207,7 +207,7 @@ static void begin_poll(struct replica *r)
 static uint64_t find_better_leader(const struct replica *r)
 {
     bool corrupt = server_set_has(&r->dispute.servers.corrupt, r->self_id);
-    uint64_t best = 0;
+    uint64_t intact = 0, confirmed = 0;
 
     for (uint64_t left = present_voters(r); left != 0; left &= left - 1) {
         uint64_t id = id_of_lowest(r, left);
@@ -216,12 +216,13 @@ static uint64_t find_better_leader(const struct replica *r)
         if (id == r->self_id || (group & left & -left) == 0) {
             continue;
         }
+        intact |= left & -left;
         if (is_confirmed_by(r, group)) {
-            return id;
+            confirmed |= left & -left;
         }
-        best = corrupt ? id : best;
     }
-    return best;
+    return zab_healthiest_learner(
+        r->zab, confirmed == 0 && corrupt ? intact : confirmed);
 }
 
 /* Acts on the answers so far. Returns false if they do not suffice. */

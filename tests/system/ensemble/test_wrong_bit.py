@@ -10,7 +10,8 @@ from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 from harness.keep_going import keep_going
 from harness.processes import capture
-from harness.programs import CORRAL
+from harness.programs import CORRAL, SHIM
+from harness.shim_disk import NO_LIMIT, ShimDisk
 from harness.wrong_bit import VALUE, flip_bit
 
 
@@ -124,6 +125,24 @@ def test_alarm_ends_without_writes_after_a_restore() -> None:
                                  for member in (leader, sick)), 'the end')
         missing.start().wait_serving()
         keep_going(servers)
+
+
+def test_damaged_leader_does_not_hand_over_to_a_full_disk() -> None:
+    with Ensemble(config='diskReserve=4M\npreAllocSize=1024') as servers:
+        disks = {member: ShimDisk(SHIM, member.data_dir, power=False)
+                 for member in servers.servers}
+        for member, disk in disks.items():
+            member.env.update(disk.env)
+        servers.start().wait_serving()
+        leader = servers.leader()
+        full, healthy = servers.followers()
+        disks[full].free_bytes(0)
+        leader.wait_log('event=disk_low server=%d' % full.id)
+        damage(leader, healthy)
+        leader.wait_log('event=diverged_hand_over to=%d' % healthy.id)
+        assert 'hand_over to=%d' % full.id not in leader.log_text()
+        disks[full].free_bytes(NO_LIMIT)
+        check_recovery(servers, leader)
 
 
 def test_leader_sends_no_snapshot_with_an_unnoticed_wrong_bit() -> None:
