@@ -25,7 +25,7 @@ struct hash_link {
  * the cache miss of reading an element. */
 struct hash_bucket {
     struct hash_link *first;
-    /* The bucket's Bloom filter. Each element sets one bit, which is selected
+    /* The bucket's Bloom filter. Each element sets two bits, which are selected
      * by the high bits of the element's hash. */
     uint64_t bits;
 };
@@ -85,11 +85,12 @@ hash_table_bucket(const struct hash_table *table, uint32_t hash)
     return hash_table_bucket_at(table, hash_table_bucket_index(table, hash));
 }
 
-/* Returns the bit that an element with this hash sets in its bucket's
- * filter. */
+/* Returns the bit that an element with this hash sets in each half of its
+ * bucket's filter. Either copy suffices for a lookup, so that one memory error
+ * cannot hide the element. */
 static inline uint64_t hash_table_filter_bit(uint32_t hash)
 {
-    return UINT64_C(1) << (hash >> 26);
+    return UINT64_C(0x100000001) << (hash >> 27);
 }
 
 /* Returns the first element of the chain that may contain this hash, or NULL if

@@ -246,15 +246,15 @@ const struct znode *tree_find(const struct tree *tree, struct slice path)
     return find_by_hash(tree, path, hash_path(tree, path));
 }
 
-/* Aborts if a memory error hides the znode from lookups. The search relies on
- * neither the bucket's filter nor the stored hashes, and a damaged pointer is
+/* Aborts if a memory error hides the znode from lookups. The search does not
+ * rely on the stored hashes, and a damaged pointer is
  * unlikely to lead to a hash that belongs in this bucket. */
 static void check_znode_is_absent(const struct tree *tree, struct slice path,
                                   uint32_t hash)
 {
     size_t index = hash_table_bucket_index(&tree->nodes, hash);
 
-    for (struct hash_link *link = hash_table_bucket(&tree->nodes, hash)->first;
+    for (struct hash_link *link = hash_table_first(&tree->nodes, hash);
          link != NULL; link = link->chain) {
         CHECK(hash_table_bucket_index(&tree->nodes, link->hash) == index);
         CHECK(!node_has_path(znode_from_link(link), path));

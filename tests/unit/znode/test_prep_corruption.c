@@ -45,13 +45,17 @@ Test(znode_prep_corruption, create_with_a_wrong_hash, .signal = SIGABRT)
     (void)ask_create(leader, "/a/b", 0);
 }
 
-Test(znode_prep_corruption, create_with_a_wrong_filter, .signal = SIGABRT)
+Test(znode_prep_corruption, create_with_a_wrong_filter)
 {
-    uint32_t hash = znode_at("/a/b")->link.hash;
+    struct hash_bucket *bucket = hash_table_bucket(&leader->world.tree->nodes,
+                                                   znode_at("/a/b")->link.hash);
 
-    hash_table_bucket(&leader->world.tree->nodes, hash)->bits ^=
-        hash_table_filter_bit(hash);
-    (void)ask_create(leader, "/a/b", 0);
+    for (unsigned bit = 0; bit < 64; bit++) {
+        bucket->bits ^= UINT64_C(1) << bit;
+        cr_assert_eq(ask_create(leader, "/a/b", 0), ZK_NODE_EXISTS);
+        bucket->bits ^= UINT64_C(1) << bit;
+    }
+    leader_destroy(leader);
 }
 
 Test(znode_prep_corruption, create_with_a_wrong_pointer, .signal = SIGABRT)
