@@ -247,8 +247,8 @@ const struct znode *tree_find(const struct tree *tree, struct slice path)
 }
 
 /* Aborts if a memory error hides the znode from lookups. The search does not
- * rely on the stored hashes, and a damaged pointer is
- * unlikely to lead to a hash that belongs in this bucket. */
+ * rely on the stored hashes, and a damaged pointer is unlikely to lead to a
+ * hash that belongs in this bucket. */
 static void check_znode_is_absent(const struct tree *tree, struct slice path,
                                   uint32_t hash)
 {
