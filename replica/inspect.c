@@ -264,6 +264,11 @@ uint64_t inspect_election_count(const struct replica *replica)
     return zab_counts(replica->zab)->looks;
 }
 
+uint64_t inspect_superseding_leader(const struct replica *replica)
+{
+    return zab_superseding_leader(replica->zab);
+}
+
 zxid_t inspect_members_record(const struct replica *replica,
                               struct arena *arena, struct members *record)
 {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -15,6 +16,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "io/thread.h"
+#include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/admin/admin.h"
 #include "server/boot.h"
@@ -223,6 +225,23 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
+/* Quarantines data that has reverted to the time when this server was the only
+ * voter, because the server would otherwise lead a second ensemble. */
+static void stop_if_superseded(struct loop *loop)
+{
+    uint64_t leader = inspect_superseding_leader(loop->replica);
+
+    if (leader != 0 && loop->failure == 0) {
+        log_event(LOG_ERROR, "data_reverted",
+                  "leader=%" PRIu64 " reason=\"dataDir has reverted to an "
+                  "older copy in which this server is the only voter; "
+                  "quarantining the data, including any writes since the "
+                  "start, and rejoining the ensemble\"",
+                  server_number(leader));
+        loop_stop_as_replaced(loop);
+    }
+}
+
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
  * missed while the process was stopped are reported in ticks_late. */
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -248,6 +267,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         oracle_poll(&loop->oracle, loop->config->oracle_path, now_ms);
     loop_input(loop, &input);
     report_disk_space(loop);
+    stop_if_superseded(loop);
     if (loop->peers != NULL || loop->config->joins) {
         waiting_update(&loop->waiting, loop->replica, loop->peers,
                        loop->now_ms);

@@ -147,6 +147,24 @@ bool zab_may_be_missing_voters(const struct zab *zab)
            (voters_with_property(zab, NO_LINK) != 0 || may_be_more);
 }
 
+uint64_t zab_superseding_leader(const struct zab *zab)
+{
+    if (zab->role != ZAB_LEADING || !members_has_single_voter(zab)) {
+        return 0;
+    }
+    /* A later record alone proves nothing, because this server may have
+     * proposed that record and crashed before logging it. */
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->known && peer->vote.state == PEER_ESTABLISHED &&
+            peer->vote.members > members_record_zxid(zab)) {
+            return peer->id;
+        }
+    }
+    return 0;
+}
+
 /* Adds the servers in the bitmask to one of the reason's lists. */
 static void list_servers(const struct zab *zab, uint64_t members,
                          enum wait_list list, struct wait_reason *reason)

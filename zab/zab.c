@@ -89,12 +89,13 @@ static void restore_durable_state(struct zab *zab,
                        "the other voters have a quorum, run 'corrald "
                        "--quarantine', and otherwise 'corrald --new-ensemble'";
     } else if (durable->recovering && voter && members_has_single_voter(zab) &&
-               !has_other_configured_voter(config) &&
+               !has_other_configured_voter(config) && !config->joins &&
                (config->members_count == 1 || config->bootstrap)) {
         /* The membership record alone is not decisive. An interrupted
          * synchronization can end at an old record, from a time at which this
          * server was the only voter. If there are observers, the server waits
-         * without voting, because one of them may lead a new ensemble. */
+         * without voting, because one of them may lead a new ensemble. A
+         * joining server waits for the other voters to connect. */
         zab->refusal = "the data is incomplete, and there is no other voter to "
                        "resynchronize from; restore the server.N lines of the "
                        "other voters, or run 'corrald --new-ensemble' to "

@@ -403,6 +403,46 @@ def test_the_first_server_does_not_lead_alone_with_reverted_data() -> None:
         equal(one.corral('ls'), 'zookeeper\n')
 
 
+def check_reverted_voter_rejoins(has_observer: bool) -> None:
+    """As under the systemd unit, server 1 cannot rewrite its zoo.cfg, so only
+    the other servers know that the ensemble has grown. Server 1 restarts with
+    the same epoch as their new leader, and so does not step down."""
+    with Growing(servers=3) as e:
+        one, two, three = e.servers
+        copy = one.data_dir + '.copy'
+        # No temporary file can have a longer name, even for root.
+        one.config_path = os.path.join(one.directory, 'z' * 250)
+        one.start().wait_serving()
+        one.corral('create', '/a', 'old')
+        one.stop()
+        one.config += 'server.%s\njoinEnsemble=true\n' % e.line(one)
+        one.start().wait_serving()
+        two.start()
+        three.start()
+        if has_observer:
+            one.corral('server', 'add', e.line(one), e.line(two, ':observer'))
+        one.pause()
+        shutil.copytree(one.data_dir, copy)
+        one.resume()
+        one.corral('server', 'add', *map(e.line, e.servers))
+        one.corral('set', '/a', 'new')
+        one.stop()
+        wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader')
+        shutil.rmtree(one.data_dir)
+        os.rename(copy, one.data_dir)
+        one.start()
+        wait_for(lambda: one.mode() == 'follower', 'server 1 to rejoin', 30)
+        equal(one.corral('get', '/a'), 'new')
+
+
+def test_a_server_that_reverted_to_its_standalone_data_rejoins() -> None:
+    check_reverted_voter_rejoins(has_observer=False)
+
+
+def test_a_server_that_reverted_to_the_only_voter_rejoins() -> None:
+    check_reverted_voter_rejoins(has_observer=True)
+
+
 def test_recovery_accepts_data_older_than_the_dynamic_config() -> None:
     """The recovery of standalone data skips no epochs."""
     with Growing(servers=3) as e:
