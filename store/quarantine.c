@@ -630,6 +630,8 @@ static int write_state_files(struct store *store, const char *kept)
     struct store_fs fs = {.sync = store->fs.sync};
     struct state state = store->state;
 
+    /* The flag is set during a restore, but the copy is complete. */
+    state.flags &= ~STATE_QUARANTINING;
     memcpy(fs.data_dir, kept, strlen(kept) + 1);
     if (state_write(&fs, &state) != 0) {
         store->fs.sync_failed |= fs.sync_failed;

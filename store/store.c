@@ -60,6 +60,11 @@ bool store_log_is_outdated(const struct store *store)
     return store->log_outdated;
 }
 
+zxid_t store_log_first(const struct store *store)
+{
+    return store->log.first;
+}
+
 uint64_t store_server_id(const struct store *store)
 {
     return store->state.server_id;

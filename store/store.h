@@ -115,6 +115,10 @@ const struct durable_state *store_durable_state(const struct store *store);
  * other files. The first operation must then be STORE_EPOCHS, which makes the
  * files consistent. Until then, a normal start still reports corruption. */
 bool store_log_is_outdated(const struct store *store);
+/* Returns the zxid of the first record of a log that has just been opened, or 0
+ * if the log is empty. Unlike the durable state, includes an outdated log that
+ * does not connect to the checkpoint. */
+zxid_t store_log_first(const struct store *store);
 /* Returns the ID of the ensemble member that the data belongs to, or 0. */
 uint64_t store_server_id(const struct store *store);
 /* Records that the data belongs to no ensemble member. Returns 0 or ERR_IO. */

@@ -376,8 +376,7 @@ static int print_record(struct dump *dump, zxid_t zxid, struct slice payload)
 
 static int print_log(struct dump *dump)
 {
-    const struct durable_state *durable = store_durable_state(dump->store);
-    zxid_t first = durable->zxid_first;
+    zxid_t first = store_log_first(dump->store);
     struct store_op op = {.type = STORE_READ_LOG, .size_max = CHUNK};
     struct store_result result = {0};
     int err = 0;
@@ -412,9 +411,16 @@ static int print_all(struct dump *dump)
     struct store_options options = make_store_options(dump);
     char error[512];
     int err = store_open(&options, &dump->store, error, sizeof(error));
+    int status = err == 0 ? 0 : report_error(err, error);
 
+    /* Print a log that does not match the other files too, because it may be
+     * the only copy of its transactions. */
+    if (err == ERR_CORRUPT) {
+        options.accept_outdated_log = true;
+        err = store_open(&options, &dump->store, error, sizeof(error));
+    }
     if (err != 0) {
-        return report_error(err, error);
+        return status;
     }
     dump->arena = arena_create((size_t)64 * 1024);
     if (dump->state) {
@@ -429,12 +435,13 @@ static int print_all(struct dump *dump)
     if (err != 0) {
         const char *failure = store_failure(dump->store);
 
-        err = report_error(err, failure[0] == '\0' ? err_text(err) : failure);
+        status =
+            report_error(err, failure[0] == '\0' ? err_text(err) : failure);
     }
     arena_destroy(dump->arena);
     buf_deinit(&dump->line);
     store_close(dump->store);
-    return err;
+    return status;
 }
 
 int main(int argc, char **argv)

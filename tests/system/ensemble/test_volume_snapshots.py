@@ -14,7 +14,7 @@ from harness.checks import equal, wait_for
 from harness.ensemble import Member, NamedPorts
 from harness.keep_going import keep_going
 from harness.processes import capture
-from harness.programs import CORRAL, CORRALD
+from harness.programs import CORRAL, CORRAL_DUMP, CORRALD
 
 CHECKPOINTS, NO_CHECKPOINTS = 'checkpointMs=50\n', 'checkpointMs=60000\n'
 
@@ -215,7 +215,13 @@ def test_a_checkpoint_is_recovered_although_its_log_was_purged() -> None:
         revert(e.servers, 'data')
         start_without_quorum(e)
         recover(e, 'early')
-        assert list(Path(e.servers[0].directory).glob('datalog/lost.1/log.*'))
+        data, log = (Path(e.servers[0].directory, volume, 'lost.1')
+                     for volume in ('data', 'datalog'))
+        assert list(log.glob('log.*'))
+        dump = capture([CORRAL_DUMP, '--only', 'log', '--log-dir', str(log),
+                        str(data)], status=1)
+        assert '/late' in dump.stdout, dump
+        assert 'checkpoint is outdated' in dump.stderr, dump.stderr
 
 
 def test_state_files_from_an_earlier_epoch_name_both_commands() -> None:
