@@ -124,6 +124,10 @@ static void reply_from_status_poll(struct call *call, bool may_read)
     struct waiter *waiter;
     struct poll_job *job;
 
+    if (call->session->closing) {
+        call_refuse(call, 503, "BUSY", "the server is shutting down");
+        return;
+    }
     if (status_poll->answered_ms != 0 &&
         clock_monotonic_ms() - status_poll->answered_ms < FRESH_MS) {
         reply_with_status(call, status_poll);

@@ -418,6 +418,7 @@ struct gateway *gateway_create(struct http *http,
         status_poll_init(&gateway->ensembles[i].status_polls[1]);
     }
     list_init(&gateway->sessions);
+    list_init(&gateway->ended_sessions);
     list_init(&gateway->report_jobs);
     gateway->sweep = event_new(http_event_base(http), -1, EV_PERSIST,
                                on_sweep_timer, gateway);

@@ -62,6 +62,8 @@ struct gateway {
     size_t ensembles_count;
     /* the struct api_session entries that new calls may use */
     struct list sessions;
+    /* the sessions that have ended, but still have calls or are closing */
+    struct list ended_sessions;
     /* the number of sessions, including those that are closing */
     atomic_size_t sessions_count;
     size_t sessions_max;

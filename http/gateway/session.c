@@ -130,7 +130,8 @@ static void on_session_state(void *arg, const struct corral_event *event)
         /* Stop reusing a lost shared session, because a server without a quorum
          * does not resume it, but may accept a new read-only session. */
         explicit_bzero(session->key, strlen(session->key));
-    } else if (event->state == CORRAL_STATE_CONNECTED) {
+    } else if (event->state == CORRAL_STATE_CONNECTED ||
+               event->state == CORRAL_STATE_READ_ONLY) {
         session->lacks_auth = false;
     }
 }
@@ -389,8 +390,11 @@ void api_session_release(struct api_session *session)
 
 void api_session_end(struct api_session *session)
 {
-    session->ended = true;
-    list_remove(&session->link);
+    if (!session->ended) {
+        session->ended = true;
+        list_remove(&session->link);
+        list_push_back(&session->gateway->ended_sessions, &session->link);
+    }
     free_if_unused(session);
 }
 
@@ -439,6 +443,7 @@ static void free_if_unused(struct api_session *session)
     if (session->close_call != NULL) {
         http_answer(session->close_call, 204, NULL, (struct slice){0});
     }
+    list_remove(&session->link);
     api_children_drop_cache(session);
     mem_free(session->certificate);
     buf_wipe(&session->user);
@@ -473,10 +478,13 @@ void api_session_expire_idle(struct gateway *gateway, int64_t now_ms)
 void api_session_end_all(struct gateway *gateway)
 {
     LIST_EACH (&gateway->sessions, at, after) {
+        api_session_end(LIST_ENTRY(at, struct api_session, link));
+    }
+    /* Do not wait for the calls, because a watch stream never completes. */
+    LIST_EACH (&gateway->ended_sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);
 
         session->users++;
-        api_session_end(session);
         close_client(session);
         api_session_release(session);
     }

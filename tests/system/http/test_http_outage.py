@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """Tests what HTTP clients see while their server has no leader or stops."""
 
+import http.client
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from harness import named_tests
@@ -65,6 +67,35 @@ def test_an_unread_export_stream_ends_with_an_error_at_shutdown() -> None:
                      'the shutdown')
             last = json.loads(paused.read().splitlines()[-1])
         equal(last.get('error'), 'CLOSING')
+        equal(web.process.wait(30), 0)
+
+
+def test_shutdown_closes_a_deleted_session_that_has_a_watch() -> None:
+    with server_and_web() as (_, web), ThreadPoolExecutor(1) as pool:
+        token = web('POST', '/v1/session?raw').text
+        events = web.events('/v1/watch?path=/', Corral_Session=token)
+        equal(next(events)[0], 'ready')
+        deleted = pool.submit(web, 'DELETE', '/v1/session',
+                              Corral_Session=token)
+        wait_for(lambda: web('GET', '/v1/session',
+                             Corral_Session=token).status == 410,
+                 'the end of the session')
+        equal(web.stop(), 0)
+        equal(deleted.result().status, 204)
+
+
+def test_a_status_request_fails_at_shutdown_instead_of_being_empty() -> None:
+    with server_and_web() as (server, web):
+        equal(web('GET', '/v1/node/').status, 200)
+        server.pause()
+        link = http.client.HTTPConnection(web.host, web.port, timeout=60)
+        link.request('GET', '/v1/ensemble')
+        equal(web('GET', '/v1').status, 200)  # The first request has arrived.
+        web.process.terminate()
+        server.resume()
+        reply = link.getresponse()
+        assert reply.status == 503 or json.load(reply)['servers']
+        link.close()
         equal(web.process.wait(30), 0)
 
 
