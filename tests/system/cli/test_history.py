@@ -513,8 +513,9 @@ def test_undo_of_a_large_deleteall_uses_several_transactions() -> None:
         create_many(zk, '/large', 30, b'x' * 40000)
         before = nodes(zk, '/large')
         cli('deleteall', '/large')
-        assert 'in 3 transactions' in cli('undo', hex(zk.exists('/').pzxid),
-                                          '-y')
+        plan = cli('undo', hex(zk.exists('/').pzxid), '-y')
+        assert 'in 3 transactions' in plan, plan
+        assert 'first stop the consumers' in plan, plan
         assert nodes(zk, '/large') == before
 
 

@@ -208,7 +208,9 @@ static void print_plan(const struct plan_job *job)
         if (job->options.kind != CORRAL_PLAN_UNDO) {
             (void)printf(" with --at 0x%" PRIx64, (uint64_t)plan->zxid);
         }
-        (void)puts(".");
+        (void)puts(".\nThe second run also re-creates znodes that clients "
+                   "have deleted in the meantime, so first stop the consumers "
+                   "of any restored queue.");
     }
     if (acls > 0 && plan_is_exact(plan)) {
         (void)printf("ACLs to set: %zu.\n", acls);
