@@ -33,11 +33,8 @@ def restart(member: Member, old: bool) -> None:
 
 
 def make_leader(member: Member) -> None:
-    leader = member.ensemble.leader()
-    if leader is not member:
-        # A successor that runs release 0.3.0 can drop the reply, and then
-        # rejects the repeated request until all servers have rejoined.
-        leader.corral('leader', 'move', str(member.id))
+    if member.ensemble.leader() is not member:
+        member.corral('leader', 'move', str(member.id))
         wait_for(lambda: member.ensemble.leader() is member,
                  '%r to lead' % member)
     member.ensemble.wait_serving()
@@ -154,6 +151,20 @@ def test_all_features_are_advertised_after_a_start_or_election() -> None:
         for member in survivors:
             member.wait_serving()
             keeper_session(member, ALL_FEATURES).close()
+
+
+def test_a_repeated_leader_move_succeeds_while_a_server_is_absent() -> None:
+    """A successor that runs release 0.3.0 can drop the reply, and then rejects
+    the repeated request until all servers have rejoined."""
+    with Ensemble(config=NO_RESTART_WAIT) as e:
+        for member in e.servers:
+            select_release(member, True)
+        leader = e.running().leader()
+        absent, follower = e.followers()
+        absent.stop()
+        assert 'requires all remaining servers' in leader.corral(
+            'leader', 'move', str(follower.id), status=1)
+        leader.corral('leader', 'move', str(leader.id))
 
 
 if __name__ == '__main__':

@@ -19,6 +19,8 @@
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "tools/corral/ensemble/address_check.h"
+#include "tools/corral/ensemble/reconfig_errors.h"
+#include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -109,28 +111,6 @@ static int read_members(struct membership_change *change)
 
 /* ---- membership requests ---- */
 
-/* Explains which lines the only voter needs in its zoo.cfg before it can get
- * other voters. */
-static int report_unsafe_growth(const struct membership_change *change)
-{
-    struct member voter = {.id = server_id_from_number(1),
-                           .address = SLICE_LITERAL("HOST:2888:3888")};
-
-    for (size_t i = 0; i < change->list.count; i++) {
-        if (change->list.items[i].weight > 0) {
-            voter = change->list.items[i];
-        }
-    }
-    return cli_error(
-        change->cli, CLI_FAILED,
-        "%s: the only voter cannot rewrite its zoo.cfg, so it would start a "
-        "second ensemble if it lost its data. Add the lines 'server.%" PRIu64
-        "=%.*s' and 'joinEnsemble=true' to that file, restart the server, and "
-        "run this command again",
-        change->what, server_number(voter.id), (int)voter.address.len,
-        (const char *)voter.address.ptr);
-}
-
 static int report_change_error(const struct membership_change *change,
                                enum corral_members_action action, int code)
 {
@@ -147,7 +127,8 @@ static int report_change_error(const struct membership_change *change,
                 "corral upgrade status)",
                 change->what);
         case CORRAL_DATA_INCONSISTENCY:
-            return report_unsafe_growth(change);
+            return cli_report_unsafe_growth(change->cli, change->what,
+                                            &change->list);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(change->cli, CLI_FAILED,
                              "%s: the servers do not support this command (for "
@@ -231,6 +212,12 @@ static int attempt_change(struct membership_change *change,
                ? client_change_members_if_wait(client, action, servers,
                                                change->version)
                : corral_change_members_wait(client, action, servers, NULL);
+    /* If the reply to a successful transfer was lost, the new leader can reject
+     * the repeated request while some servers have not connected yet. */
+    if (code == CORRAL_RECONFIG_DISABLED && action == CORRAL_MEMBERS_LEAD &&
+        cli_server_is_leader(change->cli, servers)) {
+        code = CORRAL_OK;
+    }
     change->absent = code == CORRAL_NO_NODE && action == CORRAL_MEMBERS_REMOVE;
     if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
         *why = action == CORRAL_MEMBERS_REMOVE

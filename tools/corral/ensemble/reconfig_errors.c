@@ -2,11 +2,13 @@
  * explanation. */
 #include "tools/corral/ensemble/reconfig_errors.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/parse.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
+#include "tools/corral/output.h"
 
 /* Returns the trimmed text before the next comma or newline, and advances *rest
  * past it. */
@@ -134,4 +136,25 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
                    MEMBERS_RECORD_MAX);
     }
     arena_destroy(arena);
+}
+
+int cli_report_unsafe_growth(const struct cli *cli, const char *what,
+                             const struct member_list *list)
+{
+    struct member voter = {.id = server_id_from_number(1),
+                           .address = SLICE_LITERAL("HOST:2888:3888")};
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->items[i].weight > 0) {
+            voter = list->items[i];
+        }
+    }
+    return cli_error(
+        cli, CLI_FAILED,
+        "%s: the only voter cannot rewrite its zoo.cfg, so it would start a "
+        "second ensemble if it lost its data. Add the lines 'server.%" PRIu64
+        "=%.*s' and 'joinEnsemble=true' to that file, restart the server, and "
+        "run this command again",
+        what, server_number(voter.id), (int)voter.address.len,
+        (const char *)voter.address.ptr);
 }

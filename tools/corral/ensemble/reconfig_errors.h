@@ -5,6 +5,8 @@
 #include <corral/corral.h>
 
 #include "base/buf.h"
+#include "proto/members.h"
+#include "tools/corral/cli.h"
 
 /* Returns true if two servers in the joining list have the same number. */
 bool cli_reconfig_has_duplicate_id(const char *joining);
@@ -14,5 +16,9 @@ bool cli_reconfig_has_duplicate_id(const char *joining);
  * indicate an invalid request. */
 void cli_reconfig_explain(const struct corral_reconfig *change, int code,
                           struct buf *why);
+/* Explains which lines the only voter in list needs in its zoo.cfg before it
+ * can get other voters. what is the command name. Returns the exit status. */
+int cli_report_unsafe_growth(const struct cli *cli, const char *what,
+                             const struct member_list *list);
 
 #endif

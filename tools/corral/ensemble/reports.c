@@ -2,13 +2,17 @@
  * command line. */
 #include "tools/corral/ensemble/reports.h"
 
+#include <string.h>
+
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/lock_wait.h"
 #include "client-lib/recipe_support.h"
+#include "proto/server_id.h"
 #include "tools/corral/output.h"
 #include "tools/corral/passwords.h"
+#include "tools/corral/text.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
 #define REPLY_TIMEOUT_MAX_MS 3000
@@ -71,6 +75,26 @@ int cli_query_server_states(struct cli *cli, struct servers *servers)
 
     mem_free(logins);
     return report_query_error(cli, err, why);
+}
+
+bool cli_server_is_leader(struct cli *cli, const char *id)
+{
+    struct servers servers;
+    bool leads = false;
+    int64_t number;
+
+    if (!cli_parse_int(id, 1, SERVER_NUMBER_MAX, &number) ||
+        cli_query_server_states(cli, &servers) != CLI_OK) {
+        return false;
+    }
+    for (size_t i = 0; i < servers.count; i++) {
+        const struct server_state *state = &servers.items[i].state;
+
+        leads |= state->number == (uint64_t)number &&
+                 strcmp(state->role, "leader") == 0;
+    }
+    servers_deinit(&servers);
+    return leads;
 }
 
 int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
