@@ -93,9 +93,14 @@ uint32_t socket_queued_bytes(int fd)
 
 bool socket_has_unsent_bytes(int fd)
 {
+    struct tcp_info info = {0};
+    socklen_t len = sizeof(info);
     int bytes = 0;
 
-    return ioctl(fd, SIOCOUTQNSD, &bytes) == 0 && bytes > 0;
+    /* A reset discards the data, but the kernel keeps reporting its size. */
+    return ioctl(fd, SIOCOUTQNSD, &bytes) == 0 && bytes > 0 &&
+           getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+           info.tcpi_state != TCP_CLOSE;
 }
 
 uint32_t socket_unread_bytes(int fd)

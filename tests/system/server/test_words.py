@@ -3,6 +3,7 @@ what ZooKeeper prints, with the right numbers in it, alone and in every role of
 an ensemble. Where Apache ZooKeeper is installed the same words are asked of it
 too, must fit the same forms, and differ in nothing but values."""
 
+import contextlib
 import re
 import socket
 import struct
@@ -536,6 +537,27 @@ def test_dumps_leave_the_others_their_turn():
             assert set(dumps) == {60000}, set(dumps)
         writer.disconnect()
         assert server.slow_steps() == []
+
+
+def test_a_partly_read_reply_does_not_keep_its_connection():
+    """The reply fits into the server's socket, but not into the client's."""
+    def read_start():
+        with socket.socket() as sock, contextlib.suppress(ConnectionError):
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
+            sock.connect(server.address)
+            sock.sendall(b'wchp')
+            start = sock.recv(1, socket.MSG_PEEK)
+            # Wait until the server has written the whole reply.
+            conn.must('exists', path='/')
+            return start
+
+    with CorralServer('maxClientCnxns=2\n4lw.commands.whitelist=*\n') \
+            as server, zkwire.open_session(server.address) as conn:
+        path = '/' + 'x' * 10000
+        conn.must('create', path=path)
+        conn.must('exists', path=path, watch=True)
+        for _ in range(3):
+            wait_for(read_start, 'a free connection', 20)
 
 
 def test_a_dump_given_up_lets_go():
