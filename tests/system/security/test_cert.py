@@ -400,7 +400,7 @@ def test_the_printed_steps_are_those_of_the_guide() -> None:
     guide = Path(SOURCE, 'docs/operate/secure-ensemble.md').read_text()
     steps = {line.strip('$# ') for line in guide.splitlines()}
     for words, count in ((['server', 'alpha.example'], 4), (['renew'], 2),
-                         (['revoke', 'app'], 2)):
+                         (['renew', 'app'], 0), (['revoke', 'app'], 2)):
         text = cli('cert', *words).replace('HOST', 'alpha.example')
         printed = re.findall(r'(?m)^    (?!corral)(.*)', text)
         equal([line in steps for line in printed], [True] * count, text)

@@ -415,6 +415,18 @@ static int renew_named(struct cert_directory *directory, const char *name,
                                    name);
 }
 
+static bool has_renewed(const struct cert_directory *directory,
+                        enum cert_kind kind)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < directory->count && !found; i++) {
+        found = directory->entries[i]->kind == kind &&
+                directory->entries[i]->is_changed;
+    }
+    return found;
+}
+
 static int renew(struct cert_directory *directory, const struct cli_args *args)
 {
     bool renews_ca = cli_has_opt(args, OPTION_CA);
@@ -452,8 +464,10 @@ static int renew(struct cert_directory *directory, const struct cli_args *args)
     if (status == CLI_OK) {
         status = save(directory);
     }
-    if (status == CLI_OK) {
+    if (status == CLI_OK && has_renewed(directory, CERT_SERVER)) {
         print_update(directory);
+    }
+    if (status == CLI_OK && has_renewed(directory, CERT_CLIENT)) {
         print_next_step(directory->cli,
                         "Copy the renewed client directories to the "
                         "applications.",
