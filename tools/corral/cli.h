@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <corral/corral.h>
 
@@ -203,7 +204,12 @@ int cli_fail_needs_admin_with(struct cli *cli, const char *what,
 struct corral_result **cli_reset_result_slot(struct cli *cli);
 /* Returns the chroot suffix of the host list, such as "/app", or "" if there is
  * none. */
-const char *cli_get_chroot(const struct cli *cli);
+static inline const char *cli_get_chroot(const struct cli *cli)
+{
+    const char *slash = strchr(cli->hosts, '/');
+
+    return slash == NULL || slash[1] == '\0' ? "" : slash;
+}
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert);
 /* Erases all stored credentials except the first kept entries. */
 void cli_drop_auths(struct cli *cli, size_t kept);

@@ -427,13 +427,6 @@ struct corral_result **cli_reset_result_slot(struct cli *cli)
     return &cli->answer;
 }
 
-const char *cli_get_chroot(const struct cli *cli)
-{
-    const char *slash = strchr(cli->hosts, '/');
-
-    return slash == NULL || slash[1] == '\0' ? "" : slash;
-}
-
 struct corral *cli_get_root_client(struct cli *cli, int *status)
 {
     if (cli_get_chroot(cli)[0] == '\0') {

@@ -71,6 +71,7 @@ corral_SOURCES = \
 	tools/corral/nodes/multi.h \
 	tools/corral/nodes/node.c \
 	tools/corral/operator.c tools/corral/operator.h \
+	tools/corral/errors.c \
 	tools/corral/output.c tools/corral/output.h \
 	tools/corral/tls_hints.c tools/corral/tls_hints.h \
 	tools/corral/acl.c \
