@@ -44,13 +44,14 @@ static bool speaks_tls(const struct host_address *address)
 }
 
 /* Tries plaintext first, because a port can accept both protocols. Servers
- * reply to srvr even without a quorum. */
+ * reply to srvr even without a quorum. The newline completes the five bytes for
+ * which ZooKeeper's TLS port waits. */
 static enum tls_probe_result probe_address(const struct host_address *address)
 {
     struct four_letter_server server = {.address = address};
     struct buf reply = {0};
     struct failure why;
-    int err = four_letter_send(&server, "srvr", TIMEOUT_MS, &reply, &why);
+    int err = four_letter_send(&server, "srvr\n", TIMEOUT_MS, &reply, &why);
     bool rejected = reply.len > 0 ? reply.data[0] == TLS_ALERT
                                   : err == 0 || why.cause == FAILURE_CLOSED;
 

@@ -8,6 +8,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "client-lib/admin/tls_probe.h"
 #include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/report.h"
 #include "proto/server_id.h"
@@ -318,10 +319,24 @@ static bool retry(struct join *join, int (*request)(struct join *join))
     return code == CORRAL_OK || join_ensemble_fail(join, code);
 }
 
+/* Returns false after reporting an error if the member requires TLS, but the
+ * options do not enable it. */
+static bool check_transport(const struct join *join)
+{
+    const char *host = join->options->host;
+
+    return security_client_options(&join->ensemble.security).tls !=
+               CORRAL_TLS_OFF ||
+           !tls_probe_all_require_tls(host) ||
+           join_fail("%s accepts only TLS; specify an administrator's "
+                     "certificate directory with --tls-dir DIR",
+                     host);
+}
+
 bool join_ensemble_connect(struct join *join)
 {
     return read_credentials(join) && open_session(join) &&
-           retry(join, join_ensemble_read);
+           check_transport(join) && retry(join, join_ensemble_read);
 }
 
 static int request_settings(struct join *join)

@@ -200,6 +200,7 @@ def test_tls_dir_and_default_address(directory: str) -> None:
         equal(new.voters(), 2)
         Joiner(e, own, login=['--tls-dir', certs + '/clients/app']).fails(
             'does not accept you as an administrator')
+        Joiner(e, own).fails('accepts only TLS')
         new.options = []
         equal(new.start().wait_voter(), 3)
         assert new.servers()[2].startswith(
