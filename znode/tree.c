@@ -272,7 +272,9 @@ const struct znode *tree_find_checked(const struct tree *tree,
     }
     hash = hash_path(tree, path);
     node = find_by_hash(tree, path, hash);
-    if (node == NULL) {
+    /* A client can send the empty path, which node_has_path() would take for
+     * the root. */
+    if (node == NULL && path.len > 0) {
         check_znode_is_absent(tree, path, hash);
     }
     return node;

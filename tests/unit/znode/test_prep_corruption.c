@@ -39,6 +39,18 @@ static void remove_recursively(const char *path)
                                        .remove_recursive = {text(path), 100}});
 }
 
+/* With some of the seeds, the empty path has the root's bucket and filter. */
+Test(znode_prep_corruption, the_empty_path_is_not_a_memory_error)
+{
+    for (uint64_t seed = 0; seed < 20000; seed++) {
+        struct tree *tree = tree_create(seed);
+
+        cr_assert_null(tree_find_checked(tree, text("")));
+        tree_destroy(tree);
+    }
+    leader_destroy(leader);
+}
+
 Test(znode_prep_corruption, create_with_a_wrong_hash, .signal = SIGABRT)
 {
     znode_at("/a/b")->link.hash ^= 1U << 20;
