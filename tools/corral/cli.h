@@ -101,6 +101,9 @@ struct cli {
     bool servers_option_given, credential_option_given;
     bool tls_option_given;
     bool operator_requested; /* True after --operator or --socket. */
+    /* True if connections are unencrypted although the configuration file asks
+     * for TLS. See cli_check_password(). */
+    bool refuses_passwords;
     char *socket_path; /* Owned value of --socket or CORRAL_SOCKET, or NULL. */
     /* The next two fields are NULL unless the operator socket is in use. See
      * operator.h. */
@@ -116,9 +119,6 @@ struct cli {
     /* Path of the configuration file if its credentials or TLS settings were
      * ignored because they are for other servers. Otherwise NULL. */
     const char *unused_config;
-    /* True if connections are unencrypted although the configuration file asks
-     * for TLS. See cli_check_password(). */
-    bool refuses_passwords;
     char *error_prefix;   /* Owned "FILE:LINE: " for error messages, or NULL. */
     uint64_t expirations; /* the expirations of client that were reported */
     bool read_only, no_early_moves, renew_session, json, quiet;
