@@ -15,7 +15,7 @@ from real_system import PLACE, SOURCE, require, run, skip
 
 KERNEL = Path(PLACE, 'kernel')
 MODULES = ('virtio_pci', 'virtio_blk', '9pnet_virtio', '9p', 'crc32c_generic',
-           'ext4', 'overlay')
+           'ext4', 'overlay', 'tcp_diag')
 INIT = '''#!/busybox sh
 set -e
 for module in /*.ko; do insmod $module; done
