@@ -14,14 +14,14 @@ import subprocess
 import time
 import zlib
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, List, Sequence, Tuple
+from typing import IO, Any, Callable, Dict, Iterator, List, Sequence, Tuple
 
 from harness import named_tests, zkwire
 from harness.certificates import Authority
 from harness.cgroup import memory_cgroup
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import SPAWNER, Ensemble, Member
 from harness.programs import SMALL_QUARANTINE
 
 MB = 1 << 20
@@ -31,7 +31,6 @@ DEADLINE_S = 120
 CONFIG = 'leaderTimeoutMs=10000\nsyncLimit=15\nmaxSessionTimeout=600000\n'
 CLIENT_MEMORY = 'client_memory_bytes'
 CLONE_NEWNET = 0x40000000
-ENTER_NETWORK: List[str] = []  # See ethernet_sized_packets().
 NUMBERS = itertools.count()
 
 
@@ -68,7 +67,7 @@ class Limited:
         self.tls.load_cert_chain(certificate)
         self.tls_ports = {s: self.ensemble.ports.take() for s in self.servers}
         for server, cgroup in zip(self.servers, self.cgroups):
-            server.prefix = [*ENTER_NETWORK, *cgroup.enter]
+            server.prefix = cgroup.enter
             server.config += (
                 'secureClientPort=%d\nsecureClientPortAddress=127.0.0.1\n'
                 'ssl.keyStore.location=%s\nssl.trustStore.location=%s\n' %
@@ -317,21 +316,25 @@ def kernel_bytes(port: int) -> int:
 
 @contextlib.contextmanager
 def ethernet_sized_packets() -> Iterator[None]:
-    """Moves this thread into a new network namespace. The server never reduces
-    a buffer below two packets, which have 64 KiB on a default loopback."""
-    libc = ctypes.CDLL(None)
-    with open('/proc/thread-self/ns/net') as original:
+    """Moves this thread and new servers into a network namespace. A server
+    never reduces a buffer below two packets, which have 64 KiB on a default
+    loopback interface."""
+    def enter(namespace: IO[str]) -> None:
+        arguments = namespace.fileno(), CLONE_NEWNET
+        equal(libc.setns(*arguments), 0)
+        equal(SPAWNER.submit(libc.setns, *arguments).result(), 0)
+
+    libc, current = ctypes.CDLL(None), '/proc/thread-self/ns/net'
+    with open(current) as original:
         if libc.unshare(CLONE_NEWNET) != 0:
             raise named_tests.Skip('network namespaces are unavailable')
         try:
+            with open(current) as new:
+                enter(new)
             subprocess.run('ip link set lo mtu 1500 up'.split(), check=True)
-            # Servers are started by another thread.
-            ENTER_NETWORK[:] = ['nsenter', '--net=%s/ns/net'
-                                % os.path.realpath('/proc/thread-self')]
             yield
         finally:
-            ENTER_NETWORK.clear()
-            equal(libc.setns(original.fileno(), CLONE_NEWNET), 0)
+            enter(original)
 
 
 def check_stalled_readers(config: str, rounds: int) -> None:
