@@ -17,8 +17,11 @@ static void check_expiry(struct clients *clients, const struct client *client,
 {
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t timeout_us = (uint64_t)client->timeout_ms * SIM_MS;
+    /* The last reply may be the one that the diverged server did not report. */
+    bool lost = client->touched_us <= clients->diverged_us &&
+                clients->diverged_us - client->touched_us <= timeout_us / 3;
 
-    if (clients->resting
+    if (clients->resting && !lost
             ? now_us - client->touched_us <= timeout_us * 2 / 3
             : timeout_us >= 3 * SIM_SECOND &&
                   now_us - client->touched_us <= timeout_us / 4 &&

@@ -575,6 +575,11 @@ void clients_rest(struct clients *clients, bool resting)
     clients->resting = resting;
 }
 
+void clients_note_divergence(struct clients *clients)
+{
+    clients->diverged_us = sim_now_us(clients->sim);
+}
+
 bool clients_settled(const struct clients *clients)
 {
     for (unsigned i = 0; i < clients->count; i++) {

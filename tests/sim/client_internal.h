@@ -295,6 +295,7 @@ struct clients {
     int32_t timeout_ms;
     /* The kind of write that this run prefers, if it is a valid write_kind. */
     unsigned focus;
+    uint64_t diverged_us; /* when a server last gave up its data, or 0 */
     bool winding, resting, read_only, syncs_much, sasl;
     bool upgrades; /* local sessions are upgraded when they create ephemerals */
     /* Reads must show everything that was committed when they were sent. */
