@@ -6,7 +6,7 @@
 #include "client-lib/net/hosts.h"
 
 #define TLS_REQUIRED_ADVICE                                                  \
-    "specify a certificate directory with --tls-dir DIR (see 'corral help "  \
+    "specify --tls-dir DIR or --tls-ca FILE (see 'corral help "              \
     "tls'); on a server's machine, you can instead run 'corral --operator' " \
     "as root or as the server's user"
 
