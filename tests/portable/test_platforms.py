@@ -67,6 +67,8 @@ def test_everything_runs_with_glibc_2_28_and_protobuf_c_1_3() -> None:
 
 
 def check_current_toolchain(compiler: str, *scripts: str) -> None:
+    """The programs that the scripts compile must use the same OpenSSL."""
+    openssl = toolchains.newest_openssl()
     with configured(*toolchains.current(compiler)) as build:
         run('make', JOBS, cwd=build)
         run('make', JOBS, 'system-programs', 'tests/unit-tls', cwd=build)
@@ -76,7 +78,8 @@ def check_current_toolchain(compiler: str, *scripts: str) -> None:
             run(sys.executable,
                 '%s/tests/system/security/test_%s.py' % (SOURCE, script),
                 env={'PYTHONPATH': SOURCE + '/tests', 'CORRAL_BUILD': build,
-                     'LONG': ''})
+                     'LONG': '', 'CPATH': openssl + '/include',
+                     'LIBRARY_PATH': openssl, 'LD_LIBRARY_PATH': openssl})
 
 
 def test_tls_works_with_the_newest_gcc_and_openssl() -> None:
