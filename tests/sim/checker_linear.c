@@ -18,7 +18,8 @@ static void check_expiry(struct clients *clients, const struct client *client,
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t timeout_us = (uint64_t)client->timeout_ms * SIM_MS;
     /* The last reply may be the one that the diverged server did not report. */
-    bool lost = client->touched_us <= clients->diverged_us &&
+    bool lost = client->touched_server == clients->diverged_server &&
+                client->touched_us <= clients->diverged_us &&
                 clients->diverged_us - client->touched_us <= timeout_us / 3;
 
     if (clients->resting && !lost
@@ -182,6 +183,7 @@ void linear_attended(struct clients *clients, struct client *client,
     }
     if (sent_us > client->touched_us) {
         client->touched_us = sent_us;
+        client->touched_server = client->server;
     }
 }
 

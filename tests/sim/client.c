@@ -575,8 +575,9 @@ void clients_rest(struct clients *clients, bool resting)
     clients->resting = resting;
 }
 
-void clients_note_divergence(struct clients *clients)
+void clients_note_divergence(struct clients *clients, unsigned server)
 {
+    clients->diverged_server = server;
     clients->diverged_us = sim_now_us(clients->sim);
 }
 
@@ -694,6 +695,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->burst = BURST_SIZE / 2;
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;
+    client->touched_server = client->server;
     client->served_us = client->said_us;
     holder_on_open(client);
     buf_clear(&clients->out);

@@ -65,7 +65,7 @@ void clients_rest(struct clients *clients, bool resting);
 /* Records that a server has given up its data. Like a crash, this loses the
  * pings that the server has not reported yet, and it can happen during the rest
  * because digests are compared only periodically. */
-void clients_note_divergence(struct clients *clients);
+void clients_note_divergence(struct clients *clients, unsigned server);
 /* The tree must have everything that was acknowledged, and nothing that was not
  * written. */
 void clients_check_tree(struct clients *clients, const struct tree *tree);

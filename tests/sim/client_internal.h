@@ -252,7 +252,8 @@ struct client {
     /* Requests sent from steady_us to touched_us were answered, without long
      * breaks between them. */
     uint64_t steady_us, touched_us, ping_us;
-    uint64_t quiet_us; /* the client only reads until then */
+    unsigned touched_server; /* the server that answered at touched_us */
+    uint64_t quiet_us;       /* the client only reads until then */
     /* until_us: end of a silence, earliest time to connect, or end of a
      * wait. */
     uint64_t heard_us, said_us, until_us;
@@ -296,6 +297,7 @@ struct clients {
     /* The kind of write that this run prefers, if it is a valid write_kind. */
     unsigned focus;
     uint64_t diverged_us; /* when a server last gave up its data, or 0 */
+    unsigned diverged_server;
     bool winding, resting, read_only, syncs_much, sasl;
     bool upgrades; /* local sessions are upgraded when they create ephemerals */
     /* Reads must show everything that was committed when they were sent. */

@@ -544,7 +544,7 @@ void faults_diverged(struct sim *sim, const struct server *server)
         sim_fail(sim, "Majority: server %u gives up correct data", server->id);
     }
     sim->differing = 0;
-    clients_note_divergence(sim->clients);
+    clients_note_divergence(sim->clients, server->id);
 }
 
 void sim_lose_all(struct sim *sim)
