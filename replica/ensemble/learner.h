@@ -254,6 +254,8 @@ void digest_record_current(struct replica *r);
 /* Makes sure that the last digest is that of the last transaction. Returns
  * false if the data is being changed. */
 bool digest_record_latest(struct replica *r);
+/* Returns true if every server records its digests at this zxid. */
+bool digest_is_periodic(const struct replica *r, zxid_t zxid);
 /* On the leader, sends the latest digest to the learners. On a learner,
  * compares the digests with the leader's. */
 void digest_send_or_compare(struct replica *r);

@@ -3,6 +3,19 @@
 #include "replica/replica_internal.h"
 #include "znode/verify.h"
 
+#define DIGEST_INTERVAL 128
+
+static uint32_t digest_interval(const struct replica *r)
+{
+    return r->config.digest_interval != 0 ? r->config.digest_interval
+                                          : DIGEST_INTERVAL;
+}
+
+bool digest_is_periodic(const struct replica *r, zxid_t zxid)
+{
+    return zxid_counter(zxid) % digest_interval(r) == 0;
+}
+
 void digest_record_current(struct replica *r)
 {
     if (r->digests.count == DIGESTS_MAX) {
@@ -25,6 +38,11 @@ bool digest_record_latest(struct replica *r)
     }
     if (digests->count == 0 ||
         digests->items[digests->count - 1].zxid != r->zxid_delivered) {
+        /* A periodic digest still includes a session that its transaction
+         * closes, so it cannot be recomputed from a loaded state. */
+        if (digest_is_periodic(r, r->zxid_delivered)) {
+            return false;
+        }
         digest_record_current(r);
     }
     return true;

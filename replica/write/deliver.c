@@ -5,13 +5,6 @@
 #include "replica/replica_internal.h"
 
 #define ARENA_SIZE ((size_t)16 * 1024)
-#define DIGEST_INTERVAL 128
-
-static uint32_t digest_interval(const struct replica *r)
-{
-    return r->config.digest_interval != 0 ? r->config.digest_interval
-                                          : DIGEST_INTERVAL;
-}
 
 void deliver_init(struct replica *r)
 {
@@ -374,8 +367,7 @@ static void complete_delivery(struct replica *r)
     if (r->checkpoint.dirty_since_ms == 0) {
         r->checkpoint.dirty_since_ms = r->now_ms;
     }
-    if (zxid_counter(d->zxid) % digest_interval(r) == 0 ||
-        d->zxid == r->digests.polled) {
+    if (digest_is_periodic(r, d->zxid)) {
         digest_record_current(r);
         digest_send_or_compare(r);
     }
@@ -386,6 +378,10 @@ static void complete_delivery(struct replica *r)
         close_session(r, &d->txn);
     } else {
         reply_to_client(r, &d->txn);
+    }
+    if (d->zxid == r->digests.polled && !digest_is_periodic(r, d->zxid)) {
+        digest_record_current(r);
+        digest_send_or_compare(r);
     }
     if (r->role.successor != 0) {
         members_resign_if_due(r);
