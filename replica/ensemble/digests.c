@@ -86,8 +86,8 @@ static void compare_with_leader(struct replica *r)
     }
     r->digests.leader.zxid = 0;
     ours = digest_at(r, theirs.zxid);
-    if (ours == NULL) {
-        return;
+    if (ours == NULL || r->load.tree_outdated) {
+        return; /* A received snapshot is about to replace an outdated tree. */
     }
     differs =
         ours->digest != theirs.digest || ours->sessions != theirs.sessions;

@@ -340,6 +340,15 @@ void dispute_on_report(struct replica *r, uint64_t server_id,
     }
 }
 
+/* Proposes an empty transaction if the ensemble is idle at a periodic zxid, for
+ * which a server that has loaded its state has no digest. */
+static void pass_periodic_zxid(struct replica *r)
+{
+    if (digest_is_periodic(r, r->zxid_delivered)) {
+        propose_empty_txn_if_idle(r);
+    }
+}
+
 void dispute_tick(struct replica *r)
 {
     struct dispute *dispute = &r->dispute;
@@ -360,6 +369,9 @@ void dispute_tick(struct replica *r)
     }
     if (poll_may_begin(r) && dispute_is_open(&r->dispute)) {
         begin_poll(r);
+    }
+    if (dispute_is_open(&r->dispute)) {
+        pass_periodic_zxid(r);
     }
     if (dispute->zxid == 0 || dispute->concluded) {
         return;

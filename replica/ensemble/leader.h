@@ -253,6 +253,9 @@ bool can_propose_txn(const struct replica *r);
  * membership change is waiting to complete, and that the backlogs of
  * uncommitted and unapplied transactions are small. */
 bool propose_accepts_requests(const struct replica *r);
+/* Proposes a transaction that changes nothing, unless this server cannot
+ * propose or another transaction is in progress. */
+void propose_empty_txn_if_idle(struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */
 void propose_init_context(const struct replica *r, const struct origin *origin,

@@ -252,7 +252,7 @@ void to_leader_send_sync(struct replica *r, const struct origin *origin);
 /* Records the current digests. Called after every 128th transaction. */
 void digest_record_current(struct replica *r);
 /* Makes sure that the last digest is that of the last transaction. Returns
- * false if the data is being changed. */
+ * false if the data is being changed, or was loaded at a periodic zxid. */
 bool digest_record_latest(struct replica *r);
 /* Returns true if every server records its digests at this zxid. */
 bool digest_is_periodic(const struct replica *r, zxid_t zxid);

@@ -547,11 +547,8 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
  * write. */
 static void discard_abandoned_parts(struct replica *r)
 {
-    if (restore_is_staged(r) && can_propose_txn(r) && !r->delivery.active &&
-        r->zxid_delivered == zab_last_logged_zxid(r->zab)) {
-        propose_txn(r, &(struct txn){.op = ZK_OP_MULTI,
-                                     .request_op = ZK_OP_MULTI,
-                                     .time_ms = r->wall_ms});
+    if (restore_is_staged(r)) {
+        propose_empty_txn_if_idle(r);
     }
 }
 

@@ -356,6 +356,16 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
     }
 }
 
+void propose_empty_txn_if_idle(struct replica *r)
+{
+    if (can_propose_txn(r) && !r->delivery.active &&
+        r->zxid_delivered == zab_last_logged_zxid(r->zab)) {
+        propose_txn(r, &(struct txn){.op = ZK_OP_MULTI,
+                                     .request_op = ZK_OP_MULTI,
+                                     .time_ms = r->wall_ms});
+    }
+}
+
 /* Returns true if the request only locks a queue item (znode/queue_lock.h) and
  * is therefore exempt from hard quotas and the checks for free space. There is
  * no exemption if a subtree ACL hides the item from the client, because the

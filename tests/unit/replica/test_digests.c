@@ -118,3 +118,44 @@ Test(replica_digests, session_digest_mismatch_stops_a_learner_from_serving)
                rig_view(rig).session_digest + 1);
     cr_assert_not(rig->serving);
 }
+
+/* A server that is polled after the close measures its sessions without the
+ * closed one, so a server that is polled earlier must do the same. */
+Test(replica_digests, a_polled_digest_excludes_the_session_that_its_zxid_closes)
+{
+    const struct peer_msg *report = &peers.last[PEER_DIGEST];
+    struct peer_msg msg = {.type = PEER_DIGEST};
+    struct txn txn = {.op = ZK_OP_CLOSE_SESSION,
+                      .request_op = ZK_OP_CLOSE_SESSION};
+
+    peers.version = PEER_VERSION_MAX;
+    peers_follow(&peers, 2);
+    (void)peers_connect(&peers, 1); /* Keep the session digest nonzero. */
+    txn.session_id = peers_connect(&peers, 2)->session_id;
+    msg.zxid = peers_last(&peers) + 1;
+    msg.digest.poll = true;
+    peers_say(&peers, peers.leader, &msg);
+    cr_assert_eq(report->zxid, 0);
+
+    peers_deliver(&peers, &txn);
+    cr_assert_eq(rig_view(rig).sessions, 1);
+    cr_assert_eq(report->zxid, msg.zxid);
+    cr_assert_not(report->digest.unknown);
+    cr_assert_eq(report->digest.sessions, rig_view(rig).session_digest);
+}
+
+/* A voter that has loaded its state at a periodic zxid can answer only a poll
+ * of a later zxid. */
+Test(replica_digests, an_idle_leader_in_a_dispute_passes_a_periodic_zxid)
+{
+    struct peer_msg msg = {.type = PEER_DIGEST, .zxid = zxid_make(2, 128)};
+
+    peers.version = PEER_VERSION_MAX;
+    peers_lead(&peers);
+    write_until(rig_connect(rig), 128);
+    peers_pass(&peers, 1000);
+    cr_assert_eq(rig_view(rig).zxid, zxid_make(2, 128));
+    peers_say(&peers, 2, &msg);
+    peers_pass(&peers, 1000);
+    cr_assert_eq(rig_view(rig).zxid, zxid_make(2, 129));
+}
