@@ -264,9 +264,9 @@ uint64_t inspect_election_count(const struct replica *replica)
     return zab_counts(replica->zab)->looks;
 }
 
-uint64_t inspect_superseding_leader(const struct replica *replica)
+uint64_t inspect_competing_leader(const struct replica *replica)
 {
-    return zab_superseding_leader(replica->zab);
+    return zab_competing_leader(replica->zab);
 }
 
 zxid_t inspect_members_record(const struct replica *replica,

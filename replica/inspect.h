@@ -170,8 +170,8 @@ bool inspect_voters_are_missing(const struct replica *replica);
 /* Returns the number of times that this server has started looking for a
  * leader. */
 uint64_t inspect_election_count(const struct replica *replica);
-/* See zab_superseding_leader(). */
-uint64_t inspect_superseding_leader(const struct replica *replica);
+/* See zab_competing_leader(). */
+uint64_t inspect_competing_leader(const struct replica *replica);
 
 /* A leader's view of another member. */
 struct inspect_learner {

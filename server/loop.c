@@ -225,21 +225,22 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
-/* Quarantines data that has reverted to the time when this server was the only
- * voter, because the server would otherwise lead a second ensemble. */
-static void stop_if_superseded(struct loop *loop)
+/* Logs when another leader competes with this server. The server continues,
+ * because only the operator knows which of the two has the current data. */
+static void report_competing_leader(struct loop *loop)
 {
-    uint64_t leader = inspect_superseding_leader(loop->replica);
+    uint64_t leader = inspect_competing_leader(loop->replica);
 
-    if (leader != 0 && loop->failure == 0) {
-        log_event(LOG_ERROR, "data_reverted",
-                  "leader=%" PRIu64 " reason=\"dataDir has reverted to an "
-                  "older copy in which this server is the only voter; "
-                  "quarantining the data, including any writes since the "
-                  "start, and rejoining the ensemble\"",
+    if (leader != 0 && leader != loop->competing_leader) {
+        log_event(LOG_ERROR, "competing_leader",
+                  "leader=%" PRIu64 " reason=\"this server is the only voter, "
+                  "but another server also leads and has a later membership; "
+                  "if this server's dataDir has reverted to an older copy, "
+                  "stop this server and run 'corrald --quarantine', and "
+                  "otherwise stop the other ensemble\"",
                   server_number(leader));
-        loop_stop_as_replaced(loop);
     }
+    loop->competing_leader = leader;
 }
 
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
@@ -267,7 +268,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         oracle_poll(&loop->oracle, loop->config->oracle_path, now_ms);
     loop_input(loop, &input);
     report_disk_space(loop);
-    stop_if_superseded(loop);
+    report_competing_leader(loop);
     if (loop->peers != NULL || loop->config->joins) {
         waiting_update(&loop->waiting, loop->replica, loop->peers,
                        loop->now_ms);

@@ -64,9 +64,9 @@ struct slice loop_operator_digest(const struct loop *loop);
 /* Appends the reply to OPERATOR_SOCKET_QUERY, which contains secrets. */
 void loop_describe_to_operator(const struct loop *loop, struct buf *out);
 
-/* Stops serving because the other servers have formed an ensemble that replaces
- * this server's ensemble. The caller of loop_run() then creates a new loop,
- * which quarantines the data. */
+/* Stops serving because the surviving servers have formed a new ensemble that
+ * replaces this server's ensemble. The caller of loop_run() then creates a new
+ * loop, which quarantines the data. */
 void loop_stop_as_replaced(struct loop *loop);
 
 /* The size of the error buffer of loop_run_migrate_command(). */

@@ -73,6 +73,7 @@ struct loop {
     bool joins;
     /* True if the loop has failed only because its ensemble was replaced. */
     bool replaced;
+    uint64_t competing_leader; /* the server that was last logged, or 0 */
     struct restart_state *restart_state;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     int failure;          /* 0, or an ERR_* value that has been logged */

@@ -147,7 +147,7 @@ bool zab_may_be_missing_voters(const struct zab *zab)
            (voters_with_property(zab, NO_LINK) != 0 || may_be_more);
 }
 
-uint64_t zab_superseding_leader(const struct zab *zab)
+uint64_t zab_competing_leader(const struct zab *zab)
 {
     if (zab->role != ZAB_LEADING || !members_has_single_voter(zab)) {
         return 0;

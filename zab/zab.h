@@ -367,9 +367,9 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason);
  * lists the voters. */
 bool zab_may_be_missing_voters(const struct zab *zab);
 /* If this server leads as the only voter, returns the ID of another leader that
- * has a later membership record, and otherwise 0. No record can be committed
- * without the only voter, so this server's data must have reverted. */
-uint64_t zab_superseding_leader(const struct zab *zab);
+ * has a later membership record, and otherwise 0. Either this server's data has
+ * reverted, or the other leader's data descends from an old copy. */
+uint64_t zab_competing_leader(const struct zab *zab);
 /* Returns true if replica/ may exchange messages with the peer. On the leader,
  * the peer must be a synchronized learner. On a learner, the peer must be the
  * leader, and the learner must be serving clients. */

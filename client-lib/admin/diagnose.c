@@ -208,6 +208,13 @@ static void diagnose_problem(struct server_state *state,
     } else if (strcmp(state->role, "read-only") == 0) {
         set_problem(state, "read-only: not connected to a leader",
                     advice_for_wait(state));
+    } else if (state->competing_leader) {
+        set_problem(state,
+                    "split brain: this server is the only voter, but another "
+                    "server also leads",
+                    "stop the side that was started from an older copy of the "
+                    "data; see docs/operate/troubleshooting.md, \"The data "
+                    "directory has reverted\"");
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);
@@ -652,7 +659,8 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
     for (size_t i = 0; i < count; i++) {
         struct server_state *state = &states[i];
 
-        if (is_stray_standalone(state, states, count)) {
+        if (!state->competing_leader &&
+            is_stray_standalone(state, states, count)) {
             set_problem(
                 state,
                 "running standalone, with data separate from the ensemble's",

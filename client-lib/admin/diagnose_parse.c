@@ -198,6 +198,8 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
                state->disputed_servers, sizeof(state->disputed_servers));
     copy_token(find_value(hlth, "corrupt_servers\t"), "\r\n",
                state->corrupt_servers, sizeof(state->corrupt_servers));
+    state->competing_leader =
+        parse_number_field(hlth, "competing_leader\t") == 1;
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
                state->archive_failure, sizeof(state->archive_failure));
     state->archive_lost = parse_number_field(hlth, "archive_lost\t");

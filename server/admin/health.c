@@ -359,6 +359,13 @@ static void print_dispute(struct admin_job *job, struct buf *out)
     }
 }
 
+static void print_competing_leader(struct admin_job *job, struct buf *out)
+{
+    if (inspect_competing_leader(job->view.replica) != 0) {
+        print_number_field(job, out, "competing_leader", 1);
+    }
+}
+
 static void print_lags(struct admin_job *job, struct buf *out)
 {
     struct buf lags = {0};
@@ -506,6 +513,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_data_position(job, &server, out);
     print_lock_wait(job, out);
     print_dispute(job, out);
+    print_competing_leader(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);

@@ -403,10 +403,20 @@ def test_the_first_server_does_not_lead_alone_with_reverted_data() -> None:
         equal(one.corral('ls'), 'zookeeper\n')
 
 
+def copy_while_running(member: Member, copy: str) -> None:
+    """Skips temporary files, whose renaming can complete during the pause."""
+    member.pause()
+    shutil.copytree(member.data_dir, copy,
+                    ignore=shutil.ignore_patterns('*.corral-tmp'))
+    member.resume()
+
+
 def check_reverted_voter_rejoins(has_observer: bool) -> None:
     """As under the systemd unit, server 1 cannot rewrite its zoo.cfg, so only
     the other servers know that the ensemble has grown. Server 1 restarts with
-    the same epoch as their new leader, and so does not step down."""
+    the same epoch as their new leader, and so does not step down. It must
+    report the conflict, and rejoin after the operator has followed the
+    advice."""
     with Growing(servers=3) as e:
         one, two, three = e.servers
         copy = one.data_dir + '.copy'
@@ -421,15 +431,26 @@ def check_reverted_voter_rejoins(has_observer: bool) -> None:
         three.start()
         if has_observer:
             one.corral('server', 'add', e.line(one), e.line(two, ':observer'))
-        one.pause()
-        shutil.copytree(one.data_dir, copy)
-        one.resume()
+        copy_while_running(one, copy)
         one.corral('server', 'add', *map(e.line, e.servers))
         one.corral('set', '/a', 'new')
         one.stop()
         wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader')
         shutil.rmtree(one.data_dir)
         os.rename(copy, one.data_dir)
+        # Otherwise, server 1 could find the leader before it elects itself.
+        two.pause()
+        three.pause()
+        one.start().wait_serving()
+        two.resume()
+        three.resume()
+        one.wait_log('event=competing_leader')
+        for member in one, two:
+            wait_for_status(member, 'split brain')
+        one.stop()
+        e.alone, one.config = False, e.config  # List server 2 in zoo.cfg.
+        one.write_files()
+        capture([CORRALD, '--quarantine', one.config_path], status=0)
         one.start()
         wait_for(lambda: one.mode() == 'follower', 'server 1 to rejoin', 30)
         equal(one.corral('get', '/a'), 'new')
@@ -441,6 +462,39 @@ def test_a_server_that_reverted_to_its_standalone_data_rejoins() -> None:
 
 def test_a_server_that_reverted_to_the_only_voter_rejoins() -> None:
     check_reverted_voter_rejoins(has_observer=True)
+
+
+def test_removed_servers_with_old_data_do_not_displace_a_sole_voter() -> None:
+    """The removed servers have a later membership record and the same epoch,
+    exactly as if the data of server 1 had reverted."""
+    config = NO_RESTART_WAIT + 'reconfigEnabled=true\nstandaloneEnabled=false'
+    with NamedPorts(servers=3, config=config).running() as e:
+        one, two, three = e.servers
+        one.corral('leader', 'move', '1')
+        e.wait_serving()
+        for member in two, three:
+            member.corral('sync')
+            copy_while_running(member, member.data_dir + '.copy')
+        one.corral('server', 'remove', '2', '3')
+        one.corral('create', '/a', 'kept')
+        for member in e.servers:
+            member.stop()
+        mock.patch.object(one, 'write_files').start()
+        for member in two, three:
+            shutil.rmtree(member.data_dir)
+            os.rename(member.data_dir + '.copy', member.data_dir)
+        start([two, three])
+        two.corral('server', 'demote', '1')
+        two.pause()
+        three.pause()
+        one.start().wait_serving()
+        two.resume()
+        three.resume()
+        one.wait_log('event=competing_leader')
+        equal(one.corral('get', '/a'), 'kept')
+        two.stop()
+        three.stop()
+        assert 'split brain' not in one.corral('status', '--wait', '30s')
 
 
 def test_recovery_accepts_data_older_than_the_dynamic_config() -> None:
