@@ -15,6 +15,7 @@ void call_free(struct call *call)
         mem_free(call->fences);
     }
     call->session->gateway->writes_count -= call->writes ? 1 : 0;
+    call->session->long_lived_count -= call->long_lived ? 1 : 0;
     api_session_release(call->session);
     mem_free(call);
 }
@@ -71,8 +72,16 @@ void call_reply_error(struct call *call, int code)
     call_reply(call, http_status_for_code(code));
 }
 
+int call_translate_error(const struct call *call, int code)
+{
+    return code == CORRAL_CLOSING && call->session->close_call != NULL
+               ? CORRAL_SESSION_EXPIRED
+               : code;
+}
+
 void call_fail(struct call *call, int code, const char *about)
 {
+    code = call_translate_error(call, code);
     json_error(call_begin_reply(call, NULL), code, about);
     call_reply_error(call, code);
 }
@@ -185,6 +194,13 @@ void call_reply_stat(struct call *call, int status, const char *path,
 {
     json_stat(call_begin_reply(call, path), stat);
     call_reply(call, status);
+}
+
+bool call_try_mark_long_lived(struct call *call)
+{
+    call->long_lived = http_try_mark_long_lived(call->request);
+    call->session->long_lived_count += call->long_lived ? 1 : 0;
+    return call->long_lived;
 }
 
 void call_reply_busy(struct call *call)

@@ -74,7 +74,9 @@ static void write_event(struct change_stream *stream,
 {
     struct buf out = {0};
     struct json json = {.out = &out};
+    struct corral_feed_event shown = *event;
 
+    shown.code = call_translate_error(stream->call, event->code);
     buf_printf(&out, "event: %s\n", feed_event_name(event));
     if (event->id != NULL) {
         buf_printf(&out, "id: %s\n", event->id);
@@ -85,7 +87,7 @@ static void write_event(struct change_stream *stream,
     }
     buf_append_text(&out, "data: ");
     json_open(&json, NULL, '{');
-    json_feed_event(&json, event);
+    json_feed_event(&json, &shown);
     json_close(&json, '}');
     buf_append_text(&out, "\n\n");
     begin_response(stream);
@@ -195,7 +197,7 @@ void api_changes_get(struct call *call)
         reject_stream(stream, CORRAL_BAD_ARGUMENTS, wrong);
         return;
     }
-    if (!http_try_mark_long_lived(call->request)) {
+    if (!call_try_mark_long_lived(call)) {
         stream_free(stream);
         call_reply_busy(call);
         return;

@@ -113,6 +113,7 @@ struct api_session {
     bool reads_members;
     bool reading_values; /* True while a page of child values is being read. */
     size_t users;        /* the number of calls in progress */
+    size_t long_lived_count; /* how many of these calls are long-lived */
     /* The session has ended, and closes when its last call completes. */
     bool ended;
     /* The server rejected the latest connection for lack of authentication. */
@@ -179,6 +180,8 @@ struct call {
     struct json json;
     bool writes;  /* The call counts toward gateway.writes_count. */
     bool streams; /* call_write_line() has begun the response */
+    bool
+        long_lived; /* The call counts toward the session's long_lived_count. */
 };
 
 /* Starts the JSON object that call_reply() sends. Unless path is NULL, it is
@@ -232,7 +235,13 @@ void call_refuse(struct call *call, int status, const char *name,
                  const char *message);
 /* Replies with 400 and the message in why, and frees why. */
 void call_refuse_input(struct call *call, const char *name, struct buf *why);
-/* Replies with 503 and Retry-After, for example when http_try_mark_long_lived()
+/* Calls http_try_mark_long_lived() for a stream or a wait for a lock. DELETE
+ * /v1/session ends such calls instead of waiting for them. */
+bool call_try_mark_long_lived(struct call *call);
+/* Returns the code with which to report an error. A call that was ended by
+ * DELETE /v1/session fails like any later call with that session's token. */
+int call_translate_error(const struct call *call, int code);
+/* Replies with 503 and Retry-After, for example when call_try_mark_long_lived()
  * refuses another long-lived request. */
 void call_reply_busy(struct call *call);
 /* Frees the call. Use this function if the response was sent without the

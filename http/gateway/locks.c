@@ -154,7 +154,7 @@ void api_lock_post(struct call *call)
                     "this session already holds or is waiting for the lock");
         return;
     }
-    if (wait_ms > 0 && !http_try_mark_long_lived(call->request)) {
+    if (wait_ms > 0 && !call_try_mark_long_lived(call)) {
         call_reply_busy(call);
         return;
     }

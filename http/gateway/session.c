@@ -433,6 +433,12 @@ static void free_if_unused(struct api_session *session)
 {
     struct gateway *gateway = session->gateway;
 
+    /* A stream or a wait for a lock must not delay DELETE /v1/session. */
+    if (session->close_call != NULL && !session->closing &&
+        session->users == session->long_lived_count) {
+        close_client(session);
+        return;
+    }
     if (!session->ended || session->users > 0) {
         return;
     }

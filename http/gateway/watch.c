@@ -180,7 +180,7 @@ void api_watch_get(struct call *call)
                     "nothing to watch: add a path or tree parameter");
         return;
     }
-    if (!http_try_mark_long_lived(call->request)) {
+    if (!call_try_mark_long_lived(call)) {
         call_reply_busy(call);
         return;
     }

@@ -37,7 +37,8 @@ def test_the_keepalive_reports_a_lost_lock() -> None:
         answer = web('GET', '/v1/session', Corral_Session=holder).json
         equal(answer['error'], 'LOST')
         web('DELETE', '/v1/lock/l', Corral_Session=holder)
-        equal(keepalive(holder), 200)
+        # The status 409 did not prove that the holder had reconnected.
+        wait_for(lambda: keepalive(holder) == 200, 'a successful keepalive')
 
 
 def test_reads_continue_in_read_only_mode() -> None:
@@ -70,18 +71,27 @@ def test_an_unread_export_stream_ends_with_an_error_at_shutdown() -> None:
         equal(web.process.wait(30), 0)
 
 
-def test_shutdown_closes_a_deleted_session_that_has_a_watch() -> None:
+def test_deleting_a_session_ends_its_streams_and_releases_its_locks() -> None:
     with server_and_web() as (_, web), ThreadPoolExecutor(1) as pool:
-        token = web('POST', '/v1/session?raw').text
-        events = web.events('/v1/watch?path=/', Corral_Session=token)
-        equal(next(events)[0], 'ready')
-        deleted = pool.submit(web, 'DELETE', '/v1/session',
-                              Corral_Session=token)
-        wait_for(lambda: web('GET', '/v1/session',
-                             Corral_Session=token).status == 410,
-                 'the end of the session')
+        token, other = (web('POST', '/v1/session?raw').text for _ in range(2))
+        equal(web('POST', '/v1/lock/own', Corral_Session=token).status, 200)
+        equal(web('POST', '/v1/lock/busy', Corral_Session=other).status, 200)
+        waiter = pool.submit(web, 'POST', '/v1/lock/busy?wait=600000',
+                             Corral_Session=token)
+        wait_for(lambda: len(web('GET', '/v1/lock/busy').json['line']) == 2,
+                 'the waiter')
+        watch = web.events('/v1/watch?path=/', Corral_Session=token)
+        equal(next(watch)[0], 'ready')
+        changes = web.events('/v1/changes/', Corral_Session=token)
+        next(changes)
+
+        equal(web('DELETE', '/v1/session', Corral_Session=token).status, 204)
+        equal(web('POST', '/v1/lock/own', Corral_Session=other).status, 200)
+        equal(waiter.result().status, 410)
+        equal(list(watch), [])
+        name, last = list(changes)[-1]
+        equal((name, last['error']), ('failed', 'SESSION_EXPIRED'))
         equal(web.stop(), 0)
-        equal(deleted.result().status, 204)
 
 
 def test_a_status_request_fails_at_shutdown_instead_of_being_empty() -> None:
