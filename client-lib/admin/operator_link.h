@@ -23,6 +23,8 @@ struct operator_link {
     struct operator_info info; /* points into reply */
     struct buf reply;
     struct tls_upgrade upgrade; /* disabled unless the caller fills it in */
+    /* True if the caller could not load the server's TLS files. */
+    bool tls_files_unusable;
 };
 
 /* Asks the server at the socket to describe itself. Returns 0, or a negative

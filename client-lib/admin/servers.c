@@ -65,8 +65,14 @@ static const char advice_for_stopped_server[] =
 static const char *advice_for_no_reply(const struct status_query *query,
                                        enum failure_cause cause)
 {
+    const struct operator_link *link = query->access->operator_link;
     bool tls = query->secure != NULL;
 
+    if (link != NULL && link->tls_files_unusable &&
+        (cause == FAILURE_TLS || cause == FAILURE_CLOSED)) {
+        return "the server may be healthy, but this machine's TLS files are "
+               "unusable; repair these files, or add --operator --tls-dir DIR";
+    }
     if (cause == FAILURE_CLOSED && !tls &&
         tls_probe_host(query->name) == TLS_PROBE_REQUIRED) {
         return "the port accepts only TLS; " TLS_REQUIRED_ADVICE;

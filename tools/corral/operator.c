@@ -427,15 +427,24 @@ static struct tls_upgrade plan_tls_upgrade(const struct operator_info *info)
     return upgrade;
 }
 
-/* Works like server_tls(), but omits files that are unusable. */
-static struct corral_options borrow_server_tls(const struct cli *cli,
-                                               const struct operator_info *info)
+static bool tls_files_are_usable(const struct corral_options *options)
 {
-    struct corral_options options = server_tls(info);
     struct secure *secure;
 
-    if (secure_create(&options, &secure) == CORRAL_OK) {
-        secure_release(secure);
+    if (secure_create(options, &secure) != CORRAL_OK) {
+        return false;
+    }
+    secure_release(secure);
+    return true;
+}
+
+/* Works like server_tls(), but omits files that are unusable. */
+static struct corral_options borrow_server_tls(const struct cli *cli,
+                                               struct operator_link *link)
+{
+    struct corral_options options = server_tls(&link->info);
+
+    if (tls_files_are_usable(&options)) {
         return options;
     }
     /* Continue, because the local server is reachable without these files. */
@@ -444,7 +453,12 @@ static struct corral_options borrow_server_tls(const struct cli *cli,
                "servers (%s); specify a client certificate instead (see "
                "'corral help tls')",
                corral_reason());
-    return (struct corral_options){.tls = CORRAL_TLS_ON};
+    link->tls_files_unusable = true;
+    /* Keep the CA, or the other servers' certificates would seem invalid. */
+    options.tls_cert = options.tls_key = options.tls_password = NULL;
+    return tls_files_are_usable(&options)
+               ? options
+               : (struct corral_options){.tls = CORRAL_TLS_ON};
 }
 
 /* Chooses between the plaintext and the TLS ports of the other servers. TLS
@@ -469,7 +483,7 @@ static struct corral_options choose_transport(const struct cli *cli,
         link->address = info->tls_address;
     }
     if (!cli->tls_option_given) {
-        return borrow_server_tls(cli, info);
+        return borrow_server_tls(cli, link);
     }
     return (struct corral_options){.tls = given.tls,
                                    .tls_ca = given.tls_ca,

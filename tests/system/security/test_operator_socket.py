@@ -735,6 +735,23 @@ def test_the_operator_refuses_a_revoked_server() -> None:
                  request(port, '/v1/ensemble', context)[1], 'the refusal')
 
 
+def test_the_status_blames_an_unusable_local_certificate() -> None:
+    with Machines(tls_dir) as ensemble:
+        for member in ensemble.servers:
+            member.start()
+        CLI('status', '--wait', '30s')
+        with open(ensemble.directory + '/certs/servers/127.0.0.1/tls.crt',
+                  'w') as file:
+            file.write('corrupt\n')
+        code, out, _ = CLI.result('--json', 'status')
+        equal(code, 1)
+        for row in json.loads(out)['servers'][1:]:
+            assert 'issuer' not in row['problem'], row
+            assert "this machine's TLS files" in row['advice'], row
+        says(0, '3 of 3 voters', '--operator', '--tls-dir',
+             ensemble.directory + '/certs/clients/admin', 'status')
+
+
 def test_a_server_removes_itself() -> None:
     with Machines(tls_dir) as ensemble:
         for member in ensemble.servers:
