@@ -352,7 +352,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     if (link->phase == LINK_RELAYING) {
         link->mediator_due_ms = 0;
         link_poll(link);
-    } else if (link->phase == LINK_RESUMING) {
+    } else if (link->phase == LINK_RESUMING || link->may_resume) {
         link_destroy(link);
     } else {
         link_drop_session(link);
@@ -405,6 +405,20 @@ void link_drain(struct link *link)
     }
 }
 
+/* Gives up on a server that does not reply, if closing the session through
+ * another server cannot harm another client. That is the case if the client has
+ * tried to close the session, or if the leader can detect a transfer. */
+static void limit_wait_for_server(struct link *link)
+{
+    const struct saved_session *saved =
+        links_find_session(link->links, link->session);
+
+    if (saved != NULL && (link->closing || saved->connection != 0)) {
+        link->may_resume = true;
+        timer_set(link->timer, DEADLINE_CLEANUP_REPLY_MS);
+    }
+}
+
 void link_close_held_session(struct link *link)
 {
     const struct client_request request = {
@@ -414,6 +428,7 @@ void link_close_held_session(struct link *link)
     };
 
     CHECK(link->phase == LINK_HELD);
+    limit_wait_for_server(link);
     if (link->closing) {
         link_set_phase(link, LINK_CLOSING);
     } else if (link->session == 0) {

@@ -40,8 +40,9 @@ struct link {
     int64_t mediator_due_ms; /* the time for which the timer is set, or 0 */
     struct monitor *monitor; /* exists together with the mediator */
     struct wakeup wakeup;
-    bool is_isro;               /* the four-letter command is "isro" */
-    bool closing;               /* the client has closed the session itself */
+    bool is_isro;    /* the four-letter command is "isro" */
+    bool may_resume; /* after a timeout, another server can close the session */
+    bool closing;    /* the client has closed the session itself */
     uint64_t requested_session; /* the session that the client wants to resume,
                                    or 0 */
     uint64_t session; /* session ID, or 0 if there is none or it is unknown */

@@ -139,6 +139,31 @@ def test_a_session_survives_server_crashes() -> None:
             equal(owner(zk, '/held'), 0)
 
 
+def test_a_session_is_closed_although_its_server_has_just_frozen() -> None:
+    with Ensemble(config='tickTime=2000').running() as e:
+        for frozen in e.followers()[0], e.leader():
+            other = next(s for s in e.servers if s is not frozen)
+            with state_file() as state, \
+                    Guard(e.hosts, state, *WAITS) as guard, \
+                    zkwire.open_session(other.address) as observer:
+                guard.line()
+                while True:
+                    conn = with_node(relay_of(state), '/held')
+                    conn.must('sync', path='/')
+                    if '0x%x' % conn.session in frozen.word('cons'):
+                        break
+                    conn.must('closeSession')
+                    conn.close()
+                frozen.pause()
+                conn.close()
+                guard.tell('end')
+                equal(guard.wait(), 0)
+                observer.must('sync', path='/')
+                equal(observer.ask('exists', path='/held').err, zkwire.NO_NODE)
+                frozen.resume()
+                e.wait_serving()
+
+
 def test_a_reconnection_avoids_the_stalled_server() -> None:
     """A client abandons a silent server after two thirds of its session
     timeout, and has no time for a second attempt on that server. Its next
