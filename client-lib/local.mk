@@ -57,7 +57,8 @@ client_sources = \
 	client-lib/net/failover.c client-lib/net/failover.h \
 	client-lib/net/failure.c client-lib/net/failure.h \
 	client-lib/net/monitor.c client-lib/net/monitor.h \
-	client-lib/session/early_move.c \
+	client-lib/session/early_move.c client-lib/session/silence.c \
+	client-lib/session/set_watches.c client-lib/session/set_watches.h \
 	client-lib/net/rotation.c client-lib/net/rotation.h \
 	client-lib/net/waker.h \
 	client-lib/net/names.c client-lib/net/names.h \

@@ -617,8 +617,8 @@ CORRAL_SIZED int corral_multi(struct corral *client,
  * After CORRAL_EVENT_GAP, read the watched znodes again, and retry any read
  * that fails with CONNECTION_LOSS. The watch normally remains set and reports
  * every later change. However, with no_watch_reset, a reconnect removes the
- * watch. If the new server refuses to restore the watch, you receive the gap
- * event but no changes until the next reconnect.
+ * watch. If the new server refuses to restore the watch, the client retries,
+ * and reports another gap when it succeeds.
  *
  * If you add the same watch both with and without REPORT_GAPS, the two are
  * merged into one watch that reports gaps. */

@@ -551,8 +551,8 @@ static void on_synced(void *arg, const struct corral_result *result)
     struct plan_reader *job = arg;
     int64_t base = job->options.base;
 
-    if (result->code != CORRAL_OK &&
-        corral_state(job->plan->client) == CORRAL_STATE_LOST) {
+    if (result->code == CORRAL_CONNECTION_LOSS &&
+        corral_time_left_ms(job->plan->client) <= 0) {
         fail_plan(job, result->code, REASON_NO_SERVER);
         return;
     }

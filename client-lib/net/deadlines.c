@@ -6,6 +6,7 @@
 #define STEP_MIN_MS 100
 /* A server that waits for an election holds a handshake for up to a second. */
 #define HANDSHAKE_MIN_MS 1500
+#define PROBE_INTERVAL_MIN_MS 20
 #define MOVE_PAUSE_MIN_MS 5
 #define MOVE_PAUSE_MAX_MS 160
 /* One address can be a load balancer for several servers. */
@@ -48,6 +49,23 @@ int64_t deadline_reply_ms(const struct reply_wait *wait, int timeout_ms)
                                  wait->served_ms + timeout_ms / 6));
     }
     return later(at_ms, wait->oldest_ms + timeout_ms / 6);
+}
+
+int64_t deadline_probe_ms(const struct reply_wait *wait, int timeout_ms)
+{
+    return later(deadline_reply_ms(wait, timeout_ms) - timeout_ms / 6,
+                 later(wait->oldest_ms, wait->served_ms) + timeout_ms / 12);
+}
+
+int64_t deadline_probe_interval_ms(int timeout_ms)
+{
+    return later(timeout_ms / 36, PROBE_INTERVAL_MIN_MS);
+}
+
+int64_t deadline_after_probe_ms(int64_t answered_ms, int64_t lost_ms,
+                                int timeout_ms)
+{
+    return answered_ms + earlier(timeout_ms / 24, (lost_ms - answered_ms) / 2);
 }
 
 int64_t deadline_relayed_handshake_limit_ms(int timeout_ms, size_t addresses)

@@ -43,6 +43,14 @@ static inline bool deadline_can_skip_server(size_t addresses, size_t failed)
  * the session handshake. */
 int64_t deadline_attempt_limit_ms(int timeout_ms, size_t addresses);
 
+/* Returns when an idle client pings. The interval is that of the confirmations
+ * (liveness.h), so that every session outlasts a pause of 5/12 of its timeout.
+ */
+static inline int64_t deadline_ping_ms(int64_t sent_ms, int timeout_ms)
+{
+    return sent_ms + timeout_ms / 4;
+}
+
 /* Describes what an established connection is waiting for. */
 struct reply_wait {
     int64_t oldest_ms; /* when the oldest unanswered packet was sent, or 0 */
@@ -61,9 +69,8 @@ struct reply_wait {
 /* Returns the time at which the server is considered unresponsive, or 0 if no
  * reply is outstanding. A server is unresponsive once it has sent nothing for
  * half the session timeout and a reply has been outstanding for a sixth of the
- * timeout. An idle client pings after a third of the timeout, so this deadline
- * leaves a sixth of the timeout to find another server before the session is
- * considered lost.
+ * timeout. This deadline leaves a sixth of the timeout to find another server
+ * before the session is considered lost.
  *
  * Other replies and events must not delay the search for another server. While
  * a confirmation is outstanding, the half timeout is therefore measured from
@@ -72,6 +79,19 @@ struct reply_wait {
  * earlier writes, and because disconnecting from a ZooKeeper server makes the
  * outstanding requests fail. */
 int64_t deadline_reply_ms(const struct reply_wait *wait, int timeout_ms);
+
+/* ---- Probes, which show whether a new connection would work ---- */
+
+/* Returns when to start probing, which is up to a sixth of the timeout before
+ * deadline_reply_ms(). A reply must be outstanding. */
+int64_t deadline_probe_ms(const struct reply_wait *wait, int timeout_ms);
+/* Returns the interval between the probes of one address. An unanswered probe
+ * is repeated, because a load balancer may choose another server. */
+int64_t deadline_probe_interval_ms(int timeout_ms);
+/* Returns the time until which to wait after a probe has been answered. A
+ * server that resumes after a pause may answer the probe first. */
+int64_t deadline_after_probe_ms(int64_t answered_ms, int64_t lost_ms,
+                                int timeout_ms);
 
 /* ---- Connections that the proxy makes on behalf of a client ---- */
 

@@ -17,6 +17,7 @@
 /* How often the session that has started checks looks for their results. */
 #define RESULTS_POLL_MS 40
 #define OTHERS_CHECKED_MAX 4
+#define PROBED_MAX 5
 #define WAKE_ALL_INTERVAL_MS 500
 #define FORGET_MS 60000
 
@@ -33,11 +34,15 @@ struct server {
     struct monitor *checker; /* the session that started the latest checks */
     size_t next_other;       /* rotates the checks through a long list */
     int64_t woken_ms;
+    /* When a probe was last sent, and when one was last answered. */
+    int64_t probed_ms, answered_ms;
+    size_t jobs; /* the checks and probes that are running */
 };
 
 struct monitor {
     struct waker owner;
     _Atomic bool woken;
+    bool suspects;
     int64_t polled_ms, due_ms;
     /* These fields are protected by the shared lock. */
     struct list link;
@@ -52,6 +57,7 @@ struct check_job {
     char *host;
     struct secure *secure;
     bool is_corral;
+    int probe_limit_ms; /* 0 for a check */
     int64_t started_ms;
 };
 
@@ -99,9 +105,10 @@ static void forget_unused_servers(void)
     LIST_EACH (&shared.servers, at, after) {
         struct server *server = LIST_ENTRY(at, struct server, link);
 
-        if (list_empty(&server->monitors) && server->health.checking_ms == 0 &&
+        if (list_empty(&server->monitors) && server->jobs == 0 &&
             (shared.monitors_count == 0 ||
-             now_ms > server->health.last.ended_ms + FORGET_MS)) {
+             now_ms > later(server->health.last.ended_ms, server->probed_ms) +
+                          FORGET_MS)) {
             list_remove(at);
             mem_free(server);
         }
@@ -192,15 +199,40 @@ static void free_check_job(struct check_job *job)
     mem_free(job);
 }
 
-static void *run_check(void *arg)
+/* Returns true if a server responds. Every kind of server answers this command,
+ * even without a quorum, whereas a load balancer without a server does not. */
+static bool answers_probe(const struct check_job *job)
+{
+    const struct four_letter_server target = {&job->address, job->secure,
+                                              job->host};
+    struct buf answer = {0};
+    struct failure why;
+    bool answered;
+
+    (void)four_letter_send(&target, "srvr", job->probe_limit_ms, &answer, &why);
+    answered = answer.len > 0;
+    buf_deinit(&answer);
+    return answered;
+}
+
+static void *run_job(void *arg)
 {
     struct check_job *job = arg;
-    struct health_check check = {.started_ms = job->started_ms,
-                                 .result = query_health(job)};
+    bool is_probe = job->probe_limit_ms != 0;
+    bool answered = is_probe && answers_probe(job);
+    struct health_check check = {.started_ms = job->started_ms};
 
+    if (!is_probe) {
+        check.result = query_health(job);
+    }
     check.ended_ms = clock_boot_ms();
     lock_shared();
-    failover_end_check(&job->server->health, &check);
+    if (!is_probe) {
+        failover_end_check(&job->server->health, &check);
+    } else if (answered) {
+        job->server->answered_ms = check.ended_ms;
+    }
+    job->server->jobs--;
     forget_unused_servers();
     unlock_shared();
     free_check_job(job);
@@ -208,31 +240,41 @@ static void *run_check(void *arg)
     return NULL;
 }
 
-static void start_check(const struct host_address *address,
-                        const struct monitor_servers *servers, int64_t now_ms)
+/* Returns false if no thread could be started. */
+static bool start_job(struct server *server, const struct host_address *address,
+                      const struct monitor_servers *servers, int probe_limit_ms,
+                      int64_t now_ms)
 {
-    struct server *server = find_or_add_server(address);
     char text[HOST_TEXT_SIZE];
-    struct check_job *job;
+    struct check_job *job = MEM_NEW(struct check_job);
     pthread_t thread;
 
-    if (!failover_begin_check(&server->health, now_ms)) {
-        return;
-    }
-    job = MEM_NEW(struct check_job);
     *job = (struct check_job){
         .server = server,
         .address = server->address,
         .host = mem_copy_text(host_address_name(address, text)),
         .secure = secure_ref(servers->secure),
         .is_corral = servers->is_corral,
+        .probe_limit_ms = probe_limit_ms,
         .started_ms = now_ms,
     };
-    if (thread_try_start(&thread, run_check, job)) {
-        (void)pthread_detach(thread);
-    } else {
-        server->health.checking_ms = 0; /* The ordinary deadline applies. */
+    if (!thread_try_start(&thread, run_job, job)) {
         free_check_job(job);
+        return false;
+    }
+    (void)pthread_detach(thread);
+    server->jobs++;
+    return true;
+}
+
+static void start_check(const struct host_address *address,
+                        const struct monitor_servers *servers, int64_t now_ms)
+{
+    struct server *server = find_or_add_server(address);
+
+    if (failover_begin_check(&server->health, now_ms) &&
+        !start_job(server, address, servers, 0, now_ms)) {
+        server->health.checking_ms = 0; /* The ordinary deadline applies. */
     }
 }
 
@@ -252,6 +294,38 @@ static void start_checks(struct server *server,
             checked++;
         }
     }
+}
+
+int64_t monitor_probe(const struct monitor_servers *servers, int64_t since_ms,
+                      int timeout_ms, int64_t now_ms)
+{
+    int64_t interval_ms = deadline_probe_interval_ms(timeout_ms);
+    size_t first = (size_t)((now_ms - since_ms) / interval_ms) * PROBED_MAX;
+    int64_t answered_ms = 0;
+
+    lock_shared();
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = find_server(&servers->all[i]);
+
+        answered_ms = later(answered_ms, server ? server->answered_ms : 0);
+    }
+    for (size_t i = 0;
+         answered_ms < since_ms && i < min_size(servers->count, PROBED_MAX);
+         i++) {
+        const struct host_address *address =
+            &servers->all[(first + i) % servers->count];
+        struct server *server = find_or_add_server(address);
+
+        if (now_ms < server->probed_ms + interval_ms) {
+            continue;
+        }
+        server->probed_ms = now_ms;
+        if (!start_job(server, address, servers, timeout_ms / 6 + 1, now_ms)) {
+            answered_ms = now_ms; /* The ordinary deadline applies. */
+        }
+    }
+    unlock_shared();
+    return answered_ms;
 }
 
 /* ---- Sessions ---- */
@@ -345,6 +419,7 @@ void monitor_stop(struct monitor *monitor)
     }
     monitor->server = NULL;
     unlock_shared();
+    monitor->suspects = false;
     monitor->due_ms = 0;
 }
 
@@ -376,6 +451,7 @@ static enum failover_action decide(struct monitor *monitor,
             others[count++] = other->health;
         }
     }
+    monitor->suspects = suspects;
     view.watching = server->prober == monitor;
     action = failover_decide(&server->health, &view, others, count, now_ms,
                              &monitor->due_ms);
@@ -424,6 +500,11 @@ enum failover_action monitor_poll(struct monitor *monitor,
     }
     unlock_shared();
     return action;
+}
+
+bool monitor_suspects(const struct monitor *monitor)
+{
+    return monitor->suspects;
 }
 
 int64_t monitor_due_ms(const struct monitor *monitor,

@@ -42,6 +42,8 @@ enum failover_action monitor_poll(struct monitor *monitor,
                                   const struct monitor_servers *servers,
                                   const struct failover_view *view,
                                   int64_t now_ms);
+/* Returns true if the last monitor_poll() compared the server with others. */
+bool monitor_suspects(const struct monitor *monitor);
 /* Returns the latest time for the next monitor_poll(), or INT64_MAX. */
 int64_t monitor_due_ms(const struct monitor *monitor,
                        const struct failover_view *view);
@@ -51,6 +53,12 @@ void monitor_on_ping_reply(struct monitor *monitor, int64_t sent_ms,
                            struct slice body, int64_t now_ms);
 /* Reports the notice RESUME_MOVE_ADVISED. */
 void monitor_on_advice(struct monitor *monitor, int64_t now_ms);
+/* Returns when any of the servers last answered a probe on a new connection.
+ * If that was before since_ms, sends the probes that are due, and must be
+ * called again after deadline_probe_interval_ms(). timeout_ms is the session
+ * timeout. The caller must own a monitor. */
+int64_t monitor_probe(const struct monitor_servers *servers, int64_t since_ms,
+                      int timeout_ms, int64_t now_ms);
 /* Returns true if connection attempts should try this address last. */
 bool monitor_avoids(const struct host_address *address);
 

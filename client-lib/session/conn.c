@@ -5,7 +5,6 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -13,7 +12,6 @@
 #include "client-lib/auth/secure.h"
 #include "client-lib/client.h"
 #include "client-lib/net/blocking_job.h"
-#include "client-lib/net/monitor.h"
 #include "client-lib/net/names.h"
 #include "client-lib/watches.h"
 #include "io/socket.h"
@@ -35,6 +33,7 @@
 /* The limit while the servers could discard what the client has missed. */
 #define URGENT_PAUSE_DOUBLINGS 3
 #define RESOLVE_WAIT_MAX_MS 1000
+#define REFRESH_INTERVAL_MS 3000
 #define CLOSE_MS 1000
 /* Limits the wait for the server's identity to a fraction of CLOSE_MS. */
 #define CLOSE_DELAY_DIVISOR 4
@@ -168,26 +167,24 @@ void conn_queue_ping(struct conn *conn, int64_t now_ms)
     request_queue_shrink(&conn->outbox.sent);
 }
 
-/* Queues the next setWatches frame once the previous one has been answered.
- * Sending all frames at once could make the last reply take longer than the
- * session timeout. */
+int64_t conn_set_watches_due_ms(const struct conn *conn)
+{
+    const struct link *link = &conn->link;
+
+    /* Interrupt neither a replay nor a frame of the outbox. */
+    return conn->outbox.sendable > 0 ||
+                   link->resume.step == RESUME_STEP_REPLAYING
+               ? INT64_MAX
+               : set_watches_due_ms(&link->set_watches);
+}
+
 static void queue_next_set_watches(struct conn *conn)
 {
-    struct link *link = &conn->link;
-    struct slice left =
-        slice_after(buf_bytes(&link->set_watches.bytes), link->set_watches.at);
-    size_t size;
+    int64_t due_ms = conn_set_watches_due_ms(conn);
 
-    if (left.len == 0 || link->set_watches.sent_ms != 0) {
-        return;
-    }
-    size = 4 + (size_t)bytes_load32(left.ptr);
-    buf_append(&link->urgent, slice_make(left.ptr, size));
-    link->set_watches.at += size;
-    link->set_watches.sent_ms = clock_boot_ms();
-    if (link->set_watches.at == link->set_watches.bytes.len) {
-        buf_deinit(&link->set_watches.bytes);
-        link->set_watches.at = 0;
+    if (due_ms != INT64_MAX && clock_boot_ms() >= due_ms) {
+        set_watches_send_next(&conn->link.set_watches, clock_boot_ms(),
+                              &conn->link.urgent);
     }
 }
 
@@ -407,10 +404,19 @@ void conn_resolve_hosts(struct corral *client, int64_t now_ms)
     int lookup_wait_ms =
         (int)conn_limit_wait_ms(client, corral_timeout_ms(client) / 6, now_ms);
 
+    client->conn.search.resolved_ms = now_ms;
+    client->conn.search.resolving = true;
     names_start_lookups(client->conn.search.names, now_ms,
                         lookup_wait_ms < RESOLVE_WAIT_MAX_MS
                             ? lookup_wait_ms
                             : RESOLVE_WAIT_MAX_MS);
+}
+
+void conn_refresh_addresses(struct corral *client, int64_t now_ms)
+{
+    if (now_ms >= client->conn.search.resolved_ms + REFRESH_INTERVAL_MS) {
+        conn_resolve_hosts(client, now_ms);
+    }
 }
 
 void login_deinit(struct login *login)
@@ -438,7 +444,7 @@ void conn_close_socket(struct corral *client)
     login_deinit(&link->login);
     blocking_job_destroy(link->probe.job);
     buf_deinit(&link->urgent);
-    buf_deinit(&link->set_watches.bytes);
+    set_watches_deinit(&link->set_watches);
     *link = (struct link){.stream.fd = -1};
     (void)pthread_mutex_lock(&client->lock);
     client->server[0] = '\0';
@@ -530,6 +536,8 @@ static void handle_connection_loss(struct corral *client)
 {
     struct conn *conn = &client->conn;
     bool already_lost = corral_state(client) == CORRAL_STATE_LOST;
+    bool becomes_lost = corral_state(client) == CORRAL_STATE_CONNECTED &&
+                        atomic_load(&client->alive_since_ms) == 0;
 
     /* Collect the requests that have been submitted so far, so that they share
      * the outcome of the requests in flight. */
@@ -558,7 +566,8 @@ static void handle_connection_loss(struct corral *client)
         fail_all(client, CORRAL_CLOSING);
     } else if (!already_lost && resume_keep_requests(conn)) {
         keep_requests(client);
-    } else {
+    } else if (!becomes_lost) {
+        /* Otherwise, the requests fail once their callers can see LOST. */
         fail_all(client, CORRAL_CONNECTION_LOSS);
     }
     if (!already_lost) {

@@ -12,16 +12,17 @@
 #include "client-lib/history/history.h"
 #include "client-lib/net/deadlines.h"
 #include "client-lib/net/failure.h"
+#include "client-lib/net/monitor.h"
 #include "client-lib/net/rotation.h"
 #include "client-lib/session/liveness.h"
 #include "client-lib/session/outbox.h"
 #include "client-lib/session/resume.h"
 #include "client-lib/session/server_kind.h"
+#include "client-lib/session/set_watches.h"
 #include "io/stream.h"
 
 struct corral;
 struct blocking_job;
-struct monitor;
 struct names;
 struct sasl;
 struct sasl_user;
@@ -79,12 +80,11 @@ struct pings {
     int64_t last_ms;     /* when the most recent ping was sent */
 };
 
-/* The setWatches frames to send after a reconnect. Each frame is sent only
- * after the previous one has been answered. */
-struct set_watches {
-    struct buf bytes;
-    size_t at;       /* bytes already sent */
-    int64_t sent_ms; /* when the unanswered frame was sent, or 0 */
+/* The probes that are sent while the connection is silent (silence.c). */
+struct silence {
+    int64_t probing_ms;  /* when the first probe was sent, or 0 */
+    int64_t answered_ms; /* when a probe was answered; valid if it is later */
+    int64_t due_ms;      /* the time of the next decision, or 0 */
 };
 
 /* The state of one connection, from connect() until the socket is closed. */
@@ -109,6 +109,7 @@ struct link {
     int64_t advised_ms;  /* when the server last advised a move, or 0 */
     int64_t declined_ms; /* when an early move was last ruled out, or 0 */
     struct pings pings;
+    struct silence silence;
     struct liveness liveness;
     int64_t answered_ms; /* send time of the last answered request */
     bool read_only;      /* the server is read-only */
@@ -146,8 +147,10 @@ struct search {
     struct host_address *addresses; /* the addresses of the current round */
     size_t addresses_count;
     int64_t idle_until_ms;
-    int64_t left_ms; /* when the client last left a server early, or 0 */
-    bool pausing;    /* backing off between two rounds */
+    int64_t left_ms;     /* when the client last left a server early, or 0 */
+    int64_t resolved_ms; /* when the latest lookups were started */
+    bool resolving;      /* these lookups may still be running */
+    bool pausing;        /* backing off between two rounds */
     /* True if this round reached a server, so that the next round starts
      * without a backoff. */
     bool succeeded;
@@ -202,7 +205,10 @@ struct session {
     /* The stale session that the client has most recently asked to resume. */
     uint64_t stale_requested;
     struct watches *watches;
-    /* True if the latest connection could not restore some of the watches. */
+    /* The zxid after which the watches report changes when they are restored.
+     */
+    uint64_t watches_zxid;
+    /* True if the latest connection has yet to restore some refused watches. */
     bool watches_refused;
     struct list auths;
     struct list
@@ -266,6 +272,8 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms);
 /* Returns the time at which conn_flush() must request a confirmation of the
  * session, or INT64_MAX if no request is needed. */
 int64_t conn_confirmation_due_ms(const struct corral *client);
+/* Returns when conn_flush() must send a setWatches frame, or INT64_MAX. */
+int64_t conn_set_watches_due_ms(const struct conn *conn);
 bool conn_wants_write(const struct conn *conn);
 /* Returns true if the server has sent data that the client has not processed
  * yet. */
@@ -334,6 +342,8 @@ int64_t conn_limit_wait_ms(const struct corral *client, int64_t wait_ms,
 /* Starts resolving the host names in the background. Addresses that are already
  * known can be tried in the meantime. */
 void conn_resolve_hosts(struct corral *client, int64_t now_ms);
+/* Calls conn_resolve_hosts() unless that was done in the last few seconds. */
+void conn_refresh_addresses(struct corral *client, int64_t now_ms);
 /* Frees the SASL state. May be called at any point in the exchange. */
 void login_deinit(struct login *login);
 
@@ -350,6 +360,19 @@ void dial_continue_tls(struct corral *client);
 void early_move_tick(struct corral *client, int64_t now_ms);
 /* Returns when early_move_tick() must be called, or INT64_MAX. */
 int64_t early_move_due_ms(const struct corral *client);
+/* Returns true if a move with a replay would fail no request and lose no event
+ * or lock. */
+bool early_move_is_harmless(const struct corral *client, int64_t now_ms);
+/* Describes the servers to the monitor. The result refers to conn. */
+struct monitor_servers early_move_servers(const struct conn *conn);
+
+/* ---- silence.c ----------------------------------------------------------- */
+
+/* Returns true if the established connection has been silent for so long that
+ * the caller must close it. Sends probes if necessary. */
+bool silence_has_expired(struct corral *client, int64_t now_ms);
+/* Returns when silence_has_expired() must be called, or INT64_MAX. */
+int64_t silence_due_ms(const struct corral *client);
 
 /* ---- handshake.c --------------------------------------------------------- */
 

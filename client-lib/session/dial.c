@@ -11,7 +11,6 @@
 #include "client-lib/client.h"
 #include "client-lib/net/blocking_job.h"
 #include "client-lib/net/find_server.h"
-#include "client-lib/net/monitor.h"
 #include "client-lib/net/names.h"
 #include "client-lib/reason.h"
 #include "io/socket.h"
@@ -215,6 +214,22 @@ static void verify_server_still_listed(struct corral *client)
     }
 }
 
+/* Adopts the results of lookups while the client is connected, so that checks
+ * and probes reach the servers at their current addresses. Keeps the old
+ * addresses if the new list would offer no other server. */
+static void update_addresses(struct corral *client)
+{
+    struct search *search = &client->conn.search;
+    struct host_address first[2];
+
+    search->resolving = !names_all_lookups_done(search->names);
+    if (names_version(search->names) != search->names_version &&
+        names_copy_addresses(search->names, first, 2) >=
+            min_size(search->addresses_count, 2)) {
+        begin_connect_round(client);
+    }
+}
+
 static void poll_name_lookups(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
@@ -237,6 +252,9 @@ static void poll_name_lookups(struct corral *client, int64_t now_ms)
         conn->phase == CONN_TLS || conn->phase == CONN_HANDSHAKE ||
         conn->phase == CONN_LOGIN || conn->phase == CONN_RESUMING) {
         apply_resolved_addresses(client);
+    } else if (conn->phase == CONN_UP && search->resolving &&
+               !search->recheck) {
+        update_addresses(client);
     }
 }
 
@@ -373,6 +391,12 @@ static void try_next_address(struct corral *client, int64_t now_ms)
     }
 }
 
+static void leave_silent_server(struct corral *client, const char *reason)
+{
+    client->conn.search.silent_count = 1;
+    conn_on_failure(client, (struct failure){FAILURE_TIMEOUT, reason});
+}
+
 /* Reports the LOST state if no reply has confirmed the session for two thirds
  * of its timeout, and reports CONNECTED again once a reply does. */
 static void check_session_lost(struct corral *client, int64_t now_ms)
@@ -401,8 +425,10 @@ static void check_session_lost(struct corral *client, int64_t now_ms)
      * show that the session is alive. */
     if (state == CORRAL_STATE_CONNECTED &&
         !conn_has_unread_input(&client->conn)) {
-        conn_disconnect(client, "the session was not confirmed for two thirds "
-                                "of its timeout");
+        leave_silent_server(client, client->conn.link.silence.probing_ms != 0
+                                        ? "the server stopped responding"
+                                        : "the session was not confirmed for "
+                                          "two thirds of its timeout");
     }
     client_log(client, CORRAL_LOG_WARN,
                "the session is presumed lost: it was not confirmed for two "
@@ -420,51 +446,6 @@ static void check_session_lost(struct corral *client, int64_t now_ms)
     if (state == CORRAL_STATE_READ_ONLY) {
         client_change_state(client, CORRAL_STATE_READ_ONLY);
     }
-}
-
-/* Returns true if the client is waiting for a confirmation of its session. Only
- * an idle client relies on a ping for that purpose. */
-static bool awaits_confirmation(const struct conn *conn)
-{
-    const struct link *link = &conn->link;
-
-    return link->liveness.phase != LIVENESS_IDLE ||
-           (link->pings.count > 0 && request_queue_empty(&conn->outbox.sent));
-}
-
-/* Returns true if the session should leave its server in time to avoid the LOST
- * state. A session without locks waits longer if a move would expire the
- * session or lose events. */
-static bool must_avoid_lost(const struct corral *client)
-{
-    const struct conn *conn = &client->conn;
-
-    return conn->session.may_own_ephemerals ||
-           (conn->resumption.support != REPLAY_UNSUPPORTED &&
-            failover_session_can_move((uint64_t)client->session.id));
-}
-
-/* Returns the result of deadline_reply_ms() for the current connection. */
-static int64_t reply_deadline_ms(const struct corral *client)
-{
-    const struct link *link = &client->conn.link;
-    struct reply_wait wait = {
-        .oldest_ms = conn_oldest_unanswered_ms(&client->conn),
-        .heard_ms = link->heard_ms,
-        /* A partial frame may be a large reply that is still arriving. */
-        .served_ms = link->in_at == link->in_end && link->skipped == 0
-                         ? link->served_ms
-                         : link->heard_ms,
-        .alive_ms = atomic_load(&client->alive_since_ms),
-    };
-
-    if (corral_state(client) == CORRAL_STATE_CONNECTED &&
-        awaits_confirmation(&client->conn) && must_avoid_lost(client)) {
-        wait.confirmation = link->liveness.phase == LIVENESS_SYNCING
-                                ? CONFIRMATION_SYNC
-                                : CONFIRMATION_PING;
-    }
-    return deadline_reply_ms(&wait, corral_timeout_ms(client));
 }
 
 static void poll_writable_server_search(struct corral *client, int64_t now_ms)
@@ -519,22 +500,15 @@ static void poll_writable_server_search(struct corral *client, int64_t now_ms)
 static void check_connection_timers(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
-    struct link *link = &conn->link;
-    int64_t timeout_ms = corral_timeout_ms(client);
+    const struct link *link = &conn->link;
+    int timeout_ms = corral_timeout_ms(client);
 
-    if (reply_deadline_ms(client) != 0 && now_ms >= reply_deadline_ms(client)) {
-        if (!conn_has_unread_input(conn)) {
-            conn->search.silent_count = 1;
-            conn_on_failure(client,
-                            (struct failure){FAILURE_TIMEOUT,
-                                             "the server stopped responding"});
-            return;
-        }
-        /* The server has sent data that a slow callback kept the client from
-         * reading, so restart the timeout instead of disconnecting. */
-        link->heard_ms = link->served_ms = now_ms;
+    if (silence_has_expired(client, now_ms)) {
+        leave_silent_server(client, "the server stopped responding");
+        return;
     }
-    if (conn_may_ping(conn) && now_ms >= link->sent_ms + timeout_ms / 3) {
+    if (conn_may_ping(conn) &&
+        now_ms >= deadline_ping_ms(link->sent_ms, timeout_ms)) {
         conn_queue_ping(conn, now_ms);
     }
     if (corral_state(client) == CORRAL_STATE_READ_ONLY) {
@@ -653,7 +627,7 @@ static void shorten_wait(int64_t *wait_ms, int64_t due_ms, int64_t now_ms)
 {
     int64_t left_ms = due_ms <= now_ms ? 0 : due_ms - now_ms;
 
-    if (*wait_ms < 0 || left_ms < *wait_ms) {
+    if (due_ms != INT64_MAX && (*wait_ms < 0 || left_ms < *wait_ms)) {
         *wait_ms = left_ms;
     }
 }
@@ -691,16 +665,16 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
             if (conn_oldest_is_withheld(conn)) {
                 return 0;
             }
-            if (reply_deadline_ms(client) != 0) {
-                shorten_wait(&wait_ms, reply_deadline_ms(client), now_ms);
-            }
-            if (!link->blocked &&
-                conn_confirmation_due_ms(client) != INT64_MAX) {
+            shorten_wait(&wait_ms, silence_due_ms(client), now_ms);
+            if (!link->blocked) {
                 shorten_wait(&wait_ms, conn_confirmation_due_ms(client),
                              now_ms);
+                shorten_wait(&wait_ms, conn_set_watches_due_ms(conn), now_ms);
             }
             if (conn_may_ping(conn)) {
-                shorten_wait(&wait_ms, link->sent_ms + timeout_ms / 3, now_ms);
+                shorten_wait(&wait_ms,
+                             deadline_ping_ms(link->sent_ms, (int)timeout_ms),
+                             now_ms);
             }
             if (corral_state(client) == CORRAL_STATE_READ_ONLY &&
                 link->probe.job == NULL) {

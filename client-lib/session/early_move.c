@@ -44,8 +44,7 @@ static struct failover_view describe_connection(const struct conn *conn)
     return view;
 }
 
-/* Returns true if a move would fail no request and lose no event or lock. */
-static bool move_is_harmless(const struct corral *client, int64_t now_ms)
+bool early_move_is_harmless(const struct corral *client, int64_t now_ms)
 {
     const struct conn *conn = &client->conn;
     bool transfers =
@@ -78,7 +77,7 @@ static void leave_server(struct corral *client, int64_t now_ms)
         search->idle_until_ms = 0;
         search->succeeded = true;
         search->abandoned++;
-    } else if (move_is_harmless(client, now_ms)) {
+    } else if (early_move_is_harmless(client, now_ms)) {
         rotation_begin_round(search->rotation, search->addresses,
                              search->addresses_count);
         search->silent_count = 1;
@@ -90,16 +89,21 @@ static void leave_server(struct corral *client, int64_t now_ms)
     }
 }
 
-void early_move_tick(struct corral *client, int64_t now_ms)
+struct monitor_servers early_move_servers(const struct conn *conn)
 {
-    struct conn *conn = &client->conn;
-    const struct monitor_servers servers = {
+    return (struct monitor_servers){
         .current = &conn->link.address,
         .all = conn->search.addresses,
         .count = conn->search.addresses_count,
         .secure = conn->secure,
         .is_corral = conn->resumption.support == REPLAY_SUPPORTED,
     };
+}
+
+void early_move_tick(struct corral *client, int64_t now_ms)
+{
+    struct conn *conn = &client->conn;
+    const struct monitor_servers servers = early_move_servers(conn);
     struct failover_view view;
     enum failover_action action;
 
@@ -109,6 +113,9 @@ void early_move_tick(struct corral *client, int64_t now_ms)
     }
     view = describe_connection(conn);
     action = monitor_poll(conn->monitor, &servers, &view, now_ms);
+    if (conn->phase == CONN_UP && monitor_suspects(conn->monitor)) {
+        conn_refresh_addresses(client, now_ms);
+    }
     if (action == FAILOVER_PING && conn_may_ping(conn)) {
         conn_queue_ping(conn, now_ms);
     } else if (action == FAILOVER_LEAVE && !conn_has_unread_input(conn)) {

@@ -199,7 +199,7 @@ static void restore_watches(struct corral *client)
         return;
     }
     (void)watches_encode_set_watches(
-        session->watches, (int64_t)session->last_zxid,
+        session->watches, (int64_t)session->watches_zxid,
         min_size(max, WATCHES_BYTES_MAX), &link->set_watches.bytes);
 }
 
@@ -215,6 +215,11 @@ static void establish_connection(struct corral *client)
 
     conn->phase = CONN_UP;
     conn->renewal.pending = false;
+    /* Refused watches have also missed the previous connection's changes. */
+    if (!conn->session.watches_refused ||
+        conn->session.watches_zxid > conn->session.last_zxid) {
+        conn->session.watches_zxid = conn->session.last_zxid;
+    }
     conn->session.watches_refused = false;
     search->slow_handshake = false;
     search->silent_count = 0;

@@ -478,19 +478,27 @@ void input_complete_withheld(struct corral *client)
     }
 }
 
+/* Reports a gap when the server first refuses watches, and again when they are
+ * all active, because persistent watches have missed the changes in between. */
 static void on_set_watches_reply(struct corral *client, int32_t code)
 {
-    struct set_watches *request = &client->conn.link.set_watches;
+    struct conn *conn = &client->conn;
+    struct set_watches *set = &conn->link.set_watches;
 
-    if (request->sent_ms != 0) {
-        record_server_alive(client, request->sent_ms);
-        request->sent_ms = 0;
+    if (set->sent_ms == 0) {
+        return;
     }
-    if (code != ZK_OK) {
+    record_server_alive(client, set->sent_ms);
+    if (set_watches_on_reply(set, code, conn->arena, clock_boot_ms())) {
+        client_log(client, CORRAL_LOG_INFO, "the watches have been restored");
+        conn->session.watches_refused = false;
+        client_notify_gap(client, false);
+    } else if (code != ZK_OK && !conn->session.watches_refused) {
         client_log(client, CORRAL_LOG_WARN,
-                   "cannot restore the watches after reconnecting: %s",
+                   "cannot restore the watches after reconnecting: %s; "
+                   "retrying",
                    corral_code_text(code));
-        client->conn.session.watches_refused = true;
+        conn->session.watches_refused = true;
         client_notify_gap(client, false);
     }
 }

@@ -10,7 +10,6 @@ import queue
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
 import time
 from typing import Any, Iterator, List, Tuple
@@ -22,6 +21,7 @@ from harness.corral_server import CorralServer
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, NamedPorts
 from harness.guard_support import CorralProxy, Program
 from harness.kazoo_client import Kazoo
+from harness.private_hosts import PrivateHosts
 from harness.programs import CORRAL
 from harness.proxy import Proxy
 from kazoo.security import make_digest_acl
@@ -252,38 +252,24 @@ def test_early_moves_can_be_turned_off() -> None:
 
 
 def test_a_move_finds_the_new_address_of_a_name() -> None:
-    """The proxy has its own /etc/hosts."""
-    if subprocess.run(['unshare', '-m', 'true'],
-                      capture_output=True).returncode != 0:
-        raise named_tests.Skip('no mount namespaces here')
-    with CorralServer() as server, \
-            tempfile.NamedTemporaryFile('w') as hosts, \
+    with PrivateHosts('127.0.0.1 zk.test') as hosts, \
+            CorralServer() as server, \
             contextlib.closing(Proxy(server.address)) as old, \
             contextlib.closing(Proxy(server.address,
-                                     ('127.0.0.2', old.address[1]))):
-        def publish(address: str) -> None:
-            hosts.seek(0)
-            print(address, 'zk.test', file=hosts, flush=True)
-
-        publish('127.0.0.1')
-        with tempfile.NamedTemporaryFile('w') as switch:
-            print('hosts: files', file=switch, flush=True)
-            with Program(
-                    'unshare', '-m', 'sh', '-c',
-                    'mount --bind "$0" /etc/hosts && '
-                    'mount --bind "$1" /etc/nsswitch.conf && '
-                    'shift && exec "$@"', hosts.name, switch.name, CORRAL,
-                    'proxy', '-s', 'zk.test:%d' % old.address[1], '--listen',
-                    '127.0.0.1:0') as proxy, zkwire.open_session(
-                    ('127.0.0.1', int(proxy.line().split(':')[1]))) as conn:
-                conn.must('create', path='/lock', flags=1)
-                sent = old.bytes['up']
-                old.hold()
-                old.cut()
-                wait_for(lambda: old.bytes['up'] > sent, 'the handshake')
-                publish('127.0.0.2')
-                old.refuse()
-                conn.must('exists', path='/lock')
+                                     ('127.0.0.2', old.address[1]))), \
+            Program(*hosts.prefix, CORRAL, 'proxy', '-s',
+                    'zk.test:%d' % old.address[1], '--listen',
+                    '127.0.0.1:0') as proxy, \
+            zkwire.open_session(
+                ('127.0.0.1', int(proxy.line().split(':')[1]))) as conn:
+        conn.must('create', path='/lock', flags=1)
+        sent = old.bytes['up']
+        old.hold()
+        old.cut()
+        wait_for(lambda: old.bytes['up'] > sent, 'the handshake')
+        hosts.publish('127.0.0.2 zk.test')
+        old.refuse()
+        conn.must('exists', path='/lock')
 
 
 def test_sighup_is_ignored_and_sigterm_drains() -> None:

@@ -196,9 +196,13 @@ static bool next_frame(struct fake *fake, struct slice *frame)
 
     decline_resume_request(fake);
     bytes = slice_after(buf_bytes(&fake->in), fake->in_at);
-    /* A client of a read-only server uses isro to look for a writable one. */
-    if (fake->in_at == 0 && slice_starts_with(bytes, SLICE_LITERAL("isro"))) {
+    /* A client of a read-only server uses isro to look for a writable one, and
+     * a client of a silent server probes with srvr. */
+    if (fake->in_at == 0 && (slice_starts_with(bytes, SLICE_LITERAL("isro")) ||
+                             slice_starts_with(bytes, SLICE_LITERAL("srvr")))) {
+        (void)send(fake->fd, "ro", 2, MSG_NOSIGNAL);
         hang_up(fake);
+        fake->gone = false;
         fake->accepted--;
         return false;
     }

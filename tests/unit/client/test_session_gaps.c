@@ -198,6 +198,30 @@ Test(gaps, refused_watches_have_a_gap_until_they_are_restored)
     expect_gaps("gap /w;");
 }
 
+Test(gaps, refused_watches_are_sent_again_in_smaller_frames)
+{
+    struct client_request request;
+
+    start(false, false);
+    (void)add_watch("/x", CORRAL_WATCH_RECURSIVE, &plain);
+    reconnect();
+    request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
+    cr_assert_eq(request.set_watches.recursive_count, 1);
+    fake_code(&fake, request.xid, ZK_BAD_ARGUMENTS);
+    for (int refusals = 1; refusals >= 0; refusals--) {
+        request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
+        cr_assert_eq(request.set_watches.persistent_count, refusals);
+        cr_assert_eq(request.set_watches.recursive_count, 1 - refusals);
+        fake_code(&fake, request.xid, refusals > 0 ? ZK_SYSTEM_ERROR : ZK_OK);
+    }
+    request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
+    cr_assert(slice_equal(request.set_watches.persistent[0],
+                          SLICE_LITERAL("/app/w")));
+    succeed(request.xid, 0);
+    /* The gaps are those of the reconnect, the refusal and the success. */
+    expect_gaps("gap /w;gap /w;gap /w;");
+}
+
 Test(gaps, reconnect_with_no_replay_is_a_gap)
 {
     start(true, true);

@@ -54,7 +54,7 @@ Test(client_timing, idle_client_keeps_its_session_alive_with_pings)
     fake_finish(&fake);
 }
 
-Test(client_timing, ping_is_sent_after_a_third_of_the_timeout)
+Test(client_timing, ping_is_sent_after_a_quarter_of_the_timeout)
 {
     struct fake fake;
     int64_t began;
@@ -65,7 +65,7 @@ Test(client_timing, ping_is_sent_after_a_third_of_the_timeout)
     cr_assert_eq(client_header_decode(fake_frame(&fake), &header), 0);
     cr_assert_eq(header.type, ZK_OP_PING);
     cr_assert_eq(header.xid, ZK_XID_PING);
-    between(clock_monotonic_ms() - began, 500);
+    between(clock_monotonic_ms() - began, 375);
     fake_finish(&fake);
 }
 
@@ -273,8 +273,7 @@ Test(client_timing,
                                                .keep_order = true});
     (void)fake_accept(&silent);
     fake_welcome(&silent, 1500);
-    fake_until_gone(&silent);
-    cr_assert_eq(fake_told(&silent, CORRAL_STATE_LOST), 0);
+    fake_until(&silent, CORRAL_STATE_CONNECTED);
     other.client = silent.client; /* The other fake now drives the client. */
     cr_assert_eq(fake_accept(&other).request.session_id, FAKE_SESSION);
     fake_welcome(&other, 1500);
@@ -357,6 +356,8 @@ Test(client_timing, attempts_are_shortened_only_until_the_session_is_lost)
 
     fake_start(&fake, 600000);
     fake_negotiate(&fake);
+    fake_drive(&fake, 20);
+    fake.client->conn.resumption.support = REPLAY_SUPPORTED;
     skip_time(&fake, 200000);
     test_clock_advance(100000);
     (void)fake_accept(&fake);
