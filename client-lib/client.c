@@ -239,6 +239,11 @@ bool client_is_connected(const struct corral *client)
     return client_phase(client) == CONN_UP;
 }
 
+bool client_can_replay(const struct corral *client)
+{
+    return client->conn.resumption.support == REPLAY_SUPPORTED;
+}
+
 struct recipe_slot *client_recipe_slot(struct corral *client)
 {
     return &client->recipes;

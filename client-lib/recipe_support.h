@@ -44,6 +44,11 @@ uint64_t client_expirations(const struct corral *client);
  * connection. Must be called on the client's thread. */
 bool client_is_connected(const struct corral *client);
 
+/* Returns true if the client's last server can replay results, which implies
+ * that it supports CORRAL_OP_CHECK_STAT. Must be called on the client's thread.
+ */
+bool client_can_replay(const struct corral *client);
+
 /* Returns true while corral_interrupt() is in effect. Thread-safe. */
 bool client_interrupted(const struct corral *client);
 

@@ -79,7 +79,8 @@ CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
  *
  * If the client's state becomes LOST, the call fails with either
  * CONNECTION_LOSS (the item may have been added) or CORRAL_LOST (the item was
- * definitely not added). */
+ * definitely not added). Before the client's first connection, the call fails
+ * with CORRAL_LOST within one session timeout. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);

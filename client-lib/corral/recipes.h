@@ -129,8 +129,8 @@ extern "C" {
  * If the session that held the lock or the item expires, the multi is never
  * sent in a renewed session.
  *
- * Wait for the result before you destroy the lock's handle. Otherwise, done
- * receives CORRAL_CLOSING, although the multi may still be applied.
+ * If any thread destroys the lock's handle during the call, the call fails with
+ * CORRAL_CLOSING or CORRAL_LOST. After CLOSING, the multi may still be applied.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was

@@ -10,7 +10,7 @@
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
-enum { GUARDS_MAX = CLAIM_ZNODES_MAX + QUEUE_FINISH_OPS };
+enum { GUARDS_MAX = CLAIM_ZNODES_MAX + 1 + QUEUE_FINISH_OPS };
 /* No server accepts this many operations, so reject them before copying them.
  */
 enum { OPS_MAX = 1 << 20 };
@@ -18,7 +18,18 @@ enum { OPS_MAX = 1 << 20 };
 struct guarded_multi {
     struct corral_item *item; /* the item to free after a success, or NULL */
     size_t guards;            /* the number of operations before the caller's */
+    bool checks_czxid;        /* a guard identifies the item's lock znode */
     struct claim_write write;
+};
+
+/* A call's operations, which are needed only until the call is submitted. */
+struct submission {
+    struct guarded_multi *call;
+    struct final_write write;
+    struct corral_op *ops;
+    size_t count;
+    char *paths[CLAIM_ZNODES_MAX];
+    struct corral_stat lock_stat;
 };
 
 static void on_reply(void *arg, const struct corral_result *reply)
@@ -32,6 +43,12 @@ static void on_reply(void *arg, const struct corral_result *reply)
     mem_free(pending);
     if (call.write.canceled) {
         return;
+    }
+    if (call.checks_czxid && result.code == CORRAL_UNIMPLEMENTED &&
+        !client_can_replay(recipe_client(call.item))) {
+        /* The caller's next attempt omits the check. */
+        reason_set("the connection was lost before the multi was applied");
+        result = (struct corral_result){.code = CORRAL_CONNECTION_LOSS};
     }
     if (result.parts_count >= call.guards) {
         for (size_t i = 0; i < call.guards; i++) {
@@ -85,32 +102,53 @@ static int check_arguments(const struct corral_claim *lock,
     return ops == NULL && count > 0 ? reason_null_argument("ops") : CORRAL_OK;
 }
 
-/* Writes the guards to ops and returns their number, or 0 if the lock or the
- * item is not held. The caller must free the paths. */
-static size_t make_guards(const struct corral_claim *lock,
-                          const struct corral_item *item,
-                          struct corral_op ops[GUARDS_MAX],
-                          char *paths[CLAIM_ZNODES_MAX])
+/* Adds the guards to the submission. Returns false if the lock or the item is
+ * not held. The caller must free the paths. */
+static bool add_guards(struct submission *multi,
+                       const struct corral_claim *lock)
 {
-    size_t count = 0;
+    struct guarded_multi *call = multi->call;
 
     if (lock != NULL) {
         /* This reason remains if the lock was released or never acquired. */
         reason_set("the lock is not held");
-        count = claim_copy_held_paths(lock, paths);
-        if (count == 0) {
-            return 0;
+        call->guards = claim_copy_held_paths(lock, multi->paths);
+        if (call->guards == 0) {
+            return false;
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        ops[i] = (struct corral_op){
-            .type = CORRAL_OP_CHECK, .path = paths[i], .version = -1};
+    for (size_t i = 0; i < call->guards; i++) {
+        multi->ops[i] = (struct corral_op){
+            .type = CORRAL_OP_CHECK, .path = multi->paths[i], .version = -1};
     }
-    if (item == NULL) {
-        return count;
+    if (call->item == NULL) {
+        return true;
     }
-    queue_item_make_finish_ops(item, ops + count);
-    return corral_item_held(item) ? count + QUEUE_FINISH_OPS : 0;
+    call->checks_czxid = queue_item_make_lock_check(
+        call->item, &multi->lock_stat, &multi->ops[call->guards]);
+    if (call->checks_czxid) {
+        call->guards++;
+    } else {
+        multi->write.policy = WRITE_VERIFIED;
+    }
+    queue_item_make_finish_ops(call->item, &multi->ops[call->guards]);
+    call->guards += QUEUE_FINISH_OPS;
+    return corral_item_held(call->item);
+}
+
+static int submit(void *arg)
+{
+    const struct submission *multi = arg;
+    struct guarded_multi *call = multi->call;
+
+    if (multi->write.policy == WRITE_VERIFIED &&
+        !queue_item_is_verified(call->item)) {
+        /* A queued multi could delete the lock znode of a successor. Wait for a
+         * reply before failing, so that a caller that retries does not spin. */
+        return corral_sync(multi->write.client, "/", on_reconnected, call);
+    }
+    return final_write_multi(&multi->write, multi->ops,
+                             call->guards + multi->count, on_reply, call);
 }
 
 int corral_guarded_multi_sized(struct corral_claim *lock,
@@ -118,50 +156,44 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
                                const struct corral_op *ops, size_t count,
                                corral_done_fn *done, void *arg, size_t size)
 {
-    char *paths[CLAIM_ZNODES_MAX] = {NULL};
+    struct submission multi = {.write.policy = WRITE_ONCE, .count = count};
     int code = check_arguments(lock, item, ops, count);
-    struct final_write write = {.policy =
-                                    item != NULL ? WRITE_VERIFIED : WRITE_ONCE};
-    struct guarded_multi *call;
-    struct corral_op *all;
 
     if (code != CORRAL_OK) {
         return code;
     }
+    if (lock != NULL) {
+        recipe_ref(&lock->recipe); /* Another thread may destroy the handle. */
+    }
     /* Identify the session before checking the handles, because the client can
      * replace the session at any time while this thread runs. */
-    write.client = recipe_client(lock != NULL ? (void *)lock : item);
-    write.expirations = client_expirations(write.client);
-    all = MEM_ARRAY(struct corral_op, GUARDS_MAX + count);
-    call = MEM_NEW(struct guarded_multi);
-    *call =
-        (struct guarded_multi){.item = item,
-                               .guards = make_guards(lock, item, all, paths),
-                               .write = {.done = done, .arg = arg}};
-    if (lock != NULL && done != NULL) {
-        claim_add_write(lock, &call->write);
-    }
-    code = call->guards == 0 ? CORRAL_LOST : CORRAL_OK;
+    multi.write.client = recipe_client(lock != NULL ? (void *)lock : item);
+    multi.write.expirations = client_expirations(multi.write.client);
+    multi.ops = MEM_ARRAY(struct corral_op, GUARDS_MAX + count);
+    multi.call = MEM_NEW(struct guarded_multi);
+    *multi.call = (struct guarded_multi){.item = item,
+                                         .write = {.done = done, .arg = arg}};
+    code = add_guards(&multi, lock) ? CORRAL_OK : CORRAL_LOST;
     for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
-        code = sized_copy(&all[call->guards + i], sizeof(*all),
-                          (const char *)ops + i * size, size);
+        code =
+            sized_copy(&multi.ops[multi.call->guards + i], sizeof(*multi.ops),
+                       (const char *)ops + i * size, size);
     }
-    if (code == CORRAL_OK && item != NULL && !queue_item_is_verified(item)) {
-        /* A queued multi could delete the lock znode of a successor. Wait for a
-         * reply before failing, so that a caller that retries does not spin. */
-        code = corral_sync(recipe_client(item), "/", on_reconnected, call);
-    } else if (code == CORRAL_OK) {
-        code = final_write_multi(&write, all, call->guards + count, on_reply,
-                                 call);
+    if (code == CORRAL_OK) {
+        code = lock != NULL && done != NULL
+                   ? claim_add_write(lock, &multi.call->write, submit, &multi)
+                   : submit(&multi);
     }
     if (code != CORRAL_OK) {
-        claim_remove_write(&call->write);
-        mem_free(call);
+        mem_free(multi.call);
     }
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
-        mem_free(paths[i]);
+        mem_free(multi.paths[i]);
     }
-    mem_free(all);
+    mem_free(multi.ops);
+    if (lock != NULL) {
+        recipe_unref(&lock->recipe);
+    }
     return code;
 }
 

@@ -151,13 +151,15 @@ class Client:
     arguments in `options` are fields of Options."""
 
     def __init__(self, hosts: str, credentials: str = '',
-                 timeout_ms: int = 30000, **options: Any) -> None:
-        if options:
+                 timeout_ms: int = 30000, waits: bool = True,
+                 **options: Any) -> None:
+        if options or not waits:
             given = Options(hosts.encode(), timeout_ms, **options)
             self.handle = Handle()
             check('open_sized', ctypes.byref(given), ctypes.byref(self.handle),
                   ctypes.sizeof(given))
-            check('connect_wait', self.handle, timeout_ms)
+            if waits:
+                check('connect_wait', self.handle, timeout_ms)
         else:
             self.handle = create('connect', hosts, timeout_ms)
         self.recipes: List[Any] = []

@@ -179,9 +179,12 @@ bool claim_publish_held(struct corral_claim *claim);
 
 /* ---- claim_writes.c ------------------------------------------------------ */
 
-/* Add and remove a pending write, which the caller owns. Removing a write that
- * is not in the list has no effect. */
-void claim_add_write(struct corral_claim *claim, struct claim_write *write);
+/* Calls submit(), and adds the write, which the caller owns, if that succeeds.
+ * Returns the result of submit(), or CLOSING if the handle is being destroyed.
+ * Thread-safe. */
+int claim_add_write(struct corral_claim *claim, struct claim_write *write,
+                    int (*submit)(void *arg), void *arg);
+/* Removes a write, unless it was never added or has been removed. */
 void claim_remove_write(struct claim_write *write);
 
 /* Removes the pending writes, and reports CORRAL_CLOSING to their callbacks. */

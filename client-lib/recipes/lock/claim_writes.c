@@ -2,13 +2,26 @@
  * run after the handle has been destroyed. */
 #include "client-lib/recipes/lock/claim.h"
 
-void claim_add_write(struct corral_claim *claim, struct claim_write *write)
+int claim_add_write(struct corral_claim *claim, struct claim_write *write,
+                    int (*submit)(void *arg), void *arg)
 {
-    recipe_ref(&claim->recipe);
+    int code = CORRAL_CLOSING;
+
+    /* Hold the mutex, so that neither the reply nor the destruction of the
+     * handle can complete a write that has not been submitted and listed. */
     recipe_lock(&claim->recipe);
     write->claim = claim;
-    list_push_back(&claim->shared.writes, &write->link);
+    if (claim->recipe.ending) {
+        reason_set("the lock handle was destroyed");
+    } else {
+        code = submit(arg);
+    }
+    if (code == CORRAL_OK) {
+        recipe_ref(&claim->recipe);
+        list_push_back(&claim->shared.writes, &write->link);
+    }
     recipe_unlock(&claim->recipe);
+    return code;
 }
 
 void claim_remove_write(struct claim_write *write)

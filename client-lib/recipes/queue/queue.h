@@ -87,6 +87,7 @@ struct corral_queue {
     /* The number of upcoming puts to send one at a time, in order to find which
      * put of a rejected batch caused the error. */
     size_t put_single;
+    struct recipe_timer put_due; /* limits the wait for the first connection */
 
     /* Consumer state. */
     struct list takes_waiting, takes_locking, takes_done;
@@ -164,6 +165,12 @@ void queue_take_handle_lock_result(struct queue_take *take,
  * that the item's lock znode is its own. A successor's lock znode has the same
  * name and version, so a write cannot tell the two apart. Thread-safe. */
 bool queue_item_is_verified(const struct corral_item *item);
+
+/* Writes an operation that fails unless the lock znode is the item's own, with
+ * which a write needs no verification. The operation refers to *stat. Returns
+ * false if the server does not support the operation. Thread-safe. */
+bool queue_item_make_lock_check(const struct corral_item *item,
+                                struct corral_stat *stat, struct corral_op *op);
 
 enum { QUEUE_FINISH_OPS = 2 };
 

@@ -161,6 +161,14 @@ static bool is_entry_gone(const struct corral_item *item,
            (result->code == CORRAL_OK && result->stat->czxid != item->czxid);
 }
 
+static void record_lock_czxid(struct corral_item *item,
+                              const struct corral_stat *stat)
+{
+    bool usable = stat != NULL && client_can_replay(item->recipe.client);
+
+    atomic_store(&item->lock_czxid, usable ? stat->czxid : 0);
+}
+
 /* Checks that the lock znode still contains this item's ID. While the client
  * was disconnected, the znode may have been deleted and re-created by another
  * client. */
@@ -171,6 +179,9 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
                 lock_node->data_len == RECIPE_ID_SIZE - 1 &&
                 memcmp(lock_node->data, item->id, RECIPE_ID_SIZE - 1) == 0;
 
+    if (ours) {
+        record_lock_czxid(item, lock_node->stat);
+    }
     if (!ours) {
         atomic_store(&item->loss, lock_node->code == CORRAL_OK
                                       ? CORRAL_NO_NODE
@@ -263,6 +274,8 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply,
                     item);
     } else if (code == CORRAL_OK) {
+        record_lock_czxid(item, result->parts_count > 1 ? result->parts[1].stat
+                                                        : NULL);
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
         watch_lock_node(item);

@@ -36,6 +36,8 @@ struct corral_item {
     atomic_bool locked;     /* the lock znode belongs to this handle */
     atomic_bool unverified; /* the lock znode must be read again */
     atomic_int loss;        /* the cause for recipe_set_lost_error(), or OK */
+    /* The czxid of the lock znode, or 0 if the server cannot check it. */
+    _Atomic int64_t lock_czxid;
     bool session_ended;
     bool unlocking; /* the lock znode is being deleted */
     bool unsettled; /* the item is included in queue->unsettled_items */

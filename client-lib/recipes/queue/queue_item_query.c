@@ -48,6 +48,18 @@ bool queue_item_is_counted(const struct corral_item *item)
     return item->counted_version != 0;
 }
 
+bool queue_item_make_lock_check(const struct corral_item *item,
+                                struct corral_stat *stat, struct corral_op *op)
+{
+    *stat = (struct corral_stat){
+        .czxid = item->lock_czxid, .version = -1, .aversion = -1};
+    *op = (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
+                             .path = item->lock_node,
+                             .data = stat,
+                             .len = sizeof(*stat)};
+    return stat->czxid != 0;
+}
+
 void queue_item_make_finish_ops(const struct corral_item *item,
                                 struct corral_op ops[QUEUE_FINISH_OPS])
 {

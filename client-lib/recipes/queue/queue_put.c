@@ -19,8 +19,27 @@ enum {
     NAME_SIZE = sizeof("entry-999-")
 };
 
+/* Returns true if the client has never been connected. Its state then stays
+ * CONNECTING, so that no LOST state ends the puts. */
+static bool awaits_first_connection(const struct corral *client)
+{
+    return corral_state(client) == CORRAL_STATE_CONNECTING &&
+           !client_will_report_lost(client);
+}
+
+static void on_put_due(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+
+    if (awaits_first_connection(queue->recipe.client)) {
+        reason_set("no server could be reached within the session timeout");
+        queue_fail_pending_puts(queue, CORRAL_LOST);
+    }
+}
+
 void queue_producer_init(struct corral_queue *queue)
 {
+    recipe_timer_init(&queue->put_due, &queue->recipe, on_put_due);
     list_init(&queue->puts_waiting);
     list_init(&queue->puts_sent);
     list_init(&queue->puts_done);
@@ -303,9 +322,14 @@ static void handle_put(void *arg)
     list_push_back(&queue->puts_waiting, &put->link);
     if (code != CORRAL_OK) {
         queue_fail_pending_puts(queue, code);
-    } else {
-        queue_put_send_next(queue);
+        return;
     }
+    if (queue->put_due.due_ms < 0 &&
+        awaits_first_connection(queue->recipe.client)) {
+        recipe_timer_set(&queue->put_due,
+                         corral_timeout_ms(queue->recipe.client));
+    }
+    queue_put_send_next(queue);
 }
 
 int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
@@ -370,6 +394,7 @@ void queue_fail_pending_puts(struct corral_queue *queue, int code)
 
 void queue_producer_shutdown(struct corral_queue *queue)
 {
+    recipe_timer_stop(&queue->put_due);
     delete_receipt(queue);
     queue_fail_pending_puts(queue, CORRAL_CLOSING);
 }

@@ -1,19 +1,21 @@
 #!/usr/bin/python3
 """Tests that every blocking call of libcorral returns when the client reports
 the session as lost, with the server killed and with the server frozen. Each
-call is made once before the state becomes LOST, and once afterward."""
+call is made once before the state becomes LOST, and once afterward. The calls
+must also return without a first connection, and must outlast a short pause."""
 
 import ctypes
 import functools
 import glob
 import os
 import re
+import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
-from harness import libcorral, named_tests
+from harness import apache_server, libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.libcorral import (CONNECTION_LOSS, LOST, OK, TIMEOUT,
@@ -245,6 +247,87 @@ def test_calls_return_when_the_session_is_lost() -> None:
     with ThreadPoolExecutor() as threads:
         killed, frozen = threads.map(violations, ('kill', 'pause'))
     assert not killed + frozen, '\n'.join([''] + killed + frozen)
+
+
+def test_calls_return_without_a_first_connection() -> None:
+    """Only a wait without a limit may need corral_interrupt()."""
+    need_session = {
+        'unlock', 'claim_release_wait', 'item_finish_wait', 'item_return_wait',
+        'guarded_multi_wait', 'double_barrier_leave_wait', 'member_set_wait',
+        'plan_apply_wait'}
+    unlimited = {'lock', 'lock_timed', 'claim_acquire_wait', 'queue_take_wait',
+                 'barrier_wait', 'double_barrier_enter_wait', 'member_wait',
+                 'cache_wait'}
+    rows = [(name, ROWS[name].prepare, name in unlimited)
+            for name in ROWS if name not in need_session]
+    rows += [('member_set_wait', on(member, 'new', 3), False)]
+    for wait_ms in 0, 100:
+        rows += [(name, prepare, False) for name, prepare in (
+            ('claim_acquire_wait', on(Client.claim, wait_ms)),
+            ('queue_take_wait', on(Client.queue, wait_ms, OUT)),
+            ('barrier_wait', on_path(wait_ms)),
+            ('double_barrier_enter_wait', on(double_barrier, wait_ms)))]
+    with socket.socket() as refusing:
+        refusing.bind(('127.0.0.1', 0))
+        clients = [Client('%s:%d' % refusing.getsockname(), timeout_ms=1000,
+                          waits=False, renew_session=renews)
+                   for renews in (0, 1)]
+        calls = [(Running(name, prepare(name, client, '/%d' % i)), waits)
+                 for client in clients
+                 for i, (name, prepare, waits) in enumerate(rows)]
+        for interrupted in False, True:
+            deadline = time.monotonic() + 1 + MARGIN_S
+            due = [running for running, waits in calls if waits == interrupted]
+            for running in due:
+                running.join(max(0, deadline - time.monotonic()))
+            equal([running.name for running in due if running.is_alive()], [])
+            for client in clients:
+                call('interrupt', client.handle)
+        equal({running.code for running, _ in calls
+               if running.name == 'queue_put_wait'}, {LOST})
+        for client in clients:
+            client.__exit__()
+
+
+def pause_failures(server: Any) -> List[str]:
+    """Pauses the only server just before a confirmation is due, and resumes it
+    after every ordinary deadline has passed, shortly before the LOST state."""
+    timeout_ms = 24000
+    names = list(ROWS)[:list(ROWS).index('create_wait')] + ['sync_wait']
+
+    def wait_for_time_left(twelfths: float) -> None:
+        wait_for(lambda: call('time_left_ms', client.handle) <
+                 timeout_ms * twelfths / 12, 'the confirmation to age', 30)
+
+    with server, Client(server.hosts, timeout_ms=timeout_ms) as client:
+        lock = held_claim(client, '/held')
+        prepared = {name: ROWS[name].prepare(name, client, '/' + name)
+                    for name in names}
+        prepared['guarded_multi_wait with an item'] = bind(
+            'guarded_multi_wait', None, taken_item(client, '/jobs'), None, 0,
+            None)
+        check('queue_put_wait', client.queue('/queue_take_wait'), '', 0, 100)
+        check('make_path_wait', client.handle, '/delete_tree_wait/child')
+        wait_for_time_left(5.2)
+        server.pause()
+        calls = [Running(*item) for item in prepared.items()]
+        wait_for_time_left(0.9)
+        server.resume()
+        for running in calls:
+            running.join(30)
+        assert call('claim_held', lock), server
+        return ['%r: corral_%s() returned %s' % (server, c.name, c.code)
+                for c in calls if c.code is None or
+                c.code < OK and c.code != libcorral.NO_NODE]
+
+
+def test_a_pause_of_the_only_server_fails_no_call() -> None:
+    servers: List[Any] = [CorralServer('tickTime=2000\nforceSync=no\n' + more)
+                          for more in ('', 'replayBufferSize=0\n')]
+    if os.environ.get('LONG'):
+        servers.append(apache_server.ApacheServer())
+    with ThreadPoolExecutor() as threads:
+        equal(sum(threads.map(pause_failures, servers), []), [])
 
 
 def test_repeated_calls_do_not_spin_while_the_session_is_lost() -> None:

@@ -8,12 +8,16 @@ import os
 import queue
 import socket
 import threading
-from typing import Any, Iterator, List
+from typing import Any, Iterator, List, Tuple
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.libcorral import Client, Handle, ResultFn, call, check, create
+from harness.guard_support import Program
+from harness.libcorral import (Client, Handle, Operation, ResultFn, call,
+                               check, create)
+from harness.private_hosts import PrivateHosts
+from harness.programs import CORRAL
 from harness.proxy import Proxy
 
 # No ordinary deadline passes within DEADLINE_S with this session timeout.
@@ -33,6 +37,7 @@ class Machine(Proxy):
     def __init__(self, server: CorralServer) -> None:
         self.running = threading.Event()
         self.running.set()
+        self.frozen_ways: Tuple[str, ...] = ('up', 'down')
         self.received: List[bytes] = []
         self.pinged: List[socket.socket] = []
         super().__init__(server.address)
@@ -42,7 +47,8 @@ class Machine(Proxy):
             self.received.append(data)
             if data == PING:
                 self.pinged.append(sink)
-        self.running.wait()
+        if way in self.frozen_ways:
+            self.running.wait()
         return super()._pass(data, sink, way)
 
 
@@ -165,19 +171,43 @@ def test_options_keep_the_ordinary_deadline(net: Network) -> None:
     net.expect_events(3)
 
 
-def test_a_guarded_multi_does_not_fail_in_a_pause(net: Network) -> None:
-    """A multi that finishes an item cannot be sent to another server."""
-    codes: 'queue.Queue[int]' = queue.Queue()
-    done = ResultFn(lambda _, result: codes.put(result[0].code))
-    with net.connect() as client, net.watcher() as control:
+def test_a_guarded_multi_moves_with_its_item(net: Network) -> None:
+    """The first server receives the multi after the move, or has applied it
+    without delivering the reply."""
+    codes: 'queue.Queue[Any]' = queue.Queue()
+    done = ResultFn(lambda _, result: codes.put(
+        (result[0].code, result[0].parts_count)))
+    with net.connect() as client:
         jobs = client.queue('/jobs')
-        check('queue_put_wait', jobs, 'job', 3, 100)
-        item = create('queue_take_wait', jobs, 10000)
-        net.first.running.clear()
-        check('guarded_multi_sized', None, item, None, 0, done, None, 0)
-        wait_for_server(control, net.machines[1])
-        net.first.running.set()
-        equal(codes.get(timeout=DEADLINE_S), 0)
+        for machine, ways in zip(net.machines, (('up', 'down'), ('down',))):
+            check('queue_put_wait', jobs, 'job', 3, 100)
+            item = create('queue_take_wait', jobs, 10000)
+            check('sync_wait', client.handle, '/')
+            machine.frozen_ways = ways
+            machine.running.clear()
+            result = Operation(path=b'/result-%d' % len(ways))
+            check('guarded_multi', None, item, ctypes.byref(result), 1, done,
+                  None)
+            equal(codes.get(timeout=DEADLINE_S), (0, 1))
+            assert server_of(client) != machine.hosts
+            equal(call('queue_count_wait', jobs), 0)
+
+
+def test_checks_use_the_current_address_of_a_name(net: Network) -> None:
+    other = net.machines[1]
+    other.refuse()
+    with PrivateHosts('127.0.0.1 zk.test') as hosts, \
+            contextlib.closing(Proxy(other.target,
+                                     ('127.0.0.2', other.address[1]))), \
+            Program(*hosts.prefix, CORRAL, '--timeout', '600s', '-s',
+                    '%s,zk.test:%d' % (net.first.hosts, other.address[1])
+                    ) as shell:
+        for path in '/first', '/second', '/moved':
+            if path == '/moved':
+                hosts.publish('127.0.0.2 zk.test')
+                net.first.running.clear()
+            shell.tell('create -e ' + path)
+            assert path in shell.line()
 
 
 def test_a_child_process_monitors_its_servers(net: Network) -> None:

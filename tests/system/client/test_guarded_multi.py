@@ -5,7 +5,9 @@ import concurrent.futures
 import contextlib
 import ctypes
 import itertools
+import mmap
 import queue
+import signal
 from typing import Any, List, Tuple
 
 from harness import named_tests
@@ -105,6 +107,33 @@ def test_no_callback_runs_after_the_lock_is_destroyed(s: Server) -> None:
         call('item_return_wait', item)
         equal(call('queue_count_wait', jobs), 0)
     assert events.empty()
+
+
+@each_server_if_long
+def test_the_lock_can_be_destroyed_during_a_call(s: Server) -> None:
+    """The operation is on a protected page, whose signal handler stands in for
+    another thread that destroys the handle at this point of the call."""
+    libc = ctypes.CDLL(None)
+    libc.signal.restype = Handle
+    data, page = s.path(), mmap.mmap(-1, mmap.PAGESIZE)
+    op = Operation.from_buffer(page)
+    op.path = data.encode()
+    codes: List[int] = []
+    done = ResultFn(lambda _, result: codes.append(result[0].code))
+
+    def on_fault(_: int) -> None:
+        call('claim_destroy', lock)
+        libc.mprotect(ctypes.byref(op), mmap.PAGESIZE, mmap.PROT_READ)
+
+    with Client(s.hosts) as client:
+        lock = create('lock', client.handle, s.path())
+        handler = ctypes.CFUNCTYPE(None, ctypes.c_int)(on_fault)
+        previous = Handle(libc.signal(signal.SIGSEGV, handler))
+        libc.mprotect(ctypes.byref(op), mmap.PAGESIZE, 0)
+        code = call('guarded_multi', lock, None, ctypes.byref(op), 1, done,
+                    None)
+        libc.signal(signal.SIGSEGV, previous)
+        equal((code, exists(client, data), codes), (CLOSING, False, []))
 
 
 @each_server_if_long
