@@ -22,7 +22,12 @@
 #include "tools/corral/recipes/recipes.h"
 #include "tools/guard/reaper.h"
 
-enum { WHY_SIZE = 256 + 4, POLL_INTERVAL_MS = 100, NOTICE_AFTER_MS = 600 };
+enum {
+    WHY_SIZE = 256 + 4,
+    POLL_INTERVAL_MS = 100,
+    NOTICE_AFTER_MS = 600,
+    WAIT_LEFT_MIN_MS = 1000
+};
 
 static void discard_log_line(void *arg, enum corral_log_level level,
                              const char *line)
@@ -199,14 +204,21 @@ static enum outage classify_outage(const struct cli *cli,
                                                        : OUTAGE_TRANSIENT;
 }
 
+static int connect_limit_ms(const struct cli *cli)
+{
+    return cli->wait_ms != NULL && *cli->wait_ms > cli->timeout_ms
+               ? *cli->wait_ms
+               : cli->timeout_ms;
+}
+
 /* Returns true if waiting for a connection is pointless. A refused connection
- * counts only at a terminal without --timeout, because scripts may be waiting
- * for a server that is still starting. */
+ * counts only at a terminal without a time limit, because scripts may be
+ * waiting for a server that is still starting. */
 static bool should_stop_waiting(const struct cli *cli, enum outage outage)
 {
     return outage == OUTAGE_PERMANENT ||
            (outage == OUTAGE_REFUSED && !cli->timeout_given &&
-            isatty(STDERR_FILENO) == 1);
+            cli->wait_ms == NULL && isatty(STDERR_FILENO) == 1);
 }
 
 static void print_waiting_notice(struct cli *cli,
@@ -220,7 +232,7 @@ static void print_waiting_notice(struct cli *cli,
     if (classify_outage(cli, failures) == OUTAGE_REFUSED) {
         cli_notice(cli,
                    "no server is listening at %.300s; retrying for up to %g s",
-                   cli->hosts, cli->timeout_ms / 1000.0);
+                   cli->hosts, connect_limit_ms(cli) / 1000.0);
     } else if (isatty(STDERR_FILENO) == 1) {
         cli_notice(cli, "waiting for a server%s", failures->note);
     }
@@ -244,7 +256,7 @@ static int wait_connected(struct cli *cli, struct corral *client,
                           bool *tls_missing)
 {
     int64_t now = clock_monotonic_ms();
-    int64_t notice = now + NOTICE_AFTER_MS, end = now + cli->timeout_ms;
+    int64_t notice = now + NOTICE_AFTER_MS, end = now + connect_limit_ms(cli);
     /* The recorded failures may be those of an earlier outage. */
     int64_t earliest = cli->fails_fast ? notice : now;
     struct cli_failures failures;
@@ -286,6 +298,7 @@ static int wait_connected(struct cli *cli, struct corral *client,
 static struct corral *
 connect_or_report_error(struct cli *cli, struct corral *client, int *status)
 {
+    int64_t began_ms = clock_monotonic_ms();
     struct cli_failures failures;
     bool tls_missing = false;
     int code;
@@ -295,6 +308,13 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         return NULL;
     }
     code = wait_connected(cli, client, &tls_missing);
+    if (code == CORRAL_OK && cli->wait_ms != NULL) {
+        /* Leave time for the command's requests after a late connection. */
+        *cli->wait_ms =
+            (int)later(*cli->wait_ms - (clock_monotonic_ms() - began_ms),
+                       earlier(*cli->wait_ms, WAIT_LEFT_MIN_MS));
+        cli->wait_ms = NULL;
+    }
     if (code == CORRAL_OK) {
         *status = CLI_OK;
         return client;
@@ -337,7 +357,7 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
                 cli_error(cli, CLI_UNREACHABLE,
                           "cannot connect to %.300s within %d ms%s%s; run "
                           "'corral status' to check the servers",
-                          cli->hosts, cli->timeout_ms, failures.note,
+                          cli->hosts, connect_limit_ms(cli), failures.note,
                           cli->operator_link != NULL
                               ? ""
                               : cli_cut_off_hint(cli, failures.cause));

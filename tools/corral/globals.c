@@ -54,7 +54,8 @@ const struct cli_option cli_global_options[] = {
              "out, instead of moving to a healthy server early"},
     {GLOBAL_RENEW_SESSION, "renew-session",
      .help = "keep waiting, watching or working in a new session after the "
-             "session expires; a held lock is still lost"},
+             "session expires, and let --wait cover the first connection; a "
+             "held lock is still lost"},
     {GLOBAL_AUTH, "auth", "SCHEME:CRED",
      .help = "authenticate with these credentials, such as "
              "digest:USER:PASSWORD; can be repeated"},

@@ -26,6 +26,7 @@ from harness.proxy import Interrupter
 KINDS = 'lock', 'read', 'write', 'semaphore', 'leader'
 CREATE2, MULTI, SET_DATA = 15, 14, 5
 DEADLINE_S = 30
+UNREACHABLE = 7
 library.corral_code_name.restype = ctypes.c_char_p
 
 
@@ -394,6 +395,22 @@ def test_rejoining_waits_for_free_space() -> None:
                 s.server.corral('quota', 'delete', '/q')
                 wait_for(lambda: owner() == link.session, 'the new znode')
                 equal(program.process.poll(), None)
+
+
+@each_server_if_long
+def test_wait_covers_the_first_connection(s: Server) -> None:
+    """A command without --renew-session shows when --timeout has passed."""
+    words = '--timeout', '1s', 'lock', '--wait', '60s', s.path(), '--', 'true'
+    with contextlib.closing(Link(s.address)) as link:
+        link.refuse()
+        waiter = Follower(Cli(link.hosts), '--renew-session', *words)
+        try:
+            for _ in range(2):
+                Cli(link.hosts)(*words, status=UNREACHABLE)
+            link.allow()
+            equal(waiter.process.wait(DEADLINE_S), 0)
+        finally:
+            waiter.process.kill()
 
 
 if __name__ == '__main__':
