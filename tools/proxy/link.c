@@ -180,6 +180,11 @@ static bool handle_server_frame(struct link *link)
     if (link->phase != LINK_CHECKING_OWNER && link->phase != LINK_CLOSING) {
         return true;
     }
+    if (link->may_resume && header.xid == ZK_XID_PING) {
+        /* The server is running, so wait for it even if its writes are slow. */
+        link->may_resume = false;
+        timer_set(link->timer, (int64_t)link->timeout_ms + LATE_MS);
+    }
     if (link->phase == LINK_CHECKING_OWNER && header.xid == XID_TEST) {
         if (header.err == ZK_SESSION_MOVED) {
             link_drop_session(link);
@@ -353,6 +358,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         link->mediator_due_ms = 0;
         link_poll(link);
     } else if (link->phase == LINK_RESUMING || link->may_resume) {
+        link->links->has_silent_server |= link->may_resume;
         link_destroy(link);
     } else {
         link_drop_session(link);
@@ -442,6 +448,10 @@ void link_close_held_session(struct link *link)
         link_destroy(link);
     } else {
         link_set_phase(link, LINK_CHECKING_OWNER);
+        if (link->may_resume) {
+            send_request(link, &(struct client_request){.xid = ZK_XID_PING,
+                                                        .op = ZK_OP_PING});
+        }
         send_request(link, &request);
     }
 }

@@ -26,6 +26,10 @@ struct links {
     struct event *changed; /* activated when a link changes its phase */
     struct event *save;    /* timer that calls links_save_state_file() */
     uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
+    /* True if a silent server may have hidden the transfer of a session. Every
+     * attempt to close a session then lets the leader check for a transfer. If
+     * an unanswered attempt has succeeded, the session soon expires. */
+    bool has_silent_server;
     bool save_failed;
 };
 
