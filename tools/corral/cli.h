@@ -94,9 +94,7 @@ struct cli {
     const char *hosts;
     char *hosts_variable; /* Owned copy of CORRAL_SERVERS. */
     int timeout_ms;
-    /* The running command's --wait, if it also covers the first connection and
-     * is reduced by the time that the connection takes. Otherwise NULL. */
-    int *wait_ms;
+    int wait_ms; /* --wait if it also covers the first connection, or 0 */
     /* True if the command line or the environment specifies the setting. */
     bool hosts_given, timeout_given, auth_given;
     /* True if an option, and not the environment or the configuration file,

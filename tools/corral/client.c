@@ -22,12 +22,7 @@
 #include "tools/corral/recipes/recipes.h"
 #include "tools/guard/reaper.h"
 
-enum {
-    WHY_SIZE = 256 + 4,
-    POLL_INTERVAL_MS = 100,
-    NOTICE_AFTER_MS = 600,
-    WAIT_LEFT_MIN_MS = 1000
-};
+enum { WHY_SIZE = 256 + 4, POLL_INTERVAL_MS = 100, NOTICE_AFTER_MS = 600 };
 
 static void discard_log_line(void *arg, enum corral_log_level level,
                              const char *line)
@@ -206,9 +201,7 @@ static enum outage classify_outage(const struct cli *cli,
 
 static int connect_limit_ms(const struct cli *cli)
 {
-    return cli->wait_ms != NULL && *cli->wait_ms > cli->timeout_ms
-               ? *cli->wait_ms
-               : cli->timeout_ms;
+    return (int)later(cli->wait_ms, cli->timeout_ms);
 }
 
 /* Returns true if waiting for a connection is pointless. A refused connection
@@ -218,7 +211,7 @@ static bool should_stop_waiting(const struct cli *cli, enum outage outage)
 {
     return outage == OUTAGE_PERMANENT ||
            (outage == OUTAGE_REFUSED && !cli->timeout_given &&
-            cli->wait_ms == NULL && isatty(STDERR_FILENO) == 1);
+            cli->wait_ms == 0 && isatty(STDERR_FILENO) == 1);
 }
 
 static void print_waiting_notice(struct cli *cli,
@@ -298,7 +291,6 @@ static int wait_connected(struct cli *cli, struct corral *client,
 static struct corral *
 connect_or_report_error(struct cli *cli, struct corral *client, int *status)
 {
-    int64_t began_ms = clock_monotonic_ms();
     struct cli_failures failures;
     bool tls_missing = false;
     int code;
@@ -308,13 +300,6 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         return NULL;
     }
     code = wait_connected(cli, client, &tls_missing);
-    if (code == CORRAL_OK && cli->wait_ms != NULL) {
-        /* Leave time for the command's requests after a late connection. */
-        *cli->wait_ms =
-            (int)later(*cli->wait_ms - (clock_monotonic_ms() - began_ms),
-                       earlier(*cli->wait_ms, WAIT_LEFT_MIN_MS));
-        cli->wait_ms = NULL;
-    }
     if (code == CORRAL_OK) {
         *status = CLI_OK;
         return client;

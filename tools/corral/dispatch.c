@@ -41,12 +41,11 @@ static int apply_settings(struct cli *cli, const struct cli_command *command,
 
 /* Runs the command, through the operator socket if that applies. */
 static int connect_and_run(struct cli *cli, const struct cli_command *command,
-                           struct cli_args *args)
+                           const struct cli_args *args)
 {
     int status = CLI_OK;
 
-    cli->wait_ms =
-        cli->renew_session && args->wait_ms > 0 ? &args->wait_ms : NULL;
+    cli->wait_ms = cli->renew_session && args->wait_ms > 0 ? args->wait_ms : 0;
     if ((command->flags & CLI_LOCAL) == 0) {
         status = cli_operator_begin(cli, command->flags, args->wait_ms);
         if (status == CLI_OK && (command->flags & CLI_NO_SESSION) == 0) {
@@ -60,7 +59,6 @@ static int connect_and_run(struct cli *cli, const struct cli_command *command,
                              cli_get_client(cli, &status) != NULL)) {
         status = command->run(cli, args);
     }
-    cli->wait_ms = NULL;
     if (!cli->operator_requested) {
         cli_operator_end(cli);
     }
