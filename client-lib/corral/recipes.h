@@ -131,6 +131,7 @@ extern "C" {
  *
  * If any thread destroys the lock's handle during the call, the call fails with
  * CORRAL_CLOSING or CORRAL_LOST. After CLOSING, the multi may still be applied.
+ * As with every handle, no call may begin while the handle is being destroyed.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
  * repeat, because the second call fails with CORRAL_LOST if the first call was

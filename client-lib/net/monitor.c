@@ -42,7 +42,7 @@ struct server {
 struct monitor {
     struct waker owner;
     _Atomic bool woken;
-    bool suspects;
+    bool is_stranded;
     int64_t polled_ms, due_ms;
     /* These fields are protected by the shared lock. */
     struct list link;
@@ -162,6 +162,12 @@ bool monitor_avoids(const struct host_address *address)
 
 /* ---- Checks ---- */
 
+static bool is_unreachable(struct failure why)
+{
+    return why.cause == FAILURE_TIMEOUT || why.cause == FAILURE_REFUSED ||
+           why.cause == FAILURE_UNREACHABLE;
+}
+
 static enum health query_health(const struct check_job *job)
 {
     const struct four_letter_server target = {&job->address, job->secure,
@@ -184,8 +190,7 @@ static enum health query_health(const struct check_job *job)
     }
     if (err == 0) {
         result = failover_parse_health(buf_bytes(&answer));
-    } else if (why.cause == FAILURE_TIMEOUT || why.cause == FAILURE_REFUSED ||
-               why.cause == FAILURE_UNREACHABLE) {
+    } else if (is_unreachable(why)) {
         result = HEALTH_DOWN;
     }
     buf_deinit(&answer);
@@ -200,7 +205,9 @@ static void free_check_job(struct check_job *job)
 }
 
 /* Returns true if a server responds. Every kind of server answers this command,
- * even without a quorum, whereas a load balancer without a server does not. */
+ * even without a quorum, whereas a load balancer without a server does not. TLS
+ * errors and local errors also return true, because a reconnection reloads the
+ * certificates and frees a file descriptor. */
 static bool answers_probe(const struct check_job *job)
 {
     const struct four_letter_server target = {&job->address, job->secure,
@@ -209,8 +216,10 @@ static bool answers_probe(const struct check_job *job)
     struct failure why;
     bool answered;
 
-    (void)four_letter_send(&target, "srvr", job->probe_limit_ms, &answer, &why);
-    answered = answer.len > 0;
+    answered = (four_letter_send(&target, "srvr", job->probe_limit_ms, &answer,
+                                 &why) != 0 &&
+                !is_unreachable(why) && why.cause != FAILURE_CLOSED) ||
+               answer.len > 0;
     buf_deinit(&answer);
     return answered;
 }
@@ -419,7 +428,7 @@ void monitor_stop(struct monitor *monitor)
     }
     monitor->server = NULL;
     unlock_shared();
-    monitor->suspects = false;
+    monitor->is_stranded = false;
     monitor->due_ms = 0;
 }
 
@@ -451,7 +460,10 @@ static enum failover_action decide(struct monitor *monitor,
             others[count++] = other->health;
         }
     }
-    monitor->suspects = suspects;
+    monitor->is_stranded = count > 0;
+    for (size_t i = 0; i < count; i++) {
+        monitor->is_stranded &= failover_avoids(&others[i], now_ms);
+    }
     view.watching = server->prober == monitor;
     action = failover_decide(&server->health, &view, others, count, now_ms,
                              &monitor->due_ms);
@@ -502,9 +514,9 @@ enum failover_action monitor_poll(struct monitor *monitor,
     return action;
 }
 
-bool monitor_suspects(const struct monitor *monitor)
+bool monitor_is_stranded(const struct monitor *monitor)
 {
-    return monitor->suspects;
+    return monitor->is_stranded;
 }
 
 int64_t monitor_due_ms(const struct monitor *monitor,

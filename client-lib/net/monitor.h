@@ -42,8 +42,9 @@ enum failover_action monitor_poll(struct monitor *monitor,
                                   const struct monitor_servers *servers,
                                   const struct failover_view *view,
                                   int64_t now_ms);
-/* Returns true if the last monitor_poll() compared the server with others. */
-bool monitor_suspects(const struct monitor *monitor);
+/* Returns true if the last monitor_poll() suspected the server, and found that
+ * the other servers fail their checks too. */
+bool monitor_is_stranded(const struct monitor *monitor);
 /* Returns the latest time for the next monitor_poll(), or INT64_MAX. */
 int64_t monitor_due_ms(const struct monitor *monitor,
                        const struct failover_view *view);

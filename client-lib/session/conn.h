@@ -208,7 +208,7 @@ struct session {
     /* The zxid after which the watches report changes when they are restored.
      */
     uint64_t watches_zxid;
-    /* True if the latest connection has yet to restore some refused watches. */
+    /* True from a refusal of watches until all watches have been restored. */
     bool watches_refused;
     struct list auths;
     struct list

@@ -113,7 +113,7 @@ void early_move_tick(struct corral *client, int64_t now_ms)
     }
     view = describe_connection(conn);
     action = monitor_poll(conn->monitor, &servers, &view, now_ms);
-    if (conn->phase == CONN_UP && monitor_suspects(conn->monitor)) {
+    if (conn->phase == CONN_UP && monitor_is_stranded(conn->monitor)) {
         conn_refresh_addresses(client, now_ms);
     }
     if (action == FAILOVER_PING && conn_may_ping(conn)) {

@@ -215,12 +215,11 @@ static void establish_connection(struct corral *client)
 
     conn->phase = CONN_UP;
     conn->renewal.pending = false;
-    /* Refused watches have also missed the previous connection's changes. */
+    /* Refused watches have also missed the changes since the refusal. */
     if (!conn->session.watches_refused ||
         conn->session.watches_zxid > conn->session.last_zxid) {
         conn->session.watches_zxid = conn->session.last_zxid;
     }
-    conn->session.watches_refused = false;
     search->slow_handshake = false;
     search->silent_count = 0;
     search->abandoned = 0;
@@ -236,6 +235,7 @@ static void establish_connection(struct corral *client)
     rotation_reset_backoff(search->rotation);
     credentials_publish(client);
     restore_watches(client);
+    conn->session.watches_refused &= link->set_watches.bytes.len > 0;
     if (client->closing && client->close.ending == ENDING_CLOSE) {
         conn_send_close(client);
     }

@@ -478,27 +478,31 @@ void input_complete_withheld(struct corral *client)
     }
 }
 
-/* Reports a gap when the server first refuses watches, and again when they are
- * all active, because persistent watches have missed the changes in between. */
+/* Reports a gap when the server first refuses watches, and again when it
+ * accepts them, because persistent watches miss the changes in between. */
 static void on_set_watches_reply(struct corral *client, int32_t code)
 {
     struct conn *conn = &client->conn;
     struct set_watches *set = &conn->link.set_watches;
+    bool gap;
 
     if (set->sent_ms == 0) {
         return;
     }
     record_server_alive(client, set->sent_ms);
-    if (set_watches_on_reply(set, code, conn->arena, clock_boot_ms())) {
-        client_log(client, CORRAL_LOG_INFO, "the watches have been restored");
-        conn->session.watches_refused = false;
-        client_notify_gap(client, false);
-    } else if (code != ZK_OK && !conn->session.watches_refused) {
+    gap = code != ZK_OK && set->retries == 0 && set->refused.len == 0;
+    if (gap) {
         client_log(client, CORRAL_LOG_WARN,
                    "cannot restore the watches after reconnecting: %s; "
                    "retrying",
                    corral_code_text(code));
         conn->session.watches_refused = true;
+    }
+    gap |= set_watches_on_reply(set, code, conn->arena, clock_boot_ms());
+    if (set_watches_due_ms(set) == INT64_MAX) {
+        conn->session.watches_refused = false;
+    }
+    if (gap) {
         client_notify_gap(client, false);
     }
 }

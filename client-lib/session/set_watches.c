@@ -37,6 +37,7 @@ void set_watches_send_next(struct set_watches *set, int64_t now_ms,
         set->bytes = set->refused;
         set->refused = (struct buf){0};
         set->retries++;
+        set->accepted = false;
     }
     frame = slice_after(buf_bytes(&set->bytes), set->at);
     frame.len = 4 + (size_t)bytes_load32(frame.ptr);
@@ -110,5 +111,6 @@ bool set_watches_on_reply(struct set_watches *set, int32_t code,
     set->retry_ms =
         now_ms + earlier((int64_t)RETRY_FIRST_MS << earlier(set->retries, 16),
                          RETRY_MAX_MS);
-    return set->retries > 0 && set->bytes.len == 0 && set->refused.len == 0;
+    set->accepted |= code == ZK_OK;
+    return set->retries > 0 && set->bytes.len == 0 && set->accepted;
 }

@@ -19,6 +19,7 @@ struct set_watches {
     struct buf refused;    /* the frames of the next attempt */
     int64_t retry_ms;      /* when the next attempt begins */
     int64_t retries;
+    bool accepted; /* the server has accepted a frame of the current retry */
 };
 
 void set_watches_deinit(struct set_watches *set);
@@ -27,8 +28,8 @@ int64_t set_watches_due_ms(const struct set_watches *set);
 /* Appends the frame that is due to out. */
 void set_watches_send_next(struct set_watches *set, int64_t now_ms,
                            struct buf *out);
-/* Handles the reply to the unanswered frame. Returns true if the server had
- * refused watches, and has now accepted the last of them. */
+/* Handles the reply to the unanswered frame. Returns true at the end of a retry
+ * in which the server has accepted any watches. */
 bool set_watches_on_reply(struct set_watches *set, int32_t code,
                           struct arena *arena, int64_t now_ms);
 

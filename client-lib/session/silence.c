@@ -4,6 +4,7 @@
  * other session would fail requests or miss events, so it leaves only if a new
  * connection works better. It sends probes shortly before the deadline, so that
  * a necessary move starts no later than it would without probes. */
+#include "client-lib/auth/secure.h"
 #include "client-lib/client.h"
 #include "client-lib/net/monitor.h"
 
@@ -68,14 +69,19 @@ static int64_t probe(struct corral *client, int64_t alive_ms, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct silence *silence = &conn->link.silence;
-    const struct monitor_servers servers = early_move_servers(conn);
     int timeout_ms = corral_timeout_ms(client);
 
     if (silence->probing_ms == 0) {
         silence->probing_ms = now_ms;
         conn_refresh_addresses(client, now_ms);
+        if (conn->secure != NULL) {
+            /* The next connection reports a failure. */
+            (void)secure_reload_if_changed(&conn->secure);
+        }
     }
     if (silence->answered_ms < silence->probing_ms) {
+        const struct monitor_servers servers = early_move_servers(conn);
+
         silence->answered_ms =
             monitor_probe(&servers, silence->probing_ms, timeout_ms, now_ms);
     }

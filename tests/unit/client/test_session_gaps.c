@@ -218,8 +218,8 @@ Test(gaps, refused_watches_are_sent_again_in_smaller_frames)
     cr_assert(slice_equal(request.set_watches.persistent[0],
                           SLICE_LITERAL("/app/w")));
     succeed(request.xid, 0);
-    /* The gaps are those of the reconnect, the refusal and the success. */
-    expect_gaps("gap /w;gap /w;gap /w;");
+    /* The gaps are those of the reconnect, the refusal and two retries. */
+    expect_gaps("gap /w;gap /w;gap /w;gap /w;");
 }
 
 Test(gaps, reconnect_with_no_replay_is_a_gap)
