@@ -79,7 +79,7 @@ def check_current_toolchain(compiler: str, *scripts: str) -> None:
                 '%s/tests/system/security/test_%s.py' % (SOURCE, script),
                 env={'PYTHONPATH': SOURCE + '/tests', 'CORRAL_BUILD': build,
                      'LONG': '', 'CPATH': openssl + '/include',
-                     'LIBRARY_PATH': openssl, 'LD_LIBRARY_PATH': openssl})
+                     'LDFLAGS': '-L' + openssl, 'LD_LIBRARY_PATH': openssl})
 
 
 def test_tls_works_with_the_newest_gcc_and_openssl() -> None:

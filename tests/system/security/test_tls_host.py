@@ -4,6 +4,7 @@ are using OpenSSL."""
 
 import functools
 import os
+import re
 import subprocess
 import tempfile
 
@@ -26,7 +27,10 @@ def program() -> str:
          os.path.dirname(dropin.COMPAT),
          os.path.join(dropin.CLIENT, 'tls_host.c'),
          os.path.join(LIBRARIES, 'libcorral.so.0'), '-lssl', '-lcrypto',
-         '-Wl,-rpath,' + LIBRARIES], check=True, timeout=120)
+         '-Wl,-rpath,' + LIBRARIES, *os.environ.get('LDFLAGS', '').split()],
+        check=True, timeout=120)
+    libraries = subprocess.check_output(['ldd', path], text=True, timeout=60)
+    assert len(set(re.findall(r'libssl\.so\.\d+', libraries))) == 1, libraries
     return path
 
 
