@@ -6,11 +6,15 @@
  *
  * An item is deleted only after it has been processed. If you kill a worker
  * with kill -9, another worker receives its item when the session expires.
- * After three deliveries, the item moves to the queue /jobs/failed. */
+ * After three deliveries, the item moves to the queue /jobs/failed.
+ *
+ * To simulate an outage of the workers' database, create the file
+ * `database-down` in their directory. An empty item counts as malformed. */
 #include <corral/recipes.h>
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static int put_all(struct corral_queue *queue, char **texts, int count)
 {
@@ -39,10 +43,20 @@ static int consume_items(struct corral_queue *queue)
             return code;
         const char *text = corral_item_data(item, &len);
         printf("working on %.*s\n", (int)len, len ? text : "");
-        /* Process the item here. The item is complete only if the next call
-         * succeeds. After CORRAL_LOST, another worker may process it again, so
-         * the work should be atomic or safe to repeat. */
-        code = corral_item_finish_wait(item);
+        const char *outcome;
+        if (len == 0) {
+            outcome = "failed: the item is malformed";
+            code = corral_item_fail_wait(item);
+        } else if (access("database-down", F_OK) == 0) {
+            outcome = "returned: the database is down";
+            code = corral_item_return_wait(item); /* waits for the delay */
+        } else {
+            /* Process the item here. The item is complete only if the next call
+             * succeeds. After CORRAL_LOST, another worker may process it again,
+             * so the work should be atomic or safe to repeat. */
+            outcome = "finished";
+            code = corral_item_finish_wait(item);
+        }
         if (code == CORRAL_LOST)
             fprintf(stderr,
                     "lost the item: another worker may process it again\n");
@@ -51,7 +65,7 @@ static int consume_items(struct corral_queue *queue)
         else if (code)
             return code;
         else
-            printf("finished\n");
+            printf("%s\n", outcome);
     }
 }
 
@@ -66,7 +80,9 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct corral_options settings = {.hosts = argv[1], .renew_session = true};
     struct corral_queue_options options = {.max_attempts = 3,
-                                           .finish_after_lost = true};
+                                           .finish_after_lost = true,
+                                           .retry_delay_ms = 5000,
+                                           .skip_unreadable = true};
     int code = corral_open(&settings, &client);
     if (code == CORRAL_OK)
         code = corral_connect_wait(client, 10000);

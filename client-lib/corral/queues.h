@@ -21,15 +21,18 @@ struct corral_queue; /* an opaque queue handle */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
-/* Reports that an item was delivered max_attempts times without being finished
- * (see struct corral_queue_options). `name` is the item's original name. If
- * code is OK, the item has moved to the queue `path/failed` under a new name.
+/* Reports an item that has used its max_attempts or was passed to
+ * corral_item_fail(). `name` is the item's original name. If code is OK, the
+ * item has moved to the queue `path/failed` under a new name.
  *
  * Otherwise, code explains why the move failed, for example because of a full
  * disk. The queue handle keeps the item locked, so that consumers skip the
  * item, and retries the move. A move that exceeds the request size limit is not
  * retried, so that item stays locked until you destroy the queue handle or the
- * session ends. */
+ * session ends.
+ *
+ * With skip_unreadable, the callback also reports each skipped item, with the
+ * code NO_AUTH. */
 typedef void corral_item_failed_fn(void *arg, int code, const char *name);
 
 struct corral_queue_options {
@@ -61,6 +64,21 @@ struct corral_queue_options {
     int finish_after_lost;
     corral_item_failed_fn *failed; /* may be NULL */
     void *failed_arg;
+    /* If positive, corral_item_return() keeps the item locked for a delay,
+     * during which this handle takes no other item. A brief failure of another
+     * service then does not use up the attempts of every item.
+     *
+     * The delay starts at retry_delay_ms. It doubles with each further attempt
+     * of the item, or with each further return since this handle last finished
+     * an item, whichever number is larger. It never exceeds retry_delay_max_ms,
+     * which defaults to six times retry_delay_ms. */
+    int retry_delay_ms;
+    int retry_delay_max_ms;
+    /* Normally, a take fails with NO_AUTH if this client may not read the next
+     * item. If this field is not 0, the handle leaves such an item to other
+     * consumers, and tries it again within 30 seconds. A take still fails if
+     * the handle is already skipping 100 items. */
+    int64_t skip_unreadable;
 };
 
 /* Like corral_queue_create(), but with options, which are copied. */
@@ -90,8 +108,8 @@ CORRAL_API int corral_queue_put_wait(struct corral_queue *queue,
 struct corral_item; /* an opaque handle for an item taken from a queue */
 
 /* Receives the result of corral_queue_take(). If code is OK, the caller owns
- * item and must pass it to corral_item_finish() or corral_item_return().
- * Otherwise, item is NULL. */
+ * item and must pass it to corral_item_finish(), corral_item_return() or
+ * corral_item_fail(). Otherwise, item is NULL. */
 typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
 
 /* Takes the next available item, waiting up to wait_ms for one. No other client
@@ -101,7 +119,8 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * After wait_ms has elapsed, the call checks the queue one last time. Errors
  * include:
  *
- * - OPERATION_TIMEOUT: the last check found no available item.
+ * - OPERATION_TIMEOUT: the last check found no available item, or the handle
+ *   is waiting for a retry delay to end.
  * - CONNECTION_LOSS: a positive wait_ms has elapsed, and the last check failed
  *   because the client was disconnected or a reply took more than 2 seconds.
  * - LOST: the client's state is or became LOST. With renew_session and a
@@ -120,12 +139,12 @@ CORRAL_API int corral_queue_count(struct corral_queue *queue,
 CORRAL_API int corral_queue_count_wait(struct corral_queue *queue);
 
 /* Returns an item's data, and stores its length in *len unless len is NULL. The
- * data is valid until you call corral_item_finish() or corral_item_return(). */
+ * data is valid until you finish, return or fail the item. */
 CORRAL_API const void *corral_item_data(const struct corral_item *item,
                                         size_t *len);
 
-/* Returns the name of an item's znode. The string is valid until you call
- * corral_item_finish() or corral_item_return(). */
+/* Returns the name of an item's znode. The string is valid until you finish,
+ * return or fail the item. */
 CORRAL_API const char *corral_item_name(const struct corral_item *item);
 
 /* Returns the number of this delivery of the item, starting at 1. Returns 0 if
@@ -150,13 +169,29 @@ CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 
 /* Puts an item back at its position in the queue, and frees the handle. An item
  * that has already been delivered max_attempts times moves to the queue
- * `path/failed` instead.
+ * `path/failed` instead, without a delay.
+ *
+ * With retry_delay_ms, the call completes after the delay. Destroying the queue
+ * handle ends the delay, and corral_interrupt() ends the delay of the blocking
+ * form. In both cases, the item is returned and the call succeeds.
  *
  * If the client's state is or becomes LOST, the call fails with CORRAL_LOST,
  * and the library returns the item in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);
+
+/* Moves an item that can never succeed to the queue `path/failed`, and frees
+ * the handle. The queue does not need max_attempts. If the servers reject the
+ * move, the call fails, and the queue handle keeps the item locked as described
+ * for corral_item_failed_fn.
+ *
+ * Fails with CORRAL_LOST if the caller no longer held the item. The result is
+ * the same if the client's state is or becomes LOST, in which case the item may
+ * either move or be delivered again. */
+CORRAL_API int corral_item_fail(struct corral_item *item, corral_code_fn *done,
+                                void *arg);
+CORRAL_API int corral_item_fail_wait(struct corral_item *item);
 
 /* Returns true if the caller still holds the item (see "Loss of ownership"
  * in recipes.h). Thread-safe. */

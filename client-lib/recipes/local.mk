@@ -57,8 +57,11 @@ recipes_sources = \
 	client-lib/recipes/queue/queue.h \
 	client-lib/recipes/queue/queue_attempts.c \
 	client-lib/recipes/queue/queue_attempts.h \
+	client-lib/recipes/queue/queue_backoff.c \
+	client-lib/recipes/queue/queue_backoff.h \
 	client-lib/recipes/queue/queue_item.c \
 	client-lib/recipes/queue/queue_item.h \
+	client-lib/recipes/queue/queue_item_api.c \
 	client-lib/recipes/queue/queue_item_query.c \
 	client-lib/recipes/queue/queue_order.c \
 	client-lib/recipes/queue/queue_order.h \

@@ -13,8 +13,10 @@ enum {
     USUAL_PRIORITY = 100,
     TAKE_MS = 400,
     LOOK_MS = 5,
+    RETRY_DELAY_MS = 20,
     DEATHS = 40,
-    PUTS = 62 /* of a hundred steps: the queue grows */
+    FAILS = 10, /* the percentage of finishes that fail the item instead */
+    PUTS = 62   /* of a hundred steps: the queue grows */
 };
 
 static struct corral_queue *queue_of(struct worker *w)
@@ -26,9 +28,12 @@ static void queue_begin(struct worker *w)
 {
     struct corral_queue *queue;
     /* The limit makes every take count its attempt, but is never reached. */
-    const struct corral_queue_options options = {.max_attempts = 1000,
-                                                 .finish_after_lost = true};
-    int code = w->renew && w->id % 2 == 0
+    const struct corral_queue_options options = {
+        .max_attempts = w->renew ? 1000 : 0,
+        .finish_after_lost = w->renew,
+        .retry_delay_ms = RETRY_DELAY_MS,
+        .skip_unreadable = true};
+    int code = w->id % 2 == 0
                    ? corral_queue_open(w->client, w->path, &options, &queue)
                    : corral_queue_create(w->client, w->path, &queue);
 
@@ -112,6 +117,11 @@ static void put_away(struct worker *w, struct taken *taken)
     } else if (has_bug(w, "finish-unchecked")) {
         code = bug_finish_unchecked(w, taken->name);
         corral_item_return_wait(taken->item);
+    } else if (chance(w, FAILS)) {
+        /* The checker treats this like a finish, because both remove the entry.
+         * Unlike a finish, this call may have taken effect after LOST. */
+        code = corral_item_fail_wait(taken->item);
+        code = code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS : code;
     } else {
         code = corral_item_finish_wait(taken->item);
     }

@@ -8,7 +8,7 @@
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
-SIZED_ASSERT_NO_PADDING(struct corral_queue_options, failed_arg);
+SIZED_ASSERT_NO_PADDING(struct corral_queue_options, skip_unreadable);
 
 /* The state of a pending corral_queue_count() call. */
 struct count_request {
@@ -124,6 +124,12 @@ int corral_queue_open_sized(struct corral *client, const char *path,
     }
     if (options.max_attempts < 0) {
         return reason_bad_arguments("max_attempts must not be negative");
+    }
+    if (options.retry_delay_ms < 0 ||
+        (options.retry_delay_max_ms != 0 &&
+         options.retry_delay_max_ms < options.retry_delay_ms)) {
+        return reason_bad_arguments("retry_delay_ms must not be negative or "
+                                    "exceed retry_delay_max_ms");
     }
     made = MEM_NEW(struct corral_queue);
     made->options = options;

@@ -103,6 +103,13 @@ struct corral_queue {
     size_t unsettled_items;
     struct list parked_items; /* the failed items that could not be moved */
     struct local_attempts *local_attempts; /* see queue_attempts.c */
+    /* The returned items that stay locked for their retry delay. No take starts
+     * to lock an entry until this list is empty. */
+    struct list delayed_items;
+    int failures; /* the number of returns since the latest finish */
+    /* The entries that the takes skip until the timer runs. */
+    struct queue_set unreadable;
+    struct recipe_timer unreadable_timer;
 };
 
 /* Returns OK if a call may proceed, LOST while the session is presumed lost, or
@@ -180,7 +187,21 @@ void queue_item_detach(struct corral_item *item);
 /* Returns true if the delivery of an item may already have been counted. */
 bool queue_item_is_counted(const struct corral_item *item);
 
-/* Unlocks the failed items that could not be moved. */
-void queue_release_parked_items(struct corral_queue *queue);
+/* Unlocks the failed items that could not be moved, and the delayed items. */
+void queue_release_kept_items(struct corral_queue *queue);
+
+/* The ways in which the application can give up an item. */
+enum item_disposal {
+    DISPOSE_FINISH,
+    DISPOSE_RETURN,
+    DISPOSE_RETURN_BLOCKING, /* corral_interrupt() ends the retry delay */
+    DISPOSE_RETURN_AT_ONCE,  /* for a consumer that is stopping */
+    DISPOSE_FAIL
+};
+
+/* Implements corral_item_finish(), corral_item_return() and corral_item_fail().
+ * Thread-safe. */
+int queue_item_dispose(struct corral_item *item, enum item_disposal disposal,
+                       corral_code_fn *done, void *arg);
 
 #endif

@@ -46,6 +46,12 @@ int64_t queue_attempts_used(const struct corral_item *item)
            (local == NULL ? 0 : local->count);
 }
 
+bool queue_attempts_are_exhausted(const struct corral_item *item)
+{
+    return item->attempt > 0 &&
+           item->attempt >= item->queue->options.max_attempts;
+}
+
 void queue_attempts_count_locally(const struct corral_item *item)
 {
     struct local_count *local = find_local_count(item);
@@ -210,4 +216,14 @@ void queue_attempts_move(struct corral_item *item, retry_write_fn *moved)
 {
     item->moved = moved;
     retry_start(&item->reading, &item->recipe, send_get_acl, on_acl, item);
+}
+
+void queue_report_failed_item(const struct corral_item *item, int code)
+{
+    const struct corral_queue *queue = item->queue;
+
+    if (!queue->recipe.ended && queue->options.failed != NULL) {
+        queue->options.failed(queue->options.failed_arg, code,
+                              recipe_basename(item->path));
+    }
 }

@@ -12,6 +12,9 @@
 /* Returns the number of earlier deliveries. */
 int64_t queue_attempts_used(const struct corral_item *item);
 
+/* Returns true if this is the last delivery that max_attempts permits. */
+bool queue_attempts_are_exhausted(const struct corral_item *item);
+
 /* Counts a delivery on the servers. */
 void queue_attempts_count(struct corral_item *item, retry_write_fn *counted);
 
@@ -21,5 +24,8 @@ void queue_attempts_count_locally(const struct corral_item *item);
 /* Moves the entry, and leaves the lock znode in place. After WRITE_INTERRUPTED,
  * the caller must verify the lock, read the entry and try again. */
 void queue_attempts_move(struct corral_item *item, retry_write_fn *moved);
+
+/* Calls the queue's `failed` callback, which may destroy the queue. */
+void queue_report_failed_item(const struct corral_item *item, int code);
 
 #endif

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/queue/queue_attempts.h"
-#include "client-lib/wait.h"
+#include "client-lib/recipes/queue/queue_backoff.h"
 
 enum { MOVE_PAUSE_FIRST_MS = 250, MOVE_PAUSE_DOUBLINGS_MAX = 7 };
 
@@ -30,7 +30,7 @@ static void stop_item(void *recipe)
     retry_stop(&item->reading);
     recipe_unwatch(&item->lock_watch);
     recipe_timer_stop(&item->timer);
-    list_remove(&item->parked);
+    list_remove(&item->link);
 }
 
 /* Completes the pending take, finish or return, if there is one. A take
@@ -115,6 +115,18 @@ static void abandon(struct corral_item *item, int code)
     release(item);
     reason_restore(&reason);
     notify(item, code);
+}
+
+/* Gives up an entry that cannot be read. The take either skips it or fails. */
+static void abandon_unreadable(struct corral_item *item, int code)
+{
+    bool skips = queue_skip_unreadable(item, code);
+
+    (item->locked ? abandon : destroy_item)(item,
+                                            skips ? CORRAL_NO_NODE : code);
+    if (skips) {
+        queue_report_failed_item(item, code);
+    }
 }
 
 /* ---- reading ------------------------------------------------------------- */
@@ -273,6 +285,9 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
                     item);
     } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
         abandon(item, code);
+    } else if (result->parts_count > 0 &&
+               result->parts[0].code == CORRAL_NO_AUTH) {
+        abandon_unreadable(item, code);
     } else {
         item->lock_result.no_parent = code == CORRAL_NO_NODE &&
                                       result->parts_count > 0 &&
@@ -292,29 +307,24 @@ static void start_locking(struct corral_item *item)
 
 /* ---- failed items -------------------------------------------------------- */
 
-static void report_failed_item(const struct corral_item *item, int code)
+/* Lets the pending take continue, or the pending return succeed. Only
+ * corral_item_fail() receives the result of the move. */
+static void notify_after_move(struct corral_item *item, int code)
 {
-    const struct corral_queue *queue = item->queue;
-
-    if (!queue->recipe.ended && queue->options.failed != NULL) {
-        queue->options.failed(queue->options.failed_arg, code,
-                              recipe_basename(item->path));
+    if (item->disposal != DISPOSE_FAIL) {
+        code = item->take != NULL ? CORRAL_NO_NODE : CORRAL_OK;
     }
-}
-
-/* Lets the pending take continue, or the pending return succeed. */
-static void notify_after_move(struct corral_item *item)
-{
-    notify(item, item->take != NULL ? CORRAL_NO_NODE : CORRAL_OK);
+    notify(item, code);
 }
 
 static void complete_move(struct corral_item *item, bool moved)
 {
     release(item);
     if (moved) {
-        report_failed_item(item, CORRAL_OK);
+        queue_report_failed_item(item, CORRAL_OK);
     }
-    notify_after_move(item);
+    notify_after_move(item, moved ? CORRAL_OK
+                                  : recipe_set_lost_error(CORRAL_NO_NODE));
 }
 
 /* Keeps an item that cannot be moved locked, so that the rest of the queue can
@@ -324,7 +334,9 @@ static void park(struct corral_item *item, int code)
     int doublings = item->failed_moves;
 
     if (item->queue->recipe.ended || recipe_session_ended(code)) {
-        abandon(item, item->take != NULL ? code : CORRAL_OK);
+        bool reports = item->take != NULL || item->disposal == DISPOSE_FAIL;
+
+        abandon(item, reports ? code : CORRAL_OK);
         return;
     }
     item->step = ITEM_PARKED;
@@ -334,10 +346,10 @@ static void park(struct corral_item *item, int code)
         code != CORRAL_MARSHALLING_ERROR) {
         recipe_timer_set(&item->timer, MOVE_PAUSE_FIRST_MS << doublings);
     }
-    if (list_empty(&item->parked)) {
-        list_push_back(&item->queue->parked_items, &item->parked);
-        report_failed_item(item, code);
-        notify_after_move(item);
+    if (list_empty(&item->link)) {
+        list_push_back(&item->queue->parked_items, &item->link);
+        queue_report_failed_item(item, code);
+        notify_after_move(item, code);
     }
 }
 
@@ -371,10 +383,13 @@ static void continue_move(struct corral_item *item)
     }
 }
 
-void queue_release_parked_items(struct corral_queue *queue)
+void queue_release_kept_items(struct corral_queue *queue)
 {
+    LIST_EACH (&queue->delayed_items, at, after) {
+        release(LIST_ENTRY(at, struct corral_item, link));
+    }
     LIST_EACH (&queue->parked_items, at, after) {
-        release(LIST_ENTRY(at, struct corral_item, parked));
+        release(LIST_ENTRY(at, struct corral_item, link));
     }
 }
 
@@ -443,7 +458,7 @@ static void continue_take(struct corral_item *item)
     } else if (item->entry == NULL) {
         read_entry(item);
     } else if (item->entry->code != CORRAL_OK) {
-        abandon(item, item->entry->code);
+        abandon_unreadable(item, item->entry->code);
     } else if (!recipe_session_is_lost(item->recipe.client)) {
         /* Otherwise, the take continues when the session is confirmed. */
         count_and_deliver(item);
@@ -554,6 +569,8 @@ static void on_timer(void *recipe)
     if (item->step == ITEM_PARKED) {
         item->step = ITEM_MOVE;
         advance(item);
+    } else if (item->step == ITEM_DELAY) {
+        release(item);
     } else {
         unlock(item);
     }
@@ -627,6 +644,26 @@ static void on_session_state(void *recipe, enum corral_state state)
     }
 }
 
+static void on_interrupted(void *recipe)
+{
+    struct corral_item *item = recipe;
+
+    if (item->step == ITEM_DELAY && item->disposal == DISPOSE_RETURN_BLOCKING) {
+        release(item);
+    }
+}
+
+static void end_item(void *recipe)
+{
+    struct corral_item *item = recipe;
+
+    /* A guarded multi destroys the item that it has finished in ITEM_HELD. */
+    if (item->step == ITEM_HELD || item->step == ITEM_FINISH) {
+        item->queue->failures = 0;
+    }
+    stop_item(item);
+}
+
 static void item_free(void *recipe)
 {
     struct corral_item *item = recipe;
@@ -645,7 +682,8 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
 {
     static const struct recipe_type type = {.state = on_session_state,
                                             .expired = on_session_expired,
-                                            .end = stop_item,
+                                            .interrupted = on_interrupted,
+                                            .end = end_item,
                                             .free = item_free};
     struct corral_item *item = MEM_NEW(struct corral_item);
 
@@ -658,7 +696,7 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
     item->queue = take->queue;
     item->writer.client = recipe_ref(&take->queue->recipe)->client;
     item->writer.recipe = &item->recipe;
-    list_init(&item->parked);
+    list_init(&item->link);
     recipe_timer_init(&item->timer, &item->recipe, on_timer);
     recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
@@ -672,21 +710,7 @@ void queue_item_detach(struct corral_item *item)
     release(item);
 }
 
-/* ---- public functions ---------------------------------------------------- */
-
-static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
-                             corral_code_fn *done, void *arg)
-{
-    int code = recipe_check_handle(item);
-
-    if (code != CORRAL_OK) {
-        return code;
-    }
-    item->done = done;
-    item->arg = arg;
-    recipe_post_call(&item->recipe, fn, item);
-    return CORRAL_OK;
-}
+/* ---- calls from the application ------------------------------------------ */
 
 /* Forgets any interrupted write of the take. */
 static void reset_writer(struct corral_item *item)
@@ -711,22 +735,26 @@ static void handle_item_finish(void *arg)
     }
 }
 
-int corral_item_finish(struct corral_item *item, corral_code_fn *done,
-                       void *arg)
-{
-    return forward_item_call(item, handle_item_finish, done, arg);
-}
-
 static void handle_item_return(void *arg)
 {
     struct corral_item *item = arg;
+    bool fails = item->disposal == DISPOSE_FAIL;
+    int delay_ms = queue_backoff_count_return(item);
 
-    if (item->locked && item->attempt > 0 &&
-        item->attempt >= item->queue->options.max_attempts) {
+    if (item->locked && (fails || queue_attempts_are_exhausted(item))) {
         reset_writer(item);
         item->step = ITEM_MOVE;
         forget_entry(item);
         advance(item);
+    } else if (fails) {
+        abandon(item, recipe_set_lost_error(item->loss));
+    } else if (delay_ms > 0) {
+        item->step = ITEM_DELAY;
+        list_push_back(&item->queue->delayed_items, &item->link);
+        recipe_timer_set(&item->timer, delay_ms);
+        /* Hold the takes back until the item is unlocked. */
+        mark_unsettled(item);
+        queue_restart_takes(item->queue);
     } else {
         release(item);
     }
@@ -735,24 +763,20 @@ static void handle_item_return(void *arg)
     }
 }
 
-int corral_item_return(struct corral_item *item, corral_code_fn *done,
-                       void *arg)
+int queue_item_dispose(struct corral_item *item, enum item_disposal disposal,
+                       corral_code_fn *done, void *arg)
 {
-    return forward_item_call(item, handle_item_return, done, arg);
-}
+    int code = recipe_check_handle(item);
 
-int corral_item_finish_wait(struct corral_item *item)
-{
-    struct corral *client = recipe_client(item);
-
-    WAIT_FOR(NULL,
-             corral_item_finish(item, waiter_complete_with_code, waiting));
-}
-
-int corral_item_return_wait(struct corral_item *item)
-{
-    struct corral *client = recipe_client(item);
-
-    WAIT_FOR(NULL,
-             corral_item_return(item, waiter_complete_with_code, waiting));
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    item->disposal = disposal;
+    item->done = done;
+    item->arg = arg;
+    recipe_post_call(&item->recipe,
+                     disposal == DISPOSE_FINISH ? handle_item_finish
+                                                : handle_item_return,
+                     item);
+    return CORRAL_OK;
 }

@@ -10,6 +10,7 @@ enum item_step {
     ITEM_READ,   /* read the entry, and count the attempt */
     ITEM_HELD,   /* wait for the application to finish or return the item */
     ITEM_FINISH, /* delete the lock znode and the entry */
+    ITEM_DELAY,  /* keep the lock of a returned item for the retry delay */
     ITEM_MOVE,   /* move the entry to the queue of failed items */
     ITEM_PARKED, /* keep the lock until the move is retried */
     ITEM_RELEASE /* delete the lock znode */
@@ -25,10 +26,11 @@ struct corral_item {
     enum item_step step;
     struct retry_writer writer;
     struct retry *reading;
-    struct recipe_timer timer;   /* unlocks a lost item, or retries a move */
+    struct recipe_timer timer;   /* unlocks the item, or retries a move */
     struct corral_result *entry; /* the result of reading the entry, or NULL */
     int64_t czxid;               /* the czxid of the entry when it was locked */
-    corral_code_fn *done; /* the callback of a pending finish or return */
+    enum item_disposal disposal; /* valid after ITEM_HELD */
+    corral_code_fn *done;        /* the callback of the pending disposal */
     void *arg;
 
     struct queue_lock_result lock_result;
@@ -40,14 +42,14 @@ struct corral_item {
     bool unlocking; /* the lock znode is being deleted */
     bool unsettled; /* the item is included in queue->unsettled_items */
 
-    /* The remaining fields are used only with max_attempts. */
+    /* The remaining fields are used only for items that fail. */
     int attempt;
     bool attempt_recorded;   /* a reply has settled the count of this attempt */
     int64_t counted_version; /* the entry's version with this attempt, or 0 */
     struct corral_result *acl; /* the entry's ACL, during a move */
     retry_write_fn *moved;
     int failed_moves;
-    struct list parked; /* the link in queue->parked_items */
+    struct list link; /* in queue->parked_items or queue->delayed_items */
 };
 
 /* Returns OK if a write may rely on the latest read of the lock znode. */

@@ -175,19 +175,22 @@ static size_t count_wanted_entries(const void *recipe)
 {
     const struct corral_queue *queue = recipe;
 
-    return count_waiting_takes(queue) + queue->tickets.other_count;
+    return count_waiting_takes(queue) + queue->tickets.other_count +
+           queue->unreadable.count;
 }
 
 static void use_refreshed_view(struct corral_queue *queue)
 {
-    size_t wanted = count_wanted_entries(queue);
+    size_t wanted = count_wanted_entries(queue) - queue->unreadable.count;
     const char **names = MEM_ARRAY(const char *, wanted + 1);
     const char *name = NULL;
     size_t count = 0;
 
     while (count < wanted &&
            (name = queue_view_next(&queue->view, name)) != NULL) {
-        names[count++] = name;
+        if (!queue_set_contains(&queue->unreadable, name)) {
+            names[count++] = name;
+        }
     }
     assign_entries(queue, names, count,
                    queue_tickets_evict_stalled(&queue->tickets, names, count) ||
@@ -327,6 +330,11 @@ void queue_serve_pending_takes(struct corral_queue *queue)
     if (list_empty(&queue->takes_waiting)) {
         stop_polling(queue);
         queue_view_release(&queue->view);
+    } else if (!list_empty(&queue->delayed_items)) {
+        /* A ticket would reserve an entry that this handle will not take. */
+        stop_polling(queue);
+        queue_view_release(&queue->view);
+        queue_tickets_shrink(&queue->tickets, 0);
     } else if (queue->view.refreshing || queue->making != 0 ||
                queue->unsettled_items > 0 ||
                recipe_session_is_lost(queue->recipe.client)) {
@@ -385,6 +393,11 @@ static void handle_deadline(struct queue_take *take, int64_t now_ms)
     if (take->interrupted) {
         reason_set("");
         mark_take_done(take, CORRAL_INTERRUPTED);
+        return;
+    }
+    if (take->item == NULL && !list_empty(&take->queue->delayed_items)) {
+        reason_set("the consumer is waiting for a retry delay to end");
+        mark_take_done(take, CORRAL_OPERATION_TIMEOUT);
         return;
     }
     if (take->last_attempt) {
@@ -470,8 +483,17 @@ void queue_interrupt_takes(void *recipe)
     check_deadlines(queue);
 }
 
+static void retry_unreadable_entries(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+
+    queue_set_clear(&queue->unreadable);
+    queue_restart_takes(queue);
+}
+
 void queue_consumer_init(struct corral_queue *queue)
 {
+    list_init(&queue->delayed_items);
     list_init(&queue->takes_waiting);
     list_init(&queue->takes_locking);
     list_init(&queue->takes_done);
@@ -486,6 +508,8 @@ void queue_consumer_init(struct corral_queue *queue)
                        on_tickets_changed);
     recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);
     recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
+    recipe_timer_init(&queue->unreadable_timer, &queue->recipe,
+                      retry_unreadable_entries);
 }
 
 void queue_consumer_handle_disconnect(struct corral_queue *queue)
@@ -562,7 +586,7 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
  * canceled. */
 static void return_unwanted_item(void *item)
 {
-    (void)corral_item_return(item, NULL, NULL);
+    (void)queue_item_dispose(item, DISPOSE_RETURN_AT_ONCE, NULL, NULL);
 }
 
 static void on_blocking_take_done(void *waiter, int code,
@@ -599,13 +623,15 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 {
     stop_polling(queue);
     queue_view_reset(&queue->view);
-    queue_release_parked_items(queue);
+    recipe_timer_stop(&queue->unreadable_timer);
+    queue_release_kept_items(queue);
     queue_fail_pending_takes(queue, CORRAL_CLOSING);
 }
 
 void queue_consumer_deinit(struct corral_queue *queue)
 {
     mem_free(queue->local_attempts);
+    queue_set_clear(&queue->unreadable);
     queue_view_reset(&queue->view);
 }
 

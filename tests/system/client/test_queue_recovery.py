@@ -32,7 +32,9 @@ libcorral.library.corral_code_name.restype = ctypes.c_char_p
 class Options(ctypes.Structure):
     _fields_ = [('max_attempts', ctypes.c_int),
                 ('finish_after_lost', ctypes.c_int), ('failed', FailedFn),
-                ('failed_arg', Handle)]
+                ('failed_arg', Handle), ('retry_delay_ms', ctypes.c_int),
+                ('retry_delay_max_ms', ctypes.c_int),
+                ('skip_unreadable', ctypes.c_int64)]
 
 
 class Queue:
@@ -40,9 +42,10 @@ class Queue:
                  **options: int) -> None:
         self.failures: List[int] = []
         failed = FailedFn(lambda _, code, name: self.failures.append(code))
-        self.handle = client.recipe(
-            'queue_open', 'queue_destroy', path,
-            ctypes.byref(Options(failed=failed, **options)))
+        given, self.handle = Options(failed=failed, **options), Handle()
+        check('queue_open_sized', client.handle, path, ctypes.byref(given),
+              ctypes.byref(self.handle), ctypes.sizeof(given))
+        client.recipes.append(('queue_destroy', self.handle, given))
         for item in items:
             equal(self.put(item), OK)
 
@@ -78,7 +81,8 @@ def proxied(address: Address,
 def test_failing_and_crashing_commands_use_up_their_attempts(
         address: Address, zk: Kazoo, path: str) -> None:
     cli = Cli('%s:%d' % address)
-    take = 'queue', 'take', '--repeat', '--wait', '0s', '--attempts', '2', path
+    take = ('queue', 'take', '--repeat', '--wait', '0s', '--attempts', '2',
+            '--retry-delay', '0s', path)
     jobs = [b'echo a$CORRAL_ATTEMPT; exec sleep 60',
             b'echo b$CORRAL_ATTEMPT; exit 127',
             b'echo c$CORRAL_ATTEMPT; kill -9 $$']
@@ -99,7 +103,7 @@ def test_failing_and_crashing_commands_use_up_their_attempts(
     wait_for(lambda: not children(zk, path + '/taken'), 'the unlocked item')
     status, out, err = cli.result(*take, '--', 'sh')
     equal((status, out.split()), (121, b'b1 b2 c1 c2 good'.split()))
-    assert b'entry-100-0000000000 has no attempts left; moved' in err, err
+    assert b'moved item entry-100-0000000000 to' in err, err
     equal(children(zk, path + '/entries'), [])
     cli('queue', 'take', '--repeat', '--wait', '0s', path + '/failed', '--',
         CORRAL, 'queue', 'put', path, '-f', '-',

@@ -8,11 +8,14 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "client-lib/recipes/queue/queue.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
+
+enum { RETRY_DELAY_MS = 5000 };
 
 static const struct corral_queue_options default_options;
 
@@ -252,27 +255,27 @@ static void report_failed_item(void *arg, int code, const char *name)
     const char *path = worker->args->words[0];
 
     if (code == CORRAL_OK) {
-        cli_notice(worker->cli,
-                   "item %s has no attempts left; moved it to %s/failed", name,
+        cli_notice(worker->cli, "moved item %s to %s/failed", name,
                    strcmp(path, "/") == 0 ? "" : path);
     } else {
-        cli_notice(worker->cli,
-                   "item %s has no attempts left; skipping it because it "
-                   "cannot be moved: %s",
-                   name, corral_code_text(code));
+        cli_notice(
+            worker->cli,
+            "skipping item %s because it cannot be read, or cannot be moved "
+            "to the failed queue: %s",
+            name, corral_code_text(code));
     }
 }
 
-/* Finishes or returns the item, and waits for the result. Returns CLI_OK if the
- * worker can continue. */
+/* Finishes, returns or fails the item, and waits for the result. Returns CLI_OK
+ * if the worker can continue. */
 static int release_item(struct worker *worker, struct corral_item *item,
-                        bool finish)
+                        enum item_disposal disposal)
 {
     struct cli *cli = worker->cli;
+    bool finish = disposal == DISPOSE_FINISH;
     int code, status;
 
-    (void)(finish ? corral_item_finish
-                  : corral_item_return)(item, cli_post_done_event, cli);
+    (void)queue_item_dispose(item, disposal, cli_post_done_event, cli);
     code = cli_wait_done_or_expired(cli, cli->client);
     worker->reply_pending = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
     if (code == INT_MIN) {
@@ -284,14 +287,46 @@ static int release_item(struct worker *worker, struct corral_item *item,
                    "the session survives, and may otherwise run again");
         return CLI_OK;
     }
+    if (disposal == DISPOSE_FAIL && code != CORRAL_LOST &&
+        code != CORRAL_CONNECTION_LOSS && !recipe_session_ended(code)) {
+        return CLI_OK; /* report_failed_item() has reported the result. */
+    }
     status =
         cli_fail(cli, code,
-                 finish ? "queue take: cannot remove the item from the queue"
-                        : "queue take: cannot return the item to the queue",
+                 disposal == DISPOSE_FAIL
+                     ? "queue take: cannot move the item to the failed queue"
+                 : finish ? "queue take: cannot remove the item from the queue"
+                          : "queue take: cannot return the item to the queue",
                  worker->args->words[0]);
     return worker->survives_loss &&
                    (code == CORRAL_LOST || code == CORRAL_CONNECTION_LOSS)
                ? CLI_OK
+               : status;
+}
+
+/* Disposes of an item whose command has exited with a nonzero status. Returns
+ * CLI_OK if the worker can continue. */
+static int handle_failed_command(struct worker *worker,
+                                 struct corral_item *item, int status)
+{
+    const struct cli_args *args = worker->args;
+    bool hopeless = status == cli_opt_number(args, CLI_OPTION_FAIL_STATUS, 0);
+    int released;
+
+    if (hopeless) {
+        cli_notice(worker->cli, "item %s failed with status %d",
+                   corral_item_name(item), status);
+    } else if (worker->max_attempts > 0) {
+        cli_notice(worker->cli,
+                   "item %s failed with status %d (attempt %d of %d)",
+                   corral_item_name(item), status, corral_item_attempt(item),
+                   worker->max_attempts);
+    }
+    released =
+        release_item(worker, item, hopeless ? DISPOSE_FAIL : DISPOSE_RETURN);
+    return cli_has_opt(args, CLI_OPTION_REPEAT) &&
+                   (hopeless || worker->max_attempts > 0)
+               ? released
                : status;
 }
 
@@ -308,25 +343,20 @@ static int process_item(struct worker *worker, struct corral_item *item)
                      : run_with_item(cli, args, item, &completed);
 
     if (status == CLI_OK) {
-        return release_item(worker, item, true);
+        return release_item(worker, item, DISPOSE_FINISH);
     }
     if (status == CLI_LOST && !completed) {
         /* Do not wait for the item to be returned to the queue. The library
          * returns it once a server is reachable again. */
-        (void)corral_item_return(item, NULL, NULL);
+        (void)queue_item_dispose(item, DISPOSE_RETURN_AT_ONCE, NULL, NULL);
         return worker->survives_loss && !cli_is_interrupted(cli) ? CLI_OK
                                                                  : status;
     }
     /* A command that cannot start would fail for every item. */
-    if (completed && worker->max_attempts > 0 && !cli_is_interrupted(cli)) {
-        cli_notice(cli, "item %s failed with status %d (attempt %d of %d)",
-                   corral_item_name(item), status, corral_item_attempt(item),
-                   worker->max_attempts);
-        if (cli_has_opt(args, CLI_OPTION_REPEAT)) {
-            return release_item(worker, item, false);
-        }
+    if (completed && !cli_is_interrupted(cli)) {
+        return handle_failed_command(worker, item, status);
     }
-    (void)release_item(worker, item, false);
+    (void)release_item(worker, item, DISPOSE_RETURN_AT_ONCE);
     return status;
 }
 
@@ -405,8 +435,13 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
         .max_attempts = (int)cli_opt_number(args, CLI_OPTION_ATTEMPTS, 0),
         .survives_loss =
             cli->renew_session && cli_has_opt(args, CLI_OPTION_REPEAT)};
+    bool retries =
+        worker.max_attempts > 0 && cli_has_opt(args, CLI_OPTION_REPEAT);
     const struct corral_queue_options options = {
         .max_attempts = worker.max_attempts,
+        .retry_delay_ms = (int)cli_opt_number(args, CLI_OPTION_RETRY_DELAY,
+                                              retries ? RETRY_DELAY_MS : 0),
+        .skip_unreadable = retries,
         .finish_after_lost = worker.survives_loss,
         .failed = report_failed_item,
         .failed_arg = &worker};

@@ -19,6 +19,13 @@ static const struct cli_option take_options[] = {
     {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
      .help = "move an item to the queue PATH/failed after N unsuccessful "
              "deliveries; --repeat then continues if COMMAND fails"},
+    {CLI_OPTION_RETRY_DELAY, "retry-delay", "DURATION", CLI_TIME,
+     .help = "after COMMAND fails, keep the item locked for this long; further "
+             "failures double the delay, up to six times DURATION (default: 5s "
+             "with --repeat and --attempts, otherwise 0s)"},
+    {CLI_OPTION_FAIL_STATUS, "fail-status", "N", CLI_INT, .min = 1, .max = 255,
+     .help = "if COMMAND exits with status N, move the item to PATH/failed at "
+             "once; --repeat then continues"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option barrier_options[] = {
@@ -70,6 +77,7 @@ const struct cli_command cli_recipe_commands[] = {
      .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
      "[--wait DURATION] [--repeat] [--attempts N]\n"
+     "       [--retry-delay DURATION] [--fail-status N]\n"
      "       [--release-delay DURATION] PATH [-- COMMAND...]",
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      cli_queue_take, CLI_RUNS,
