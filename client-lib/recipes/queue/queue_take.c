@@ -322,6 +322,23 @@ static void wait_for_entries(struct corral_queue *queue)
     }
 }
 
+/* Stops looking for entries during a retry delay. Gives up the tickets, which
+ * would reserve entries, and lets the takes in their last attempt time out. */
+static void pause_takes(struct corral_queue *queue)
+{
+    stop_polling(queue);
+    queue_view_release(&queue->view);
+    queue_tickets_shrink(&queue->tickets, 0);
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+        if (take->last_attempt) {
+            take->due_ms = 0;
+            recipe_timer_set(&queue->take_due, 0);
+        }
+    }
+}
+
 void queue_serve_pending_takes(struct corral_queue *queue)
 {
     if (queue->recipe.ended) {
@@ -331,10 +348,7 @@ void queue_serve_pending_takes(struct corral_queue *queue)
         stop_polling(queue);
         queue_view_release(&queue->view);
     } else if (!list_empty(&queue->delayed_items)) {
-        /* A ticket would reserve an entry that this handle will not take. */
-        stop_polling(queue);
-        queue_view_release(&queue->view);
-        queue_tickets_shrink(&queue->tickets, 0);
+        pause_takes(queue);
     } else if (queue->view.refreshing || queue->making != 0 ||
                queue->unsettled_items > 0 ||
                recipe_session_is_lost(queue->recipe.client)) {

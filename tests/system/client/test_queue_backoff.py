@@ -32,9 +32,12 @@ def return_ms(item: Handle) -> float:
 def start_delay(queue: Queue, item: Handle) -> Any:
     """Returns the item on another thread, and waits until the delay has begun.
     The queue must have no other item."""
+    def is_delayed() -> bool:
+        equal(queue.take_error(), TIMEOUT)
+        return 'retry delay' in libcorral.reason()
+
     returning = start(call, 'item_return_wait', item)
-    wait_for(lambda: queue.take_error() == TIMEOUT and
-             'retry delay' in libcorral.reason(), 'the delay')
+    wait_for(lambda: start(is_delayed).result(20), 'the delay')
     return returning
 
 
