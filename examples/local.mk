@@ -12,6 +12,7 @@ example_programs = \
 	examples/membership \
 	examples/mirror \
 	examples/partition \
+	examples/phases \
 	examples/poll \
 	examples/queue
 noinst_PROGRAMS += $(example_programs)
@@ -71,6 +72,11 @@ examples_partition_SOURCES = examples/partition.c
 examples_partition_CPPFLAGS = $(example_cppflags)
 examples_partition_CFLAGS = $(example_cflags)
 examples_partition_LDADD = libcorral.la
+
+examples_phases_SOURCES = examples/phases.c
+examples_phases_CPPFLAGS = $(example_cppflags)
+examples_phases_CFLAGS = $(example_cflags)
+examples_phases_LDADD = libcorral.la
 
 examples_poll_SOURCES = examples/poll.c
 examples_poll_CPPFLAGS = $(example_cppflags)

@@ -76,8 +76,10 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * outlasts wait_ms, no server can confirm that the member has withdrawn, so the
  * call can fail with LOST instead of OPERATION_TIMEOUT.
  *
- * A member whose session expires loses its znode and must wait for the next
- * round, even with corral_double_barrier_create_at_least(). */
+ * If the session is renewed during the wait, the member arrives again. If its
+ * round has started in the meantime, or the servers have deleted the empty
+ * barrier, the call fails with LOST instead. A later call then waits for the
+ * next round, even with corral_double_barrier_create_at_least(). */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

@@ -149,6 +149,8 @@ void barrier_mark_node_lost(struct corral_double_barrier *barrier)
     if (barrier->node != NULL) {
         mem_free(barrier->lost_node);
         barrier->lost_node = barrier->node;
+        barrier->may_have_missed =
+            barrier->phase != PHASE_IN && barrier->phase != PHASE_LEAVING;
         barrier->node = NULL;
     }
 }
@@ -209,6 +211,31 @@ step_after_deletion(struct corral_double_barrier *barrier)
     return barrier->timed_out ? STEP_DONE : barrier_arrive(barrier);
 }
 
+/* Fails the enter call, so that the member takes no place in a later round. */
+static enum barrier_step
+report_missed_round(struct corral_double_barrier *barrier, int *code)
+{
+    barrier->may_have_missed = false;
+    reason_set("this member lost its znode, and its round may have started "
+               "without it");
+    *code = CORRAL_LOST;
+    return STEP_DONE;
+}
+
+/* Returns true if the barrier's version has changed since it was last read, and
+ * enough children have existed in the meantime for a full round and `ready`. */
+static bool shows_full_round(const struct corral_double_barrier *barrier,
+                             const struct corral_stat *now)
+{
+    const struct corral_stat *before = &barrier->stat;
+    /* cversion counts both the creations and the deletions of children. */
+    int64_t changes = (uint32_t)now->cversion - (uint32_t)before->cversion;
+    int64_t existed =
+        (changes + before->children_count + now->children_count) / 2;
+
+    return now->version != barrier->version && existed > barrier->count;
+}
+
 static bool may_join_running_round(const struct corral_double_barrier *barrier)
 {
     return barrier->at_least && barrier->lost_node == NULL &&
@@ -221,6 +248,7 @@ step_after_listing_on_arrival(struct corral_double_barrier *barrier)
     if (barrier->list.has_node) { /* the reply to STEP_JOIN was lost */
         barrier->phase = PHASE_JOINED;
         barrier->joined_zxid = 0;
+        barrier->may_have_missed = false;
         return STEP_WATCH;
     }
     barrier_clear_own_path(barrier);
@@ -322,10 +350,19 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
 
     switch (barrier->step) {
         case STEP_READ:
+            /* A deleted container leaves no trace of its rounds. */
+            if (barrier->may_have_missed &&
+                (!ok || result->stat->czxid != barrier->stat.czxid ||
+                 shows_full_round(barrier, result->stat))) {
+                return report_missed_round(barrier, code);
+            }
             return ok ? step_after_read(barrier, result) : STEP_PARENT;
         case STEP_PARENT:
             return ok ? STEP_READ : STEP_DONE;
         case STEP_PROBE:
+            if (ok && barrier->may_have_missed) {
+                return report_missed_round(barrier, code);
+            }
             return ok ? STEP_LIST : STEP_JOIN;
         case STEP_LIST:
         case STEP_RECOVER:
@@ -337,6 +374,7 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
             }
             barrier->phase = PHASE_JOINED;
             barrier->joined_zxid = result->zxid;
+            barrier->may_have_missed = false;
             return STEP_WATCH;
         case STEP_ADMIT:
             if (*code == CORRAL_BAD_VERSION) {
@@ -498,14 +536,8 @@ static void on_ready_node_stat(void *arg, const struct corral_result *result)
 static bool shows_admission(const struct corral_double_barrier *barrier,
                             const struct corral_result *result)
 {
-    const struct corral_stat *before = &barrier->stat, *now = result->stat;
-    /* cversion counts both the creations and the deletions of children. */
-    int64_t changes = (uint32_t)now->cversion - (uint32_t)before->cversion;
-    int64_t existed =
-        (changes + before->children_count + now->children_count) / 2;
-
-    return now->version != barrier->version && now->pzxid >= now->mzxid &&
-           existed > barrier->count &&
+    return shows_full_round(barrier, result->stat) &&
+           result->stat->pzxid >= result->stat->mzxid &&
            slice_equal(slice_make(barrier->data, barrier->len),
                        slice_make(result->data, result->data_len));
 }

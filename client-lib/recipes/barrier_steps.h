@@ -60,6 +60,9 @@ struct corral_double_barrier {
      * The running round may have counted that znode, so the member must not
      * join a running round while this field is set. */
     char *lost_node;
+    /* True if the member lost its znode before it could report an admission,
+     * and has yet to find out whether its round started without it. */
+    bool may_have_missed;
     bool left_early; /* the member abandoned a leave, so its round may still run
                       */
     /* The data of the barrier's znode when it was last read. The multi that

@@ -162,7 +162,7 @@ def test_only_blocking_waits_are_interrupted(s: Any) -> None:
 
 
 @each_server
-def test_a_renewed_member_waits_for_the_next_round(s: Any) -> None:
+def test_a_renewed_member_does_not_join_a_running_round(s: Any) -> None:
     for form in '', '_at_least':
         with clients(s, renew_session=1) as (client, other, proxy):
             working, admitted, alone = (Pair(s, client, other, form)
@@ -171,7 +171,8 @@ def test_a_renewed_member_waits_for_the_next_round(s: Any) -> None:
             calls = [start('barrier_wait', client.handle, gate, -1)]
             wait_for_watch(s, gate)
             working.both(ENTER)
-            calls.append(admitted.arrive())
+            missed = admitted.arrive()
+            s.zk.create(alone.path)
             waiting = alone.arrive()
             proxy.refuse()
             together(ENTER, admitted.theirs)
@@ -181,11 +182,47 @@ def test_a_renewed_member_waits_for_the_next_round(s: Any) -> None:
             expect(OK, waiting, start(ENTER, alone.theirs, -1))
             equal(call(LEAVE, working.ours, -1), LOST)
             equal(call(ENTER, working.ours, 0), TIMEOUT)
+            expect(LOST, missed)
+            calls.append(start(ENTER, admitted.ours, -1))
             equal([each.done() for each in calls], [False, False])
             together(LEAVE, working.theirs, admitted.theirs)
             s.zk.delete(gate)
             expect(OK, start(ENTER, admitted.theirs, -1), *calls)
             working.both(ENTER, LEAVE)
+
+
+@each_server
+def test_a_renewed_member_learns_that_it_missed_its_round(s: Any) -> None:
+    with clients(s, renew_session=1) as (client, other, proxy):
+        finished, deleted, replaced, interrupted, edited = pairs = [
+            Pair(s, client, other) for _ in range(5)]
+        for pair in pairs:
+            s.zk.create(pair.path)
+        first = interrupted.arrive()
+        proxy.refuse()
+        call('interrupt', client.handle)
+        expect(INTERRUPTED, first)
+        call('interrupt_clear', client.handle)
+        together(ENTER, interrupted.theirs)
+        proxy.allow()
+        check('connect_wait', client.handle, 30000)
+        calls = [pair.arrive() for pair in (finished, deleted, replaced)]
+        waiting = edited.arrive()
+        proxy.refuse()
+        together(ENTER, finished.theirs, deleted.theirs, replaced.theirs)
+        expire(s, client)
+        together(LEAVE, *(pair.theirs for pair in pairs[:4]))
+        s.zk.delete(deleted.path)
+        s.zk.delete(replaced.path)
+        s.zk.create(replaced.path)
+        s.zk.set(edited.path, b'input')
+        proxy.allow()
+        expect(LOST, *calls)
+        expect(LOST, start(ENTER, interrupted.ours, -1))
+        expect(OK, waiting, start(ENTER, edited.theirs, -1))
+        for pair in pairs[:4]:
+            equal(call(ENTER, pair.theirs, 0), TIMEOUT)
+            pair.both(ENTER, LEAVE)
 
 
 @each_server_if_long
@@ -198,6 +235,7 @@ def test_a_renewing_client_waits_through_an_outage(s: Any) -> None:
         left = start(LEAVE, leaving.ours, -1)
         wait_for(lambda: any(name in s.server.word('wchp') for name in names),
                  'the member to wait')
+        s.zk.create(limited.path)
         unconfirmed = limited.arrive(3000)
         proxy.refuse()
         lose_contact(s, client)

@@ -212,6 +212,18 @@ def all_in_all_out(hosts, _):
                 assert p.when('all participants have entered') > started
 
 
+def test_only_an_unfinished_phase_is_repeated() -> None:
+    with CorralServer(SHORT) as server, \
+            Program('phases', server.hosts, '/run', 2, 'a') as a:
+        with Program('phases', server.hosts, '/run', 2, 'b') as crashed:
+            crashed.when('^working on phase 2')
+        with Program('phases', server.hosts, '/run', 2, 'b') as b:
+            assert [a.end(), b.end()] == [0, 0], (str(a), str(b))
+        assert [[text[-1] for text in p.texts()[:-1]] for p in (a, b)] == \
+            [['1', '2', '3'], ['2', '3']], (str(a), str(b))
+        assert a.when('phase 3') > b.when('phase 2'), (a.lines, b.lines)
+
+
 def another_leads(hosts, server):
     with Program('election', hosts, '/leader', 'alpha') as a:
         a.when('^leading$')
