@@ -92,7 +92,8 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - INTERRUPTED: corral_interrupt() stopped the blocking form. The handle
  *   leaves the wait queue.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
- *   number of leases differs from options.leases.
+ *   number of leases differs from options.leases. On Corral servers, an idle
+ *   semaphore whose path is a container accepts the new number instead.
  * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under
  *   the lock's path have overflowed. This happens only on Apache ZooKeeper.
  * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error.

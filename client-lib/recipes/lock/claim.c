@@ -62,6 +62,7 @@ static void stop_contending(struct corral_claim *claim)
 {
     recipe_timer_stop(&claim->recovery);
     retry_stop(&claim->lock_wait);
+    retry_stop(&claim->size_read);
     retry_stop(&claim->size_writer.pending);
     unwatch_own_nodes(claim);
     recipe_unwatch(&claim->queue_watch);
@@ -329,6 +330,8 @@ static void create_lease(struct corral_claim *claim)
     claim->lease = claim_create_lease_node(claim, on_lease_created);
 }
 
+static void on_limit_verified(void *claim, int code);
+
 /* Creates a lease if the list of existing leases shows that one is free. */
 static void on_lease_list(void *arg, const struct corral_result *result)
 {
@@ -336,6 +339,8 @@ static void on_lease_list(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         abandon_lock(claim, result->code);
+    } else if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
+        return;
     } else if (result->names_count < (size_t)claim->leases) {
         create_lease(claim);
     } else if (claim->request.wait_ms == 0) {
@@ -353,6 +358,9 @@ static void on_lease_count(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
+    if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
+        return;
+    }
     if (result->code == CORRAL_OK &&
         result->stat->children_count < claim->leases) {
         create_lease(claim);
@@ -372,6 +380,15 @@ static void count_leases(struct corral_claim *claim)
                     claim->lease_path, on_lease_count, claim);
     } else {
         watch_leases(claim);
+    }
+}
+
+static void on_limit_verified(void *claim, int code)
+{
+    if (code == CORRAL_OK) {
+        count_leases(claim);
+    } else {
+        abandon_lock(claim, code);
     }
 }
 
@@ -414,15 +431,6 @@ static void watch_free_leases(struct corral_claim *claim)
 /* ---- the wait queue ------------------------------------------------------ */
 
 static void find_predecessor(struct corral_claim *claim);
-
-/* Returns the name that determines the contender's position in the queue. */
-static const char *first_own_name(const struct corral_claim *claim)
-{
-    const char *companion = recipe_node_companion_path(claim->queue_node);
-
-    return companion != NULL ? recipe_basename(companion)
-                             : recipe_node_name(claim->queue_node);
-}
 
 /* Takes the lock or, for a semaphore, starts counting the leases. */
 static void handle_front_of_queue(struct corral_claim *claim)
@@ -516,7 +524,7 @@ static void record_queue_length(struct corral_claim *claim, size_t length)
 static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    const char *own = first_own_name(claim), *before;
+    const char *own = claim_first_name(claim), *before;
     bool found;
 
     if (result->code != CORRAL_OK) {
@@ -583,7 +591,7 @@ static void on_queue_node_created(void *arg, int code)
     watch_own_nodes(claim, claim->queue_node);
     claim->guesses = 0;
     if (claim->long_queue &&
-        !lock_queue_may_have_overflowed(first_own_name(claim))) {
+        !lock_queue_may_have_overflowed(claim_first_name(claim))) {
         claim->guesses = claim_is_paired(claim) ? 2 : 1;
     }
     find_predecessor(claim);
@@ -609,7 +617,7 @@ static void join_wait_queue(struct corral_claim *claim)
 {
     struct corral *client = claim->recipe.client;
 
-    claim->size_missing = claim->contended = false;
+    claim->size_missing = claim->size_verified = claim->contended = false;
     if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
                     on_lease_limit, claim);

@@ -134,6 +134,16 @@ struct corral_claim {
      * reported once the lock is held. */
     bool revoked;
     bool size_missing;
+    /* The mzxid of the semaphore's znode when its lease limit last matched, or
+     * 0. size_differs is true if the limit did not match at first. */
+    int64_t size_mzxid;
+    bool size_differs;
+    bool size_verified; /* the limit was read again at the front of the queue */
+    /* The state of claim_verify_lease_limit(). */
+    struct retry *size_read;
+    corral_code_fn *size_done;
+    long stored_size;
+    struct corral_stat size_stat;
     struct retry_writer size_writer; /* stores kazoo's lease limit */
     int removing; /* the number of znode deletions in progress */
     /* A waitable result that is BUSY until all of the lock's znode deletions
@@ -207,10 +217,19 @@ void claim_remove_lost_node(void *arg);
 
 /* ---- claim_limit.c ------------------------------------------------------- */
 
-/* Examines the result of reading the semaphore's znode, and sets size_missing.
- * Returns BAD_ARGUMENTS if other clients use a different number of leases. */
+/* Examines the first read of the semaphore's znode, and sets size_missing.
+ * Returns BAD_ARGUMENTS if other clients hold leases under a different limit.
+ */
 int claim_check_lease_limit(struct corral_claim *claim,
                             const struct corral_result *result);
+
+/* Examines the stat in `leases`, which the first contender has just read.
+ * Returns false if the limit is known to match. Otherwise, reads the limit
+ * again, replaces it if the semaphore is an idle container, and then passes the
+ * claim and the result to done. */
+bool claim_verify_lease_limit(struct corral_claim *claim,
+                              const struct corral_result *leases,
+                              corral_code_fn *done);
 
 /* Starts storing the number of leases, so that other clients can check it. */
 void claim_store_lease_limit(struct corral_claim *claim);
@@ -227,6 +246,9 @@ struct recipe_node *claim_create_queue_node(struct corral_claim *claim,
                                             corral_code_fn *done);
 struct recipe_node *claim_create_lease_node(struct corral_claim *claim,
                                             corral_code_fn *done);
+
+/* Returns the name that determines the contender's position in the queue. */
+const char *claim_first_name(const struct corral_claim *claim);
 
 /* Returns the name that the contender's predecessor would have in a long wait
  * queue if the predecessor used a shared ID. If paired is true, assumes that

@@ -114,3 +114,11 @@ char *claim_guess_predecessor(const struct corral_claim *claim, bool paired)
     format_queue_name(claim, id, paired, name);
     return text_printf("%s%010" PRId64, name, number);
 }
+
+const char *claim_first_name(const struct corral_claim *claim)
+{
+    const char *companion = recipe_node_companion_path(claim->queue_node);
+
+    return companion != NULL ? recipe_basename(companion)
+                             : recipe_node_name(claim->queue_node);
+}

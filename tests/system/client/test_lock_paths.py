@@ -81,6 +81,39 @@ def test_paths_are_deleted_after_the_client_is_closed(s: Server) -> None:
     wait_for(lambda: not s.children(top), 'the deletion of the paths')
 
 
+def test_an_idle_semaphore_accepts_a_new_number_of_leases() -> None:
+    semaphore, mismatch = 3, libcorral.BAD_ARGUMENTS
+    with Server('corral', ('znode.container.checkIntervalMs=3600000',)) as s, \
+            libcorral.Client(s.hosts) as client, \
+            ThreadPoolExecutor(8) as pool:
+        def acquire(path: str, leases: int, release: bool = True) -> int:
+            lock = client.claim(path, semaphore, leases)
+            code = libcorral.call('claim_acquire_wait', lock, PATIENT_MS)
+            if code == libcorral.OK and release:
+                libcorral.check('claim_release_wait', lock)
+            return int(code)
+
+        for leases in 2, 40, 41, 1:
+            equal(list(pool.map(acquire, ['/a'] * 4, [leases] * 4)), [0] * 4)
+            equal(s.zk.get('/a')[0], b'%d' % leases)
+        # The second waiter has passed its check when the number changes.
+        first = client.claim('/a-__lock__')
+        libcorral.check('claim_acquire_wait', first, PATIENT_MS)
+        waiters = []
+        for leases in 2, 1:
+            waiters.append(pool.submit(acquire, '/a', leases, False))
+            s.wait_children('/a-__lock__', len(waiters) + 1)
+        libcorral.check('claim_release_wait', first)
+        equal([each.result(30) for each in waiters], [0, mismatch])
+        equal(acquire('/a', 3), mismatch)
+        s.zk.create('/persistent', b'1')
+        equal(acquire('/kazoo', 1), 0)
+        with s.zk.Semaphore('/kazoo', max_leases=1):
+            pass
+        for path in '/persistent', '/kazoo':
+            equal((acquire(path, 2), s.zk.get(path)[0]), (mismatch, b'1'))
+
+
 @each_reaping_server
 def test_idle_paths_and_their_ancestors_are_deleted(s: Server) -> None:
     top = s.path()
