@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/keeper_ops.h"
 #include "client-lib/make_path.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/common/retry.h"
@@ -48,6 +49,8 @@ struct corral_member {
     /* True if the znode was created or verified on the current connection.
      * During a disconnection, another session can replace the znode. */
     bool verified;
+    /* True if the server of the current connection cannot check a czxid. */
+    bool lacks_check_stat;
 
     /* The data that the application last set. Used only on the client's
      * thread. */
@@ -162,6 +165,26 @@ static int send_set(void *arg, corral_done_fn *done, void *done_arg)
                       member->len, -1, done, done_arg);
 }
 
+/* Writes the data only if the znode is still the member's own. */
+static int send_checked_set(void *arg, corral_done_fn *done, void *done_arg)
+{
+    struct corral_member *member = arg;
+    const struct corral_stat own = {
+        .czxid = member->czxid, .version = -1, .aversion = -1};
+    const struct corral_op ops[] = {{.type = CORRAL_OP_CHECK_STAT,
+                                     .path = member->path,
+                                     .data = &own,
+                                     .len = sizeof(own)},
+                                    {.type = CORRAL_OP_SET,
+                                     .path = member->path,
+                                     .data = member->data,
+                                     .len = member->len,
+                                     .version = -1}};
+
+    member->sent = member->wanted;
+    return corral_multi(member->recipe.client, ops, 2, done, done_arg);
+}
+
 static void write_data(struct corral_member *member);
 
 static void on_written(void *arg, enum write_outcome outcome,
@@ -211,6 +234,36 @@ static void on_verified(void *arg, const struct corral_result *result)
     }
 }
 
+static void write_unchecked(struct corral_member *member)
+{
+    if (member->verified) {
+        retry_write(&member->writing, WRITE_VERIFIED, send_set, on_written,
+                    member);
+    } else {
+        retry_start(&member->verifying, &member->recipe, send_verification,
+                    on_verified, member);
+    }
+}
+
+static void on_checked_write(void *arg, enum write_outcome outcome,
+                             const struct corral_result *result)
+{
+    struct corral_member *member = arg;
+    int code = result->code;
+
+    if (code == CORRAL_BAD_VERSION) {
+        member->verified = false; /* Find out who owns the new znode. */
+    } else if (outcome == WRITE_INTERRUPTED || code == CORRAL_OK ||
+               code == CORRAL_NO_NODE || recipe_session_ended(code)) {
+        on_written(member, outcome, result);
+        return;
+    }
+    /* A plain write may succeed even on Corral, because it is smaller than the
+     * multi and needs no READ permission. */
+    member->lacks_check_stat = check_stat_is_unsupported(code);
+    write_unchecked(member);
+}
+
 /* Writes the latest data to the znode, unless the member has not joined, a
  * write is in progress or the znode is up to date. */
 static void write_data(struct corral_member *member)
@@ -223,12 +276,11 @@ static void write_data(struct corral_member *member)
         /* The znode is already up to date, for example because it was created
          * with this data. */
         complete_updates(member, member->written, CORRAL_OK);
-    } else if (member->verified) {
-        retry_write(&member->writing, WRITE_VERIFIED, send_set, on_written,
-                    member);
+    } else if (member->lacks_check_stat) {
+        write_unchecked(member);
     } else {
-        retry_start(&member->verifying, &member->recipe, send_verification,
-                    on_verified, member);
+        retry_write(&member->writing, WRITE_REPEATABLE, send_checked_set,
+                    on_checked_write, member);
     }
 }
 
@@ -401,7 +453,7 @@ static void on_session_state(void *recipe, enum corral_state state)
     if (!member->made || member->step == MEMBER_LEFT) {
         return;
     }
-    member->verified = false;
+    member->verified = member->lacks_check_stat = false;
     retry_stop(&member->verifying);
     if (code != CORRAL_OK) {
         fail_member(member, code);

@@ -124,7 +124,8 @@ def test_member_does_not_overwrite_its_successor(s: Server) -> None:
         with connect(s, renew_session=1) as (client, proxy):
             member, codes = join(client, path)
             if when == 'in flight':
-                proxy.lose((zkwire.OPS['setData'],), deliver=False)
+                proxy.lose((zkwire.OPS['setData'], zkwire.OPS['multi']),
+                           deliver=False)
             elif when == 'disconnected':
                 disconnect(client, proxy)
             else:
@@ -141,6 +142,32 @@ def test_member_does_not_overwrite_its_successor(s: Server) -> None:
             wait_for(lambda: len(codes) >= 4, 'the member to rejoin')
             equal(codes, [OK, LOST, NODE_EXISTS, OK], when)
             equal(s.zk.get(node)[0], b'new', when)
+
+
+def test_member_does_not_overwrite_a_successor_during_its_write() -> None:
+    s = servers('corral')
+    path = s.path()
+    node = path + '/me'
+
+    class Replacer(Proxy):
+        """Replaces the member's znode just before its write arrives."""
+
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            if b'overwritten' in data and s.zk.exists(node) and \
+                    s.zk.get(node)[0] == b'old':
+                s.zk.delete(node)
+                s.zk.create(node, b'successor', ephemeral=True, makepath=True)
+            return super()._pass(data, sink, way)
+
+    with contextlib.closing(Replacer(s.address)) as proxy, \
+            Client(proxy.hosts) as client:
+        member, codes = join(client, path)
+        check('member_set_wait', member, 'overwritten', 11)
+        wait_for(lambda: NODE_EXISTS in codes, 'the conflict')
+        equal(s.zk.get(node)[0], b'successor')
+        s.zk.delete(node)
+        wait_for(lambda: len(codes) >= 4, 'the member to rejoin')
+        equal(s.zk.get(node)[0], b'overwritten')
 
 
 @each_server
