@@ -48,7 +48,8 @@ struct corral_queue_options {
      *
      * To move an item that has a digest ACL, the consumer needs the ADMIN
      * permission on the item, because the servers otherwise hide the password
-     * hashes that must be copied. Without that permission, the `failed`
+     * hashes that must be copied. The first move copies the ACLs of the queue's
+     * own znodes in the same way. Without that permission, the `failed`
      * callback receives NO_AUTH. */
     int max_attempts;
     /* Normally, a consumer loses ownership of its items when the client's state

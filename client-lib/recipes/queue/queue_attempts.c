@@ -83,49 +83,154 @@ void queue_attempts_count(struct corral_item *item, retry_write_fn *counted)
     retry_write(&item->writer, WRITE_VERIFIED, send_count, counted, item);
 }
 
-/* ---- moving -------------------------------------------------------------- */
+/* ---- copying ACLs -------------------------------------------------------- */
 
-static int make_parent(const struct corral_item *item, const char *name,
-                       corral_done_fn *done, void *done_arg)
+/* Returns true if the server has hidden a password hash. A copy of such an ACL
+ * would lock its users out. */
+static bool is_acl_masked(const struct corral_result *result)
 {
-    char *path = recipe_join_path(item->queue->path, name);
-    int code = corral_make_path(item->recipe.client, path, done, done_arg);
+    for (size_t i = 0; i < result->acl_count; i++) {
+        const char *hash = strrchr(result->acl[i].id, ':');
+
+        if (strcmp(result->acl[i].scheme, "digest") == 0 && hash != NULL &&
+            strcmp(hash, ":x") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Stores the result of reading an ACL in item->acl. If the ACL cannot be
+ * copied, fails the move and returns false. */
+static bool store_acl(struct corral_item *item,
+                      const struct corral_result *result)
+{
+    if (result->code != CORRAL_OK) {
+        item->moved(item, WRITE_CERTAIN, result);
+        return false;
+    }
+    if (is_acl_masked(result)) {
+        reason_set("copying a digest ACL requires the ADMIN permission");
+        item->moved(item, WRITE_CERTAIN,
+                    &(struct corral_result){.code = CORRAL_NO_AUTH});
+        return false;
+    }
+    corral_result_free(item->acl);
+    item->acl = result_copy(result);
+    return true;
+}
+
+/* ---- the parents of failed items ----------------------------------------- */
+
+/* Each parent gets the ACL of its counterpart in the queue. `taken` comes
+ * before `entries`, so that the failed items can be drained even if no space is
+ * left. */
+enum { PARENT_ROOT, PARENT_TAKEN, PARENT_ENTRIES, PARENT_COUNT };
+
+static char *parent_path(const struct corral_item *item)
+{
+    static const char *const names[PARENT_COUNT] = {"failed", "failed/taken",
+                                                    "failed/entries"};
+
+    return recipe_join_path(item->queue->path, names[item->parent]);
+}
+
+static int send_find_parent(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_item *item = arg;
+    char *path = parent_path(item);
+    int code = corral_exists(item->recipe.client, path, NULL, done, done_arg);
 
     mem_free(path);
     return code;
 }
 
-static int send_make_taken(void *item, corral_done_fn *done, void *done_arg)
+static int send_get_parent_acl(void *arg, corral_done_fn *done, void *done_arg)
 {
-    return make_parent(item, "failed/taken", done, done_arg);
+    const struct corral_item *item = arg;
+    const char *const counterparts[PARENT_COUNT] = {
+        item->queue->path, item->queue->taken, item->queue->entries};
+
+    return corral_get_acl(item->recipe.client, counterparts[item->parent], done,
+                          done_arg);
 }
 
-static int send_make_entries(void *item, corral_done_fn *done, void *done_arg)
+static int send_create_parent(void *arg, corral_done_fn *done, void *done_arg)
 {
-    return make_parent(item, "failed/entries", done, done_arg);
+    const struct corral_item *item = arg;
+    struct corral_acl_list acl = {.count = item->acl->acl_count};
+    struct corral_acl *entries = MEM_ARRAY(struct corral_acl, acl.count + 1);
+    char *path = parent_path(item);
+    int code;
+
+    for (size_t i = 0; i < acl.count; i++) {
+        entries[i] = item->acl->acl[i];
+        /* Consumers add the failed items, even if they may not put items. */
+        if (item->parent == PARENT_ENTRIES &&
+            (entries[i].perms & CORRAL_PERM_DELETE) != 0) {
+            entries[i].perms |= CORRAL_PERM_CREATE;
+        }
+    }
+    acl.items = entries;
+    code = corral_create(item->recipe.client, path, "", 0,
+                         &(struct corral_create_options){.acl = &acl}, done,
+                         done_arg);
+    mem_free(path);
+    mem_free(entries);
+    return code;
 }
 
-static void on_entries_made(void *arg, enum write_outcome outcome,
-                            const struct corral_result *result)
+static void make_parent(struct corral_item *item, int parent);
+
+static void on_parent_created(void *arg, enum write_outcome outcome,
+                              const struct corral_result *result)
 {
     struct corral_item *item = arg;
 
-    item->moved(item, result->code == CORRAL_OK ? WRITE_INTERRUPTED : outcome,
-                result);
-}
-
-static void on_taken_made(void *arg, enum write_outcome outcome,
-                          const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-
-    if (result->code == CORRAL_OK) {
-        retry_write(&item->writer, WRITE_REPEATABLE, send_make_entries,
-                    on_entries_made, item);
+    if (result->code == CORRAL_OK || result->code == CORRAL_NODE_EXISTS) {
+        make_parent(item, item->parent + 1);
     } else {
         item->moved(item, outcome, result);
     }
 }
+
+static void on_parent_acl(void *arg, const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+
+    if (store_acl(item, result)) {
+        retry_write(&item->writer, WRITE_REPEATABLE, send_create_parent,
+                    on_parent_created, item);
+    }
+}
+
+static void on_parent_stat(void *arg, const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+
+    if (result->code == CORRAL_NO_NODE) {
+        retry_start(&item->reading, &item->recipe, send_get_parent_acl,
+                    on_parent_acl, item);
+    } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_AUTH) {
+        make_parent(item, item->parent + 1);
+    } else {
+        item->moved(item, WRITE_CERTAIN, result);
+    }
+}
+
+/* Creates the missing parents from `parent` on, and then restarts the move. */
+static void make_parent(struct corral_item *item, int parent)
+{
+    item->parent = parent;
+    if (parent == PARENT_COUNT) {
+        item->moved(item, WRITE_INTERRUPTED, &(struct corral_result){0});
+    } else {
+        retry_start(&item->reading, &item->recipe, send_find_parent,
+                    on_parent_stat, item);
+    }
+}
+
+/* ---- moving -------------------------------------------------------------- */
 
 /* Omits the lock znode from the multi, which is therefore smaller than the
  * multi that added the item. */
@@ -163,43 +268,17 @@ static void on_move_reply(void *arg, enum write_outcome outcome,
 
     if (result->code == CORRAL_NO_NODE && result->parts_count > 0 &&
         result->parts[0].code == CORRAL_OK) {
-        /* Create `taken` first, so that the failed items can be drained even if
-         * no space is left. */
-        retry_write(&item->writer, WRITE_REPEATABLE, send_make_taken,
-                    on_taken_made, item);
+        make_parent(item, PARENT_ROOT);
     } else {
         item->moved(item, outcome, result);
     }
-}
-
-/* Returns true if the server has hidden a password hash. A copy of such an ACL
- * would lock its users out. */
-static bool is_acl_masked(const struct corral_result *result)
-{
-    for (size_t i = 0; i < result->acl_count; i++) {
-        const char *hash = strrchr(result->acl[i].id, ':');
-
-        if (strcmp(result->acl[i].scheme, "digest") == 0 && hash != NULL &&
-            strcmp(hash, ":x") == 0) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void on_acl(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
 
-    if (result->code != CORRAL_OK) {
-        item->moved(item, WRITE_CERTAIN, result);
-    } else if (is_acl_masked(result)) {
-        reason_set("copying the item's ACL requires the ADMIN permission");
-        item->moved(item, WRITE_CERTAIN,
-                    &(struct corral_result){.code = CORRAL_NO_AUTH});
-    } else {
-        corral_result_free(item->acl);
-        item->acl = result_copy(result);
+    if (store_acl(item, result)) {
         retry_write(&item->writer, WRITE_VERIFIED, send_move, on_move_reply,
                     item);
     }

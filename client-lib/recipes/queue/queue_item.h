@@ -46,7 +46,8 @@ struct corral_item {
     int attempt;
     bool attempt_recorded;   /* a reply has settled the count of this attempt */
     int64_t counted_version; /* the entry's version with this attempt, or 0 */
-    struct corral_result *acl; /* the entry's ACL, during a move */
+    struct corral_result *acl; /* the ACL that a move is copying */
+    int parent; /* the parent of failed items that a move is creating */
     retry_write_fn *moved;
     int failed_moves;
     struct list link; /* in queue->parked_items or queue->delayed_items */

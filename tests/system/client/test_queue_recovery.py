@@ -155,6 +155,30 @@ def test_a_failed_item_keeps_its_acl(address: Address, zk: Kazoo,
         wait_for(lambda: not children(zk, path + '/taken'), 'the release')
 
 
+@on_each
+def test_the_failed_queue_gets_the_acls_of_the_queue(
+        address: Address, zk: Kazoo, path: str) -> None:
+    def acl(**permissions: bool) -> Any:
+        return [make_digest_acl('operator', 'b', all=True),
+                make_digest_acl('a', 'b', read=True, **permissions)]
+
+    zk.add_auth('digest', 'operator:b')
+    zk.create(path, acl=acl(create=True))
+    zk.create(path + '/taken', acl=acl(create=True, delete=True, admin=True))
+    zk.create(path + '/entries', acl=acl(delete=True, admin=True))
+    zk.create(path + '/entries/entry-100-', b'a', sequence=True)
+    with Client('%s:%d' % address, 'a:b') as client:
+        queue = Queue(client, path)
+        equal(call('item_fail_wait', queue.take('a')), NO_AUTH)
+        equal(zk.exists(path + '/failed'), None)
+        zk.set_acls(path, acl(create=True, admin=True))
+        wait_for(lambda: queue.failures == [NO_AUTH, OK], 'the move')
+    equal([zk.get_acls(path + '/failed' + name)[0]
+           for name in ('', '/taken', '/entries')],
+          [acl(create=True, admin=True)] +
+          [acl(create=True, delete=True, admin=True)] * 2)
+
+
 def test_the_largest_item_can_be_moved() -> None:
     with new_world('jute.maxbuffer=4096\n') as world, \
             Client(world.hosts) as client:
