@@ -9,6 +9,7 @@
 #include "client-lib/find_nodes.h"
 #include "client-lib/first_children.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipe_support.h"
 #include "client-lib/report.h"
 #include "client-lib/sized.h"
 #include "client-lib/watches.h"
@@ -505,4 +506,18 @@ int client_find(struct corral *client, const char *path,
     code = client_submit(client, &whole_request, &asked);
     full_path_deinit(&whole);
     return code;
+}
+
+int client_find_containers(struct corral *client, const char *path,
+                           corral_done_fn *done, void *arg)
+{
+    const struct zk_find_request request = {.kinds = ZK_FIND_CONTAINER,
+                                            .depth = -1,
+                                            .size_max = INT64_MAX,
+                                            .created_from = INT64_MIN,
+                                            .created_to = INT64_MAX,
+                                            .changed_from = INT64_MIN,
+                                            .changed_to = INT64_MAX};
+
+    return client_find(client, path, &request, done, arg);
 }

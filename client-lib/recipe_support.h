@@ -32,6 +32,11 @@ bool client_watches_children(const struct corral *client, const char *path,
 int client_probe_for_corral(struct corral *client, corral_done_fn *done,
                             void *arg);
 
+/* Searches for containers at or below path, and returns the first page of
+ * matches in `parts`. Fails with UNIMPLEMENTED on servers other than Corral. */
+int client_find_containers(struct corral *client, const char *path,
+                           corral_done_fn *done, void *arg);
+
 /* Returns true if the client replaces expired sessions. Thread-safe. */
 bool client_renews_session(const struct corral *client);
 

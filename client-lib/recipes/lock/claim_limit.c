@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client-lib/find_nodes.h"
 #include "client-lib/recipes/lock/claim.h"
 
 enum {
@@ -107,16 +106,9 @@ static void on_replaced(void *arg, enum write_outcome outcome,
 static int send_find_container(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_claim *claim = arg;
-    const struct zk_find_request request = {.kinds = ZK_FIND_CONTAINER,
-                                            .depth = -1,
-                                            .size_max = INT64_MAX,
-                                            .created_from = INT64_MIN,
-                                            .created_to = INT64_MAX,
-                                            .changed_from = INT64_MIN,
-                                            .changed_to = INT64_MAX};
 
-    return client_find(claim->recipe.client, claim->lease_path, &request, done,
-                       done_arg);
+    return client_find_containers(claim->recipe.client, claim->lease_path, done,
+                                  done_arg);
 }
 
 static void on_container_found(void *arg, const struct corral_result *result)
@@ -167,6 +159,10 @@ bool claim_verify_lease_limit(struct corral_claim *claim,
     claim->size_missing |= leases->code == CORRAL_NO_NODE;
     if (leases->code != CORRAL_OK || claim->size_verified ||
         leases->stat->mzxid == claim->size_mzxid) {
+        return false;
+    }
+    /* The first write of a missing limit is not a change. */
+    if (claim->size_missing && leases->stat->version <= 1) {
         return false;
     }
     claim->size_verified = true;
