@@ -175,10 +175,11 @@ def test_unreadable_items_are_skipped(s: Any) -> None:
 def test_the_command_delays_fails_and_skips(s: Any) -> None:
     path, cli = s.path(), Cli(s.hosts)
     take = 'queue', 'take', '--attempts', '3', '--fail-status', '65', path
+    patient = *take, '--repeat', '--retry-delay', '1h', '--', 'sh'
     jobs = s.zk.LockingQueue(path)
     jobs.put_all([b'exit 65', b'echo a$CORRAL_ATTEMPT; exit 1', b'echo b'])
     add_private_items(s, path, 1)
-    worker = Follower(cli, *take, '--repeat', '--retry-delay', '1h', '--', 'sh')
+    worker = Follower(cli, *patient)
     equal(worker.line(), 'a1')
     equal(len(children(s.zk, path + '/failed/entries')), 1)
     errors = worker.end(signal.SIGTERM)[2]
@@ -192,7 +193,7 @@ def test_the_command_delays_fails_and_skips(s: Any) -> None:
     cli(*take, '--', 'sh', status=65)
     equal(len(children(s.zk, path + '/failed/entries')), 3)
     # A worker that is stopped during a job returns the item without a delay.
-    worker = Follower(cli, *take, '--repeat', '--retry-delay', '1h', '--', 'sh')
+    worker = Follower(cli, *patient)
     equal(worker.line(), 'c')
     worker.end(signal.SIGTERM)
     s.wait_children(path + '/taken', 0)
