@@ -62,6 +62,9 @@ static int consume_items(struct corral_queue *queue)
                     "lost the item: another worker may process it again\n");
         else if (code == CORRAL_CONNECTION_LOSS)
             fprintf(stderr, "no reply: the item may be processed again\n");
+        else if (code && len == 0) /* The library retries the move. */
+            fprintf(stderr, "cannot move the item yet: %s\n",
+                    corral_code_text(code));
         else if (code)
             return code;
         else

@@ -32,7 +32,8 @@ CORRAL_API int corral_queue_create(struct corral *client, const char *path,
  * session ends.
  *
  * With skip_unreadable, the callback also reports each skipped item, with the
- * code NO_AUTH. */
+ * code NO_AUTH, or MARSHALLING_ERROR if it exceeds the server's replySizeMax.
+ */
 typedef void corral_item_failed_fn(void *arg, int code, const char *name);
 
 struct corral_queue_options {

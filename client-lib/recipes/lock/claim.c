@@ -163,6 +163,8 @@ static void handle_node_error(struct corral_claim *claim, int code)
 {
     if (code == CORRAL_NO_NODE &&
         (claim->state == CLAIM_LOOKING || claim->state == CLAIM_COUNTING)) {
+        retry_stop(&claim->size_read);
+        retry_stop(&claim->size_writer.pending);
         recipe_unwatch(&claim->vacancy);
         unwatch_own_nodes(claim);
         recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_EXISTS,

@@ -3,6 +3,8 @@
 
 #include <limits.h>
 
+#include "base/mem.h"
+
 enum {
     DEFAULT_MAX_FACTOR = 6, /* retry_delay_max_ms / retry_delay_ms */
     DOUBLINGS_MAX = 31,
@@ -48,11 +50,29 @@ int queue_backoff_count_return(const struct corral_item *item)
                                                : queue->failures);
 }
 
+void queue_forget_removed_entries(struct corral_queue *queue)
+{
+    const char *name = queue->unreadable.count < UNREADABLE_MAX
+                           ? NULL
+                           : queue_set_next(&queue->unreadable, NULL);
+
+    while (name != NULL) {
+        char *copy = mem_copy_text(name);
+
+        if (!queue_set_contains(&queue->view.entries, copy)) {
+            queue_set_remove(&queue->unreadable, copy);
+        }
+        name = queue_set_next(&queue->unreadable, copy);
+        mem_free(copy);
+    }
+}
+
 bool queue_skip_unreadable(const struct corral_item *item, int code)
 {
     struct corral_queue *queue = item->queue;
 
-    if (queue->options.skip_unreadable == 0 || code != CORRAL_NO_AUTH ||
+    if (queue->options.skip_unreadable == 0 ||
+        (code != CORRAL_NO_AUTH && code != CORRAL_MARSHALLING_ERROR) ||
         queue->unreadable.count >= UNREADABLE_MAX) {
         return false;
     }

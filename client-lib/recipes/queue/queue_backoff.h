@@ -13,4 +13,8 @@ int queue_backoff_count_return(const struct corral_item *item);
  * false if the take must receive the error instead. */
 bool queue_skip_unreadable(const struct corral_item *item, int code);
 
+/* If no further entry can be skipped, forgets the skipped entries that are not
+ * in the view, which must have just been refreshed. */
+void queue_forget_removed_entries(struct corral_queue *queue);
+
 #endif

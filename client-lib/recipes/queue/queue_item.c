@@ -610,6 +610,8 @@ static void handle_lost_session(struct corral_item *item)
         }
         reason_set(REASON_NO_SERVER);
         notify(item, CORRAL_CONNECTION_LOSS);
+    } else if (item->step == ITEM_DELAY) {
+        abandon(item, recipe_set_lost_error(CORRAL_LOST));
     } else if (item->take == NULL) {
         notify(item, recipe_set_lost_error(CORRAL_LOST));
     }

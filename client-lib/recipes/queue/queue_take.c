@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "client-lib/recipe_support.h"
 #include "client-lib/recipes/queue/queue.h"
+#include "client-lib/recipes/queue/queue_backoff.h"
 #include "client-lib/wait.h"
 
 enum {
@@ -216,6 +217,7 @@ static void on_view_refreshed(void *recipe, int code)
     struct corral_queue *queue = recipe;
 
     if (code == CORRAL_OK && queue->unsettled_items == 0) {
+        queue_forget_removed_entries(queue);
         use_refreshed_view(queue);
     }
     queue->tickets.fresh = false;

@@ -122,6 +122,20 @@ def test_a_delayed_consumer_keeps_its_item_and_takes_no_other(s: Any) -> None:
             check('item_finish_wait', taken[0])
 
 
+@each_server_if_long
+def test_the_lost_state_ends_a_delay(s: Any) -> None:
+    """Otherwise, the next take would report an empty queue."""
+    with proxied(s.address, timeout_ms=4000,
+                 renew_session=1) as (client, proxy):
+        queue = Queue(client, s.path(), 'a', retry_delay_ms=HOUR_MS)
+        returning = start_delay(queue, queue.take('a'))
+        proxy.refuse()
+        equal(returning.result(30), LOST)
+        assert queue.take_error(50) != TIMEOUT
+        proxy.allow()
+        check('item_finish_wait', queue.take('a'))
+
+
 @each_server
 def test_an_item_can_fail_at_once(s: Any) -> None:
     path = s.path()
@@ -169,6 +183,30 @@ def test_unreadable_items_are_skipped(s: Any) -> None:
         check('item_finish_wait', waiting.result(30))
         add_private_items(s, path, 101)
         equal(queue.take_error(30000), NO_AUTH)
+
+
+@each_server_if_long
+def test_removed_items_do_not_count_as_skipped(s: Any) -> None:
+    path = s.path()
+    with Client(s.hosts) as client:
+        queue = Queue(client, path, skip_unreadable=1)
+        for _ in range(2):
+            add_private_items(s, path, 70)
+            equal(queue.put('a'), OK)
+            check('item_finish_wait', queue.take('a'))
+            for name in children(s.zk, path + '/entries'):
+                s.zk.delete(path + '/entries/' + name)
+
+
+@each_server_if_long
+def test_a_repeating_command_with_attempts_delays_by_default(s: Any) -> None:
+    path = s.path()
+    s.zk.LockingQueue(path).put(b'[ $CORRAL_ATTEMPT = 2 ]')
+    started = time.monotonic()
+    Cli(s.hosts)('queue', 'take', '--repeat', '--attempts', '3', '--wait',
+                 '0s', path, '--', 'sh', status=121)
+    assert time.monotonic() - started >= 5
+    equal(children(s.zk, path + '/entries'), [])
 
 
 @each_server_if_long
