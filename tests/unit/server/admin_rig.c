@@ -69,6 +69,11 @@ void inspect_differing_voters(const struct replica *replica, struct buf *out)
     (void)replica;
     (void)out;
 }
+uint64_t inspect_competing_leader(const struct replica *replica)
+{
+    (void)replica;
+    return 0;
+}
 uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms)
 {
     (void)replica;
