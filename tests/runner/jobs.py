@@ -50,7 +50,7 @@ NEED_LONG = {
     'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
     'interop-clickhouse_sessions', 'interop-proxied_suites', 'server-import',
     'server-history_faults', 'ensemble-restore_lock_wait',
-    'ensemble-replace', 'security-secure_upgrade',
+    'ensemble-replace', 'security-secure_upgrade', 'ensemble-startup_table',
 }
 REAL_OPTIONS = {
     'real-kubernetes_faults': ' --sequences {3}',
