@@ -30,6 +30,7 @@ proto_libproto_a_SOURCES = \
 	proto/peer_bodies.def proto/peer_body.c proto/peer_body.h \
 	proto/redaction.c proto/redaction.h \
 	proto/recovery.c proto/recovery.h \
+	proto/quorum.c proto/quorum.h \
 	proto/quota_limits.c proto/quota_limits.h \
 	proto/record.c proto/record.h \
 	proto/server_id.h \

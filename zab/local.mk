@@ -20,7 +20,6 @@ zab_libzab_a_SOURCES = \
 	zab/learner.c \
 	zab/marks.h \
 	zab/members.c \
-	zab/quorum.c zab/quorum.h \
 	zab/restart_wait.c \
 	zab/state.c \
 	zab/migrated.c \

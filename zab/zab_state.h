@@ -6,8 +6,8 @@
 #include "base/arena.h"
 #include "base/prng.h"
 #include "base/ring.h"
+#include "proto/quorum.h"
 #include "zab/proposal_cache.h"
-#include "zab/quorum.h"
 #include "zab/zab.h"
 
 /* Limits on the unacknowledged bytes sent to a learner. */

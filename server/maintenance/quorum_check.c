@@ -9,12 +9,12 @@
 #include "client-lib/admin/recovery.h"
 #include "proto/members_location.h"
 #include "proto/members_text.h"
+#include "proto/quorum.h"
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/maintenance/other_server.h"
 #include "server/relocation.h"
 #include "store/store.h"
-#include "zab/quorum.h"
 
 struct quorum_check {
     const struct config *config;

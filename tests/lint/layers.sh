@@ -51,8 +51,6 @@ check() { # DIRECTORY "ALLOWED LAYERS" "ALLOWED SYSTEM HEADERS"
                 esac
                 echo "$file: includes \"$inc\": only hello.c, members.c, peer*.c, txn.c, record.c, pb*.c may"
                 failed=1
-            elif [ "$file $inc" = 'server/maintenance/quorum_check.c zab/quorum.h' ]; then
-                : # An offline command must count votes exactly as the server does.
             elif ! allowed "$dir" "$ours"; then
                 echo "$file: includes \"$inc\": $folder/ may not see $dir/"
                 failed=1

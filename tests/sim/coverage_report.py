@@ -34,6 +34,8 @@ REASONS = 'tests/sim/never_entered.txt'
 THRESHOLDS = {'zab': (92, 82), 'replica': (92, 82), 'znode': (92, 82),
               'session': (92, 82), 'store': (80, 0)}
 EXCLUDED = 'store/old/'
+# The files of other directories that count toward a threshold.
+ALSO_COUNTED = {'proto/quorum.c': 'zab'}
 SEEDS_PER_PROCESS = 100
 
 Function = Tuple[str, str]  # The file and the name.
@@ -63,8 +65,12 @@ class FileCoverage:
                 function['execution_count'] > 0)
 
 
+def component(path: str) -> str:
+    return ALSO_COUNTED.get(path, path.split('/')[0])
+
+
 def is_measured(path: str) -> bool:
-    return (path.split('/')[0] in THRESHOLDS and
+    return (component(path) in THRESHOLDS and
             not path.startswith(EXCLUDED) and (ROOT / path).exists())
 
 
@@ -101,7 +107,7 @@ def run_seeds(build: Path, data: Path, first: int, seeds: int) -> bool:
 def read_coverage(build: Path, data: Path) -> Dict[str, FileCoverage]:
     """Runs gcov. An object that is not linked counts as never executed."""
     notes = []
-    for directory in THRESHOLDS:
+    for directory in *THRESHOLDS, 'proto':
         for original in (build / directory).rglob('*.gcno'):
             copy = data / original.relative_to(build)
             copy.parent.mkdir(parents=True, exist_ok=True)
@@ -147,7 +153,7 @@ def check_thresholds(files: Dict[str, FileCoverage]) -> List[str]:
     for directory, minimums in THRESHOLDS.items():
         columns: List[List[bool]] = [[], [], []]
         for path, file in files.items():
-            if path.startswith(directory + '/'):
+            if component(path) == directory:
                 columns[0] += file.lines.values()
                 columns[1] += counted_branches(path, file).values()
                 columns[2] += file.branches.values()

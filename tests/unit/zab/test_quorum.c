@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/prng.h"
-#include "zab/quorum.h"
+#include "proto/quorum.h"
 
 static struct quorum of(unsigned voters, unsigned observers)
 {

@@ -1,5 +1,5 @@
 /* Implements weighted and hierarchical quorums. See quorum.h for the rules. */
-#include "zab/quorum.h"
+#include "proto/quorum.h"
 
 #include "base/check.h"
 

@@ -5,8 +5,8 @@
  * Quorums of two different member lists do not necessarily overlap. During a
  * membership change, a set must therefore be a quorum of both the old and the
  * new list (joint consensus, see docs/internals/zab.md#members). */
-#ifndef CORRAL_ZAB_QUORUM_H
-#define CORRAL_ZAB_QUORUM_H
+#ifndef CORRAL_PROTO_QUORUM_H
+#define CORRAL_PROTO_QUORUM_H
 
 #include <stdbool.h>
 #include <stddef.h>
