@@ -24,7 +24,7 @@
 /* Maximum bytes that arena_reset() retains in addition to the first chunk. */
 #define KEPT_MAX ((size_t)256 * 1024)
 /* Chunks stop growing at this size, so that a chunk and its header stay below
- * the mmap threshold that server/heap.c sets for malloc(). */
+ * the mmap threshold that server/loop/heap.c sets for malloc(). */
 #define CHUNK_MAX ((size_t)512 * 1024)
 #define HEADER ((sizeof(struct chunk) + 15) & ~(size_t)15)
 

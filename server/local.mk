@@ -2,6 +2,7 @@ include $(srcdir)/server/admin/local.mk
 include $(srcdir)/server/clients/local.mk
 include $(srcdir)/server/config/local.mk
 include $(srcdir)/server/join/local.mk
+include $(srcdir)/server/loop/local.mk
 include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
@@ -14,6 +15,7 @@ server_libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(GSASL_CFLAGS) \
 server_libserver_a_SOURCES = \
 	$(server_admin_sources) $(server_clients_sources) \
 	$(server_config_sources) $(server_migrate_sources) \
+	$(server_loop_sources) \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
 	server/archive.c server/archive.h \
@@ -23,9 +25,8 @@ server_libserver_a_SOURCES = \
 	server/certificates.c server/certificates.h \
 	server/process/crash_record.c server/process/crash_record.h \
 	server/disk.c server/disk.h server/disk_inline.c \
-	server/disk_internal.h server/loop_effects.c \
+	server/disk_internal.h \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
-	server/deferred_timer.c server/deferred_timer.h \
 	server/deleter.c server/deleter.h \
 	server/process/ephemeral.c server/process/ephemeral.h \
 	server/log/event_log.c server/log/event_log.h \
@@ -33,11 +34,7 @@ server_libserver_a_SOURCES = \
 	server/log/journal.c server/log/journal.h \
 	server/log/line_writer.c server/log/line_writer.h \
 	server/log/log_writer.c server/log/log_writer.h \
-	server/loop.c server/loop.h server/loop_input.h \
-	server/loop_internal.h server/loop_status.c \
-	server/heap.c server/heap.h \
-	server/loop_memory.c \
-	server/memory_monitor.c server/memory_monitor.h \
+	server/loop_input.h \
 	server/members.c server/members.h \
 	server/members_file.c \
 	server/members_trust.c server/members_trust.h \
@@ -56,7 +53,6 @@ server_libserver_a_SOURCES = \
 	server/recent_stats.c server/recent_stats.h \
 	server/process/service_status.c server/process/service_status.h \
 	server/replace_file.c server/replace_file.h \
-	server/shutdown.c server/shutdown.h \
 	server/process/signals.c server/process/signals.h \
 	server/log/slow_steps.c server/log/slow_steps.h \
 	server/view.h \

@@ -7,7 +7,7 @@
 #include "proto/peer.h"
 #include "server/archive.h" /* archive_get_counts() */
 #include "server/history/status.h"
-#include "server/memory_monitor.h"
+#include "server/loop/memory_monitor.h"
 #include "server/process/waiting.h"
 #include "store/store.h"
 

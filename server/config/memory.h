@@ -3,7 +3,7 @@
  * A full buffer delays work or moves it to disk, and always admits one item of
  * any size, so the size of a buffer does not limit the size of a request. The
  * shares are not reservations: clients can use their whole share only while the
- * memory is free (server/memory_monitor.h). */
+ * memory is free (server/loop/memory_monitor.h). */
 #ifndef CORRAL_SERVER_CONFIG_MEMORY_H
 #define CORRAL_SERVER_CONFIG_MEMORY_H
 

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "server/log/audit.h"
 #include "server/log/log_writer.h"
-#include "server/loop.h"
+#include "server/loop/loop.h"
 #include "server/process/bus_error.h"
 
 /* Signals that must not terminate the process. Other daemons ignore them or use

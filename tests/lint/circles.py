@@ -29,7 +29,8 @@ LIMITS = {
 SKIPPED = ('bench', 'examples', 'tests', '.libs')
 # These subdirectories group files by topic, and count as part of their parent.
 TOPICS = re.compile(r'(replica|tools/corral)/.*|(server)/(log|maintenance|'
-                    r'process)|(client-lib/recipes)/.*|'
+                    r'process|loop)|'
+                    r'(client-lib/recipes)/.*|'
                     r'(client-lib)/(auth|guard|history|net|session)')
 Graph = Dict[str, Dict[str, List[str]]]
 

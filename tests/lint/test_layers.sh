@@ -26,19 +26,19 @@ try() { # STATUS FILE INCLUDE
 try 0 zab/common.c proto/peer.h
 try 1 zab/common.c znode/tree.h
 try 1 store/log.c replica/replica.h
-try 0 server/loop.c server/clients/clients.h
-try 1 server/loop.c server/clients/clients_internal.h
+try 0 server/loop/loop.c server/clients/clients.h
+try 1 server/loop/loop.c server/clients/clients_internal.h
 for topic in log maintenance process; do
     try 0 server/$topic/x.c server/$topic/x_internal.h
     try 1 server/$topic/x.c server/clients/clients_internal.h
 done
-try 1 server/loop.c replica/clients/conn.h
+try 1 server/loop/loop.c replica/clients/conn.h
 for room in admin clients migrate peers sasl; do
     try 0 server/$room/x.c server/$room/x_internal.h
     try 0 server/$room/x.c server/config/config.h
     try 0 server/$room/x.c server/loop_input.h
     try 1 server/$room/x.c server/config/config_internal.h
-    try 1 server/$room/x.c server/loop.h
+    try 1 server/$room/x.c server/loop/loop.h
     for other in admin clients migrate peers sasl; do
         [ $other = $room ] || try 1 server/$room/x.c server/$other/$other.h
     done
@@ -49,7 +49,7 @@ try 1 tools/bench/run.c replica/replica.h
 try 1 tools/bench/run.c tools/corral/text.h
 try 0 replica/read/x.c proto/apache/txn.h
 try 1 zab/common.c proto/apache/txn.h
-try 1 server/history/x.c server/loop.h
+try 1 server/history/x.c server/loop/loop.h
 try 0 http/gateway/x.c client-lib/admin/json.h
 try 1 client-lib/admin/x.c http/http.h
 try 1 client-lib/session/conn.c client-lib/admin/json.h

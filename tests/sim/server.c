@@ -122,7 +122,7 @@ int64_t server_wall_ms(const struct sim *sim, const struct server *server)
            server->wall_offset_ms;
 }
 
-/* Like server/loop.c: ticks are late by the server's own clock. */
+/* Like server/loop/loop.c: ticks are late by the server's own clock. */
 static void tick(struct sim *sim, struct server *server)
 {
     struct replica_input input = {.type = REPLICA_TICK,

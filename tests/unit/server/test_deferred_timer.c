@@ -3,7 +3,7 @@
 
 #include <event2/event.h>
 
-#include "server/deferred_timer.h"
+#include "server/loop/deferred_timer.h"
 
 static struct event_base *base;
 static struct deferred_timer due;

@@ -9,7 +9,7 @@
 #include "server/config/config.h"
 #include "server/config/machine_memory.h"
 #include "server/config/memory.h"
-#include "server/memory_monitor.h"
+#include "server/loop/memory_monitor.h"
 
 static char root[64];
 

@@ -85,7 +85,7 @@ Test(znode_memory, memory_of_deleted_znodes_is_returned_to_the_system)
     char data[101], path[32];
     size_t empty_kb, full_kb;
 
-    (void)mallopt(M_MMAP_THRESHOLD, 1024 * 1024); /* See server/heap.c. */
+    (void)mallopt(M_MMAP_THRESHOLD, 1024 * 1024); /* See server/loop/heap.c. */
     memset(data, 'x', 100);
     data[100] = '\0';
     world_init(&world, 1);

@@ -1,8 +1,8 @@
 /* The graceful shutdown that loop_request_stop() starts. The event loop keeps
  * running while the shutdown passes through the phases below. Each phase has a
  * time limit, and takes no time if it has nothing to wait for. */
-#ifndef CORRAL_SERVER_SHUTDOWN_H
-#define CORRAL_SERVER_SHUTDOWN_H
+#ifndef CORRAL_SERVER_LOOP_SHUTDOWN_H
+#define CORRAL_SERVER_LOOP_SHUTDOWN_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* Compares the measured memory of the process with memoryMax. */
-#include "server/memory_monitor.h"
+#include "server/loop/memory_monitor.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,7 +4,7 @@
  * cannot do that work because it would hold the allocator's lock. This file
  * therefore allocates the free blocks, largest first, and discards their pages.
  * glibc's trim then has little left to do, and the blocks are freed again. */
-#include "server/heap.h"
+#include "server/loop/heap.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>

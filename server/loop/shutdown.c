@@ -1,13 +1,13 @@
 /* Implements the graceful shutdown of the event loop. */
-#include "server/shutdown.h"
+#include "server/loop/shutdown.h"
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
+#include "server/loop/loop_internal.h"
 #include "server/loop_input.h"
-#include "server/loop_internal.h"
 #include "server/peers/peers.h"
 #include "server/process/notify.h"
 #include "server/web.h"

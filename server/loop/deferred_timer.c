@@ -1,6 +1,6 @@
 /* Implements the timer that wakes the event loop at the time returned by
  * replica_next_deadline_ms(). */
-#include "server/deferred_timer.h"
+#include "server/loop/deferred_timer.h"
 
 #include <event2/event.h>
 

@@ -1,7 +1,7 @@
 /* A one-shot timer that wakes the event loop for work that the replica has
  * deferred. Use it only on the event loop thread. */
-#ifndef CORRAL_SERVER_DEFERRED_TIMER_H
-#define CORRAL_SERVER_DEFERRED_TIMER_H
+#ifndef CORRAL_SERVER_LOOP_DEFERRED_TIMER_H
+#define CORRAL_SERVER_LOOP_DEFERRED_TIMER_H
 
 #include <event2/event_struct.h>
 #include <stdbool.h>

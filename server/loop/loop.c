@@ -1,6 +1,6 @@
 /* Implements the event loop. Each input is passed to the replica immediately,
  * and the resulting effects run together at the end of the wake-up. */
-#include "server/loop.h"
+#include "server/loop/loop.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -22,13 +22,14 @@
 #include "server/boot.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
-#include "server/deferred_timer.h"
 #include "server/disk.h"
 #include "server/history_thread.h"
 #include "server/log/event_log.h"
 #include "server/log/slow_steps.h"
+#include "server/loop/deferred_timer.h"
+#include "server/loop/loop_internal.h"
+#include "server/loop/shutdown.h"
 #include "server/loop_input.h"
-#include "server/loop_internal.h"
 #include "server/members.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
@@ -41,7 +42,6 @@
 #include "server/process/waiting.h"
 #include "server/process/watchdog.h"
 #include "server/sasl/sasl.h"
-#include "server/shutdown.h"
 #include "server/web.h"
 
 #define TICK_MS 20

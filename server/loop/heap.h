@@ -1,7 +1,7 @@
 /* Configures glibc's allocator, and returns free heap pages to the kernel
  * without blocking the event loop. Has no effect with other allocators. */
-#ifndef CORRAL_SERVER_HEAP_H
-#define CORRAL_SERVER_HEAP_H
+#ifndef CORRAL_SERVER_LOOP_HEAP_H
+#define CORRAL_SERVER_LOOP_HEAP_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,20 +1,20 @@
 /* The state of the event loop. Only loop*.c and shutdown.c include this header.
  */
-#ifndef CORRAL_SERVER_LOOP_INTERNAL_H
-#define CORRAL_SERVER_LOOP_INTERNAL_H
+#ifndef CORRAL_SERVER_LOOP_LOOP_INTERNAL_H
+#define CORRAL_SERVER_LOOP_LOOP_INTERNAL_H
 
 #include <event2/event_struct.h>
 
 #include "replica/replica.h"
 #include "server/admin/admin.h"
-#include "server/deferred_timer.h"
 #include "server/log/slow_steps.h"
-#include "server/loop.h"
-#include "server/memory_monitor.h"
+#include "server/loop/deferred_timer.h"
+#include "server/loop/loop.h"
+#include "server/loop/memory_monitor.h"
+#include "server/loop/shutdown.h"
 #include "server/process/oracle.h"
 #include "server/process/service_status.h"
 #include "server/process/waiting.h"
-#include "server/shutdown.h"
 
 /* Tracks the work done in the current wake-up, which ends at any of the limits
  * in loop.c. */

@@ -1,8 +1,8 @@
 /* The event loop, which connects the replica to sockets, timers and the disk
  * thread. All code in server/ runs on the event loop thread unless its comments
  * state otherwise. */
-#ifndef CORRAL_SERVER_LOOP_H
-#define CORRAL_SERVER_LOOP_H
+#ifndef CORRAL_SERVER_LOOP_LOOP_H
+#define CORRAL_SERVER_LOOP_LOOP_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* Connects the memory monitor to the components whose memory it limits. */
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
-#include "server/loop_internal.h"
+#include "server/loop/loop_internal.h"
 #include "server/peers/peers.h"
 #include "server/web.h"
 

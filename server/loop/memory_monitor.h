@@ -2,14 +2,14 @@
  * such as heap fragmentation. As memory runs short, the server first returns
  * free heap pages to the kernel, then reduces the clients' share, and finally
  * stops the growth of the tree. */
-#ifndef CORRAL_SERVER_MEMORY_MONITOR_H
-#define CORRAL_SERVER_MEMORY_MONITOR_H
+#ifndef CORRAL_SERVER_LOOP_MEMORY_MONITOR_H
+#define CORRAL_SERVER_LOOP_MEMORY_MONITOR_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "server/config/memory.h"
-#include "server/heap.h"
+#include "server/loop/heap.h"
 
 /* How close the measured memory of the process is to memoryMax. */
 enum memory_pressure {
