@@ -1,6 +1,7 @@
 include $(srcdir)/server/admin/local.mk
 include $(srcdir)/server/clients/local.mk
 include $(srcdir)/server/config/local.mk
+include $(srcdir)/server/disk/local.mk
 include $(srcdir)/server/join/local.mk
 include $(srcdir)/server/loop/local.mk
 include $(srcdir)/server/migrate/local.mk
@@ -16,21 +17,17 @@ server_libserver_a_SOURCES = \
 	$(server_admin_sources) $(server_clients_sources) \
 	$(server_config_sources) $(server_migrate_sources) \
 	$(server_loop_sources) \
+	$(server_disk_sources) \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
-	server/archive.c server/archive.h \
 	server/log/audit.c server/log/audit.h \
 	server/boot.c server/boot.h \
 	server/process/bus_error.c server/process/bus_error.h \
 	server/certificates.c server/certificates.h \
 	server/process/crash_record.c server/process/crash_record.h \
-	server/disk.c server/disk.h server/disk_inline.c \
-	server/disk_internal.h \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
-	server/deleter.c server/deleter.h \
 	server/process/ephemeral.c server/process/ephemeral.h \
 	server/log/event_log.c server/log/event_log.h \
-	server/history_thread.c server/history_thread.h \
 	server/log/journal.c server/log/journal.h \
 	server/log/line_writer.c server/log/line_writer.h \
 	server/log/log_writer.c server/log/log_writer.h \

@@ -5,7 +5,7 @@
 #define CORRAL_SERVER_VIEW_H
 
 #include "proto/peer.h"
-#include "server/archive.h" /* archive_get_counts() */
+#include "server/disk/archive.h" /* archive_get_counts() */
 #include "server/history/status.h"
 #include "server/loop/memory_monitor.h"
 #include "server/process/waiting.h"

@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "io/thread.h"
-#include "server/disk.h"
+#include "server/disk/disk.h"
 #include "server/process/crash_record.h"
 #include "server/process/notify.h"
 

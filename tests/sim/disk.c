@@ -13,7 +13,7 @@
 #include "tests/support/lanes.h"
 
 #define SLOW_WAIT_US (50 * SIM_MS)
-/* The interval of the store's maintenance, as in server/disk.c. */
+/* The interval of the store's maintenance, as in server/disk/disk.c. */
 #define MAINTENANCE_US (100 * SIM_MS)
 /* Marks the stamp of a maintenance event. The other bits are the incarnation of
  * the server. */
@@ -222,8 +222,8 @@ void disk_hold(struct sim *sim, struct server *server, bool hold)
     }
 }
 
-/* Like server/disk.c: runs all log ops that may form one batch; then one slow
- * op, when no log op waits or the slow op has waited long enough. */
+/* Like server/disk/disk.c: runs all log ops that may form one batch; then one
+ * slow op, when no log op waits or the slow op has waited long enough. */
 static void start_next(struct sim *sim, struct server *server)
 {
     struct disk *disk = server->disk;

@@ -453,8 +453,8 @@ bool real_store_run(struct real_store *real, const struct store_op *ops,
 
 /* ---- Background work */
 
-/* Archives the waiting segments as server/archive.c does. Sometimes checks the
- * archive and then lets all of its files expire. */
+/* Archives the waiting segments as server/disk/archive.c does. Sometimes checks
+ * the archive and then lets all of its files expire. */
 static void run_archive(struct real_store *real)
 {
     struct archive archive = {.data_dir = real->options.data_dir,

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "server/deleter.h"
+#include "server/disk/deleter.h"
 #include "store/store_fs.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -21,7 +21,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "server/disk.h"
+#include "server/disk/disk.h"
 
 /* ---- the store ---- */
 

@@ -23,7 +23,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "server/disk.h"
+#include "server/disk/disk.h"
 #include "server/process/watchdog.h"
 
 #define LIMIT_MS 500

@@ -1,8 +1,8 @@
 /* The history thread, which receives history queries from the event loop and
  * sends back replies and notifications for change feed subscribers. Call these
  * functions on the event loop thread. */
-#ifndef CORRAL_SERVER_HISTORY_THREAD_H
-#define CORRAL_SERVER_HISTORY_THREAD_H
+#ifndef CORRAL_SERVER_DISK_HISTORY_THREAD_H
+#define CORRAL_SERVER_DISK_HISTORY_THREAD_H
 
 #include "server/history/status.h"
 

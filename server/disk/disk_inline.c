@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/portable.h"
-#include "server/disk_internal.h"
+#include "server/disk/disk_internal.h"
 
 /* The limits of a batch that is synced inline. */
 #define APPENDS_MAX 4

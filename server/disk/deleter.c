@@ -1,7 +1,7 @@
 /* Implements the deleter thread. A large file is opened before it is unlinked,
  * so that it keeps its blocks, and the thread then truncates it in steps.
  * Closing the descriptor is always a safe alternative to truncation. */
-#include "server/deleter.h"
+#include "server/disk/deleter.h"
 
 #include <errno.h>
 #include <fcntl.h>

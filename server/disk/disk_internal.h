@@ -1,7 +1,7 @@
 /* The state of the disk threads. Only disk.c and disk_inline.c include this
  * header. */
-#ifndef CORRAL_SERVER_DISK_INTERNAL_H
-#define CORRAL_SERVER_DISK_INTERNAL_H
+#ifndef CORRAL_SERVER_DISK_DISK_INTERNAL_H
+#define CORRAL_SERVER_DISK_DISK_INTERNAL_H
 
 #include <event2/event_struct.h>
 #include <pthread.h>
@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "base/ring.h"
-#include "server/disk.h"
+#include "server/disk/disk.h"
 #include "server/recent_stats.h"
 
 /* The idle time after which store_run_idle_tasks() is called. Under load, the

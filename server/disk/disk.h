@@ -1,8 +1,8 @@
 /* The disk thread, which runs batches of store operations for the event loop
  * and returns their results. Unless noted otherwise, call these functions on
  * the event loop thread. */
-#ifndef CORRAL_SERVER_DISK_H
-#define CORRAL_SERVER_DISK_H
+#ifndef CORRAL_SERVER_DISK_DISK_H
+#define CORRAL_SERVER_DISK_DISK_H
 
 #include "proto/store_op.h"
 #include "store/store.h"

@@ -1,6 +1,6 @@
 /* Runs the history on a dedicated low-priority thread, which exchanges queries,
  * replies and notifications with the event loop through mailboxes. */
-#include "server/history_thread.h"
+#include "server/disk/history_thread.h"
 
 #include <event2/event.h>
 #include <event2/event_struct.h>

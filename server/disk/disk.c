@@ -7,7 +7,7 @@
  * of the log. A fence operation runs after everything submitted before it and
  * before everything submitted after it. Urgent reads of the log have a third
  * queue, so that a lagging server catches up even under continuous writes. */
-#include "server/disk_internal.h"
+#include "server/disk/disk_internal.h"
 
 #include <errno.h>
 #include <event2/event.h>

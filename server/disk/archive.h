@@ -1,8 +1,8 @@
 /* Runs a thread that copies completed log segments to archiveDir. The thread
  * never blocks the disk thread. If the archive is slow or full, the segments
  * wait in the log directory. */
-#ifndef CORRAL_SERVER_ARCHIVE_H
-#define CORRAL_SERVER_ARCHIVE_H
+#ifndef CORRAL_SERVER_DISK_ARCHIVE_H
+#define CORRAL_SERVER_DISK_ARCHIVE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* Implements the archive thread, which copies completed log segments to
  * archiveDir and deletes expired ones from the archive. */
-#include "server/archive.h"
+#include "server/disk/archive.h"
 
 #include <errno.h>
 #include <stdatomic.h>

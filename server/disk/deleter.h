@@ -1,8 +1,8 @@
 /* Frees the blocks of large deleted files gradually, on a separate thread.
  * Freeing them all at once can block the log's syncs for hundreds of
  * milliseconds, especially on a file system that is mounted with "discard". */
-#ifndef CORRAL_SERVER_DELETER_H
-#define CORRAL_SERVER_DELETER_H
+#ifndef CORRAL_SERVER_DISK_DELETER_H
+#define CORRAL_SERVER_DISK_DELETER_H
 
 #include <stdbool.h>
 #include <stddef.h>
