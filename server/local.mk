@@ -7,6 +7,7 @@ include $(srcdir)/server/loop/local.mk
 include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
+include $(srcdir)/server/web/local.mk
 
 if SERVER
 program_libraries += server/libserver.a
@@ -18,6 +19,7 @@ server_libserver_a_SOURCES = \
 	$(server_config_sources) $(server_migrate_sources) \
 	$(server_loop_sources) \
 	$(server_disk_sources) \
+	$(server_web_sources) \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
 	server/log/audit.c server/log/audit.h \
@@ -55,9 +57,6 @@ server_libserver_a_SOURCES = \
 	server/view.h \
 	server/process/waiting.c server/process/waiting.h \
 	server/process/watchdog.c server/process/watchdog.h \
-	server/api_access.c server/api_access.h \
-	server/web.c server/web.h \
-	server/web_connect.c server/web_connect.h \
 	server/maintenance/import_first.c server/maintenance/import_first.h \
 	server/maintenance/zookeeper_data.c server/maintenance/zookeeper_data.h
 # The build time comes from SOURCE_DATE_EPOCH if that is set, so that builds

@@ -42,7 +42,7 @@
 #include "server/process/waiting.h"
 #include "server/process/watchdog.h"
 #include "server/sasl/sasl.h"
-#include "server/web.h"
+#include "server/web/web.h"
 
 #define TICK_MS 20
 /* Limits on the work done in one wake-up of the event loop. */

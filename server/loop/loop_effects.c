@@ -16,7 +16,7 @@
 #include "server/peers/peers.h"
 #include "server/process/crash_record.h"
 #include "server/sasl/sasl.h"
-#include "server/web.h"
+#include "server/web/web.h"
 
 /* Starts accepting clients when the replica begins to serve, and calls the
  * ready callback the first time. The listener stays open when the leader is

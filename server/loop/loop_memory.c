@@ -3,7 +3,7 @@
 #include "server/clients/clients.h"
 #include "server/loop/loop_internal.h"
 #include "server/peers/peers.h"
-#include "server/web.h"
+#include "server/web/web.h"
 
 static void apply_budget(struct loop *loop)
 {

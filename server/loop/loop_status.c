@@ -16,7 +16,7 @@
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
 #include "server/process/crash_record.h"
-#include "server/web.h"
+#include "server/web/web.h"
 
 /* Adds the certificates of a listener, which may be NULL, to the view. */
 static void view_certificates(const struct certificates *certificates,

@@ -10,7 +10,7 @@
 #include "server/loop_input.h"
 #include "server/peers/peers.h"
 #include "server/process/notify.h"
-#include "server/web.h"
+#include "server/web/web.h"
 
 /* The time limits of the phases. Their sum must stay well below 10 seconds,
  * after which Docker kills a container. If the handover times out, the other

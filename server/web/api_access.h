@@ -3,8 +3,8 @@
  * The API connects to the server inside the process, which bypasses the listen
  * addresses and the TLS requirements of the client ports. A request is
  * therefore served only if a client port would accept the same caller. */
-#ifndef CORRAL_SERVER_API_ACCESS_H
-#define CORRAL_SERVER_API_ACCESS_H
+#ifndef CORRAL_SERVER_WEB_API_ACCESS_H
+#define CORRAL_SERVER_WEB_API_ACCESS_H
 
 struct api_access;
 struct config;

@@ -1,6 +1,6 @@
 /* Opens the server's HTTP listeners and registers their routes: the admin
  * commands, the metrics, the web console and the HTTP API. */
-#include "server/web.h"
+#include "server/web/web.h"
 
 #include <event2/event.h>
 #include <limits.h>
@@ -20,14 +20,14 @@
 #include "io/tls/tls.h"
 #include "proto/address.h"
 #include "server/admin/web.h"
-#include "server/api_access.h"
 #include "server/certificates.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
 #include "server/config/memory.h"
 #include "server/process/operator.h"
-#include "server/web_connect.h"
+#include "server/web/api_access.h"
+#include "server/web/web_connect.h"
 
 /* The nice value of the HTTP threads, which gives clients priority over
  * monitoring on a busy machine. */

@@ -1,6 +1,6 @@
 /* Decides whether an HTTP API request is allowed, by checking whether a client
  * port would accept the same caller. */
-#include "server/api_access.h"
+#include "server/web/api_access.h"
 
 #include <netinet/in.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The server's HTTP listeners, which are configured by the admin.* and
  * metricsProvider.* keys. Call these functions on the event loop thread. */
-#ifndef CORRAL_SERVER_WEB_H
-#define CORRAL_SERVER_WEB_H
+#ifndef CORRAL_SERVER_WEB_WEB_H
+#define CORRAL_SERVER_WEB_WEB_H
 
 #include <stdbool.h>
 #include <stdint.h>

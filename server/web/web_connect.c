@@ -1,5 +1,5 @@
 /* Passes the in-process connections of the HTTP API to the event loop. */
-#include "server/web_connect.h"
+#include "server/web/web_connect.h"
 
 #include <event2/event.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 /* Connects the HTTP API's sessions to this server through socket pairs inside
  * the process. The server treats each one as an ordinary client connection with
  * the HTTP caller's address and certificate. */
-#ifndef CORRAL_SERVER_WEB_CONNECT_H
-#define CORRAL_SERVER_WEB_CONNECT_H
+#ifndef CORRAL_SERVER_WEB_WEB_CONNECT_H
+#define CORRAL_SERVER_WEB_WEB_CONNECT_H
 
 struct event_base;
 struct gateway_caller;
