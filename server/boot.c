@@ -24,7 +24,7 @@
 #include "server/maintenance/other_server.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
-#include "server/members.h"
+#include "server/membership/membership.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/process/crash_record.h"

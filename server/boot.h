@@ -3,7 +3,7 @@
 #define CORRAL_SERVER_BOOT_H
 
 #include "replica/replica.h"
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 #include "store/store.h"
 
 struct config;

@@ -4,6 +4,7 @@ include $(srcdir)/server/config/local.mk
 include $(srcdir)/server/disk/local.mk
 include $(srcdir)/server/join/local.mk
 include $(srcdir)/server/loop/local.mk
+include $(srcdir)/server/membership/local.mk
 include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
@@ -20,6 +21,7 @@ server_libserver_a_SOURCES = \
 	$(server_loop_sources) \
 	$(server_disk_sources) \
 	$(server_web_sources) \
+	$(server_membership_sources) \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
 	server/log/audit.c server/log/audit.h \
@@ -34,10 +36,6 @@ server_libserver_a_SOURCES = \
 	server/log/line_writer.c server/log/line_writer.h \
 	server/log/log_writer.c server/log/log_writer.h \
 	server/loop_input.h \
-	server/members.c server/members.h \
-	server/members_file.c \
-	server/members_trust.c server/members_trust.h \
-	server/relocation.c server/relocation.h \
 	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \
 	server/maintenance/new_ensemble_plan.c \
 	server/maintenance/new_ensemble_plan.h \

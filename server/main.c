@@ -36,11 +36,11 @@
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
+#include "server/membership/relocation.h"
 #include "server/options.h"
 #include "server/process/ephemeral.h"
 #include "server/process/notify.h"
 #include "server/process/signals.h"
-#include "server/relocation.h"
 #include "server/sasl/ticket.h"
 
 /* Opens /dev/null as standard input, output or error if any of them is closed.

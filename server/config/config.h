@@ -232,7 +232,7 @@ int32_t config_peer_wait_ms(const struct config *config);
  * the members in zoo.cfg are older. */
 #define CONFIG_MEMBERS_FILE "members"
 /* The file in the data directory that lists known addresses, which are used to
- * detect relocated data (see server/relocation.h). */
+ * detect relocated data (see server/membership/relocation.h). */
 #define CONFIG_ADDRESSES_FILE "known-addresses"
 /* Returns true if this server is an observer that connects to an observer
  * master instead of the leader. */

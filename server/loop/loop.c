@@ -30,7 +30,7 @@
 #include "server/loop/loop_internal.h"
 #include "server/loop/shutdown.h"
 #include "server/loop_input.h"
-#include "server/members.h"
+#include "server/membership/membership.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/operator_socket.h"

@@ -11,7 +11,7 @@
 #include "server/log/event_log.h"
 #include "server/loop/loop_internal.h"
 #include "server/loop_input.h"
-#include "server/members.h"
+#include "server/membership/membership.h"
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
 #include "server/process/crash_record.h"

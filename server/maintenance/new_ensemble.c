@@ -26,7 +26,7 @@
 #include "server/maintenance/new_ensemble_plan.h"
 #include "server/maintenance/other_server.h"
 #include "server/maintenance/own_data.h"
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 #include "store/store.h"
 
 struct recovery_run {

@@ -13,7 +13,7 @@
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/maintenance/other_server.h"
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 #include "store/store.h"
 
 struct quorum_check {

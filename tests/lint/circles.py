@@ -29,7 +29,7 @@ LIMITS = {
 SKIPPED = ('bench', 'examples', 'tests', '.libs')
 # These subdirectories group files by topic, and count as part of their parent.
 TOPICS = re.compile(r'(replica|tools/corral)/.*|(server)/(log|maintenance|'
-                    r'process|loop|disk|web)|'
+                    r'process|loop|disk|web|membership)|'
                     r'(client-lib/recipes)/.*|'
                     r'(client-lib)/(auth|guard|history|net|session)')
 Graph = Dict[str, Dict[str, List[str]]]

@@ -104,7 +104,7 @@ for topic in '' /clients /ensemble /read /snapshot /stats /tenants /write; do
     check replica$topic 'base proto proto/apache zab znode session replica' "$pure"
 done
 for part in '' /admin /clients /config /disk /log /loop \
-    /maintenance /migrate /peers /process /sasl /web; do
+    /maintenance /membership /migrate /peers /process /sasl /web; do
     check server$part 'base io io/tls proto proto/apache replica store
 server/history server/import server/import/files http client-lib/admin server' '*'
 done
@@ -194,6 +194,7 @@ if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     server/loop/*.[ch] \
     server/disk/*.[ch] \
     server/web/*.[ch] \
+    server/membership/*.[ch] \
     2>/dev/null | grep -vE '^(server/[a-z]+/)[^:]*:[0-9]+:#include "\1'; then
     echo 'server/: an _internal.h is private to its subdirectory'
     failed=1

@@ -15,7 +15,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/members.h"
+#include "server/membership/membership.h"
 
 #define ONE "server.1=a:1:2:participant;0.0.0.0:2181\n"
 #define TWO "server.2=b:1:2:participant;0.0.0.0:2181\n"
@@ -137,8 +137,8 @@ static void start(const char *name)
     config_deinit(&config);
 }
 
-/* Applies a membership change. As in server/members.c, a removed server keeps
- * its own line. */
+/* Applies a membership change. As in server/membership/links.c, a removed
+ * server keeps its own line. */
 static void change(const struct member_list *list)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, list->count + 1);

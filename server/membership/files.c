@@ -19,7 +19,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/members.h"
+#include "server/membership/membership.h"
 #include "server/replace_file.h"
 #include "store/owner.h"
 

@@ -2,12 +2,12 @@
  * record. The log of a copied ensemble contains records with the original
  * ensemble's addresses, and a server replays those records while catching
  * up. */
-#ifndef CORRAL_SERVER_MEMBERS_TRUST_H
-#define CORRAL_SERVER_MEMBERS_TRUST_H
+#ifndef CORRAL_SERVER_MEMBERSHIP_MEMBERS_TRUST_H
+#define CORRAL_SERVER_MEMBERSHIP_MEMBERS_TRUST_H
 
 #include "proto/server_line.h"
 #include "proto/zxid.h"
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 
 struct net_peer;
 struct replica;

@@ -1,7 +1,7 @@
 /* Compares the configured addresses with the stored ones, and maintains the
  * file CONFIG_ADDRESSES_FILE, which explains the differences that membership
  * commands have caused. */
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* Keeps the links between servers, the in-memory configuration and the
  * dynamicConfigFile consistent with the replica's membership. Call these
  * functions on the event loop thread. */
-#ifndef CORRAL_SERVER_MEMBERS_H
-#define CORRAL_SERVER_MEMBERS_H
+#ifndef CORRAL_SERVER_MEMBERSHIP_MEMBERSHIP_H
+#define CORRAL_SERVER_MEMBERSHIP_MEMBERSHIP_H
 
 #include <stdbool.h>
 
-#include "server/relocation.h"
+#include "server/membership/relocation.h"
 
 struct config;
 struct event_base;

@@ -1,5 +1,5 @@
 /* Tracks which membership records contain addresses that are safe to use. */
-#include "server/members_trust.h"
+#include "server/membership/members_trust.h"
 
 #include <inttypes.h>
 

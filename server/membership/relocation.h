@@ -2,8 +2,8 @@
  * such data must not contact the addresses in the stored membership, because
  * the original ensemble may still run there
  * (docs/internals/disk-format.md#relocated-data). */
-#ifndef CORRAL_SERVER_RELOCATION_H
-#define CORRAL_SERVER_RELOCATION_H
+#ifndef CORRAL_SERVER_MEMBERSHIP_RELOCATION_H
+#define CORRAL_SERVER_MEMBERSHIP_RELOCATION_H
 
 #include "proto/members.h"
 

@@ -1,6 +1,6 @@
 /* Applies membership changes to the links between servers and to the in-memory
  * configuration. */
-#include "server/members.h"
+#include "server/membership/membership.h"
 
 #include <inttypes.h>
 
@@ -10,7 +10,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/members_trust.h"
+#include "server/membership/members_trust.h"
 #include "server/peers/peers.h"
 
 struct server_members {
