@@ -190,6 +190,17 @@ void server_lines_free(struct server_line *lines, size_t count)
     mem_free(lines);
 }
 
+const struct server_line *server_lines_find(const struct server_line *lines,
+                                            size_t count, uint64_t id)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i].id == id) {
+            return &lines[i];
+        }
+    }
+    return NULL;
+}
+
 struct server_line server_line_copy(const struct server_line *line)
 {
     struct server_line copy = *line;

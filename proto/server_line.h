@@ -49,6 +49,9 @@ const char *server_line_parse_with(struct slice text, unsigned flags,
                                    struct server_line *line);
 void server_line_deinit(struct server_line *line);
 void server_lines_free(struct server_line *lines, size_t count);
+/* Returns the line with the given ID, or NULL. */
+const struct server_line *server_lines_find(const struct server_line *lines,
+                                            size_t count, uint64_t id);
 /* Returns a deep copy, which the caller must free with server_line_deinit(). */
 struct server_line server_line_copy(const struct server_line *line);
 bool server_line_equal(const struct server_line *a,

@@ -104,29 +104,31 @@ static struct member *make_migration_members(const struct config *config,
     return members;
 }
 
-/* Builds the initial member list from the configuration. A standalone server is
+/* Builds the initial member list. A standalone server is
  * the only member, regardless of its server line. The caller must free the
  * result. */
-static struct member *make_members(const struct config *config, size_t *count)
+static struct member *make_members(const struct config *config,
+                                   const struct membership *membership,
+                                   size_t *count)
 {
     struct member *members;
     struct member_list list;
     struct buf text = {0};
     struct arena *arena;
 
-    if (config->follows_sources) {
+    if (membership->follows_sources) {
         return make_migration_members(config, count);
     }
-    *count = config->ensemble ? config->servers_count : 1;
+    *count = membership->ensemble ? membership->servers_count : 1;
     members = MEM_ARRAY(struct member, *count);
-    if (!config->ensemble) {
+    if (!membership->ensemble) {
         members[0] = (struct member){.id = config->my_id, .weight = 1};
         return members;
     }
-    config_format_members(config, &text);
+    membership_format(membership, &text);
     arena = arena_create(4096);
-    /* Parsing cannot fail, because the same function has already validated the
-     * configuration. */
+    /* Parsing cannot fail, because the text comes from a validated
+     * configuration or from a membership record. */
     CHECK(members_text_parse(buf_bytes(&text), arena, &list) == NULL);
     CHECK(list.count == *count);
     for (size_t i = 0; i < *count; i++) {
@@ -139,30 +141,35 @@ static struct member *make_members(const struct config *config, size_t *count)
 }
 
 /* Returns true if db.autocreate=false applies to this server. */
-static bool needs_initialize_file(const struct config *config)
+static bool needs_initialize_file(const struct config *config,
+                                  const struct membership *membership)
 {
-    return !config->db_autocreate && config->ensemble &&
-           !config->follows_sources;
+    return !config->db_autocreate && membership->ensemble &&
+           !membership->follows_sources;
 }
 
 /* Returns true if db.autocreate=false forbids this server to form a new
  * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
  * for one start. */
-static bool must_wait_for_data(const struct config *config)
+static bool must_wait_for_data(const struct config *config,
+                               const struct membership *membership)
 {
     char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
-    bool waits = needs_initialize_file(config) && access(path, F_OK) != 0;
+    bool waits =
+        needs_initialize_file(config, membership) && access(path, F_OK) != 0;
 
     mem_free(path);
     return waits;
 }
 
-int boot_delete_initialize_file(const struct config *config)
+int boot_delete_initialize_file(const struct config *config,
+                                const struct membership *membership)
 {
     char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
     int err = 0;
 
-    if (needs_initialize_file(config) && unlink(path) != 0 && errno != ENOENT) {
+    if (needs_initialize_file(config, membership) && unlink(path) != 0 &&
+        errno != ENOENT) {
         char *reason =
             text_printf("cannot delete %s: %s", path, errno_text(errno));
 
@@ -174,7 +181,9 @@ int boot_delete_initialize_file(const struct config *config)
     return err;
 }
 
-static void fill_zab_config(const struct config *config, struct zab_config *zab)
+static void fill_zab_config(const struct config *config,
+                            const struct membership *membership,
+                            struct zab_config *zab)
 {
     zab->self_id = config->my_id;
     zab->ticks_init_max = ms_to_zab_ticks(config_init_limit_ms(config));
@@ -189,17 +198,18 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
                 ? ZAB_WAIT_UNLIMITED
                 : ms_to_zab_ticks(config->restart_wait_ms);
     }
-    zab->bootstrap = config->bootstrap;
+    /* An emptied server must wait for the new ensemble, and not form one. */
+    zab->bootstrap = config->bootstrap && !membership->was_replaced;
     zab->members_change = true;
     /* A nonzero membership version means that the members were copied from an
      * existing ensemble. ZooKeeper also puts this version in the names of its
      * dynamic files. */
-    zab->members_of_record = must_wait_for_data(config) || config->joins ||
-                             config->members_zxid != 0;
+    zab->members_of_record = must_wait_for_data(config, membership) ||
+                             config->joins || membership->version != 0;
     zab->joins = config->joins;
     zab->wants_snapshot =
-        !config->follows_sources && store_was_moved_aside(config->data_dir);
-    zab->standalone = !config->ensemble;
+        !membership->follows_sources && store_was_moved_aside(config->data_dir);
+    zab->standalone = !membership->ensemble;
     zab->proposals_inflight_max = config->proposals_inflight_max;
     zab->counter_max = config->counter_max;
     zab->snap_missing_min = SNAP_MISSING_MIN;
@@ -228,6 +238,7 @@ static void fill_memory_limits(const struct config *config,
 }
 
 static void fill_replica_config(const struct config *config,
+                                const struct membership *membership,
                                 struct replica_config *replica)
 {
 #define REPLICA(type, name) replica->name = config->name;
@@ -236,7 +247,8 @@ static void fill_replica_config(const struct config *config,
     replica->multi_read = net_multi_read_limits(config);
     fill_memory_limits(config, replica);
     fill_random(replica->entropy, sizeof(replica->entropy));
-    replica->zab.fed = config_uses_observer_master(config);
+    replica->zab.fed =
+        config->observer_port != 0 && membership_is_observer(membership);
     replica->zab.observers_fed = config->observer_port != 0;
     replica->peer_version_max = (uint8_t)config->peer_version_max;
     replica->inline_acls = config->peer_version_max < PEER_VERSION_ACL_RECORDS;
@@ -259,16 +271,17 @@ static void fill_replica_config(const struct config *config,
         config->archive_dir == NULL ? 0 : config->archive_seconds * 1000;
     replica->lazy_after_ms = LAZY_AFTER_MS;
     replica->commit_wait_ms = COMMIT_WAIT_MS;
-    replica->import_grace_ms = config->ensemble ? sync_limit_ms(config) : 0;
+    replica->import_grace_ms = membership->ensemble ? sync_limit_ms(config) : 0;
 }
 
 /* Returns true if the ensemble has another voter. A sole voter holds the only
  * complete copy of the data, so its data must never be quarantined. */
-static bool has_other_voters(const struct config *config)
+static bool has_other_voters(const struct membership *membership)
 {
-    for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
-        if (!config->servers[i].observer &&
-            config->servers[i].id != config->my_id) {
+    for (size_t i = 0; membership->ensemble && i < membership->servers_count;
+         i++) {
+        if (!membership->servers[i].observer &&
+            membership->servers[i].id != membership->my_id) {
             return true;
         }
     }
@@ -287,11 +300,12 @@ static bool zoo_cfg_lists_other_voters(const struct config *config)
 /* Returns the last stored zxid if zoo.cfg makes this server the only voter, and
  * otherwise 0. */
 static zxid_t configured_alone_at(const struct config *config,
+                                  const struct membership *membership,
                                   const struct durable_state *durable)
 {
     if (config->joins ||
         (config->overridden_voters > 0 ? zoo_cfg_lists_other_voters(config)
-                                       : has_other_voters(config))) {
+                                       : has_other_voters(membership))) {
         return 0;
     }
     return durable->zxid_last != 0 ? durable->zxid_last
@@ -319,7 +333,8 @@ static bool may_be_recoverable(struct store_options options)
     return err != ERR_CORRUPT;
 }
 
-static int open_store(const struct config *config, bool replaced,
+static int open_store(const struct config *config,
+                      const struct membership *membership, bool replaced,
                       struct store **store)
 {
     const struct store_options options = {
@@ -331,9 +346,9 @@ static int open_store(const struct config *config, bool replaced,
         .sync = config->force_sync,
         .archive = config->archive_dir != NULL,
         .history = config->history_bytes != 0,
-        .quarantine = replaced || has_other_voters(config),
-        .finish_quarantine = config->ensemble,
-        .server_id = config->ensemble ? config->my_id : 0};
+        .quarantine = replaced || has_other_voters(membership),
+        .finish_quarantine = membership->ensemble,
+        .server_id = membership->ensemble ? config->my_id : 0};
     struct buf zookeeper_message = {0};
     char error[512] = "";
     int err;
@@ -376,7 +391,8 @@ static int open_store(const struct config *config, bool replaced,
 
 /* Returns 0 if the configuration suits the data, and otherwise logs why the
  * server cannot start. */
-static int check_role(const struct config *config, struct store *store,
+static int check_role(const struct config *config,
+                      const struct membership *membership, struct store *store,
                       const uint8_t *cluster_id)
 {
     char error[512] = "";
@@ -389,7 +405,7 @@ static int check_role(const struct config *config, struct store *store,
             "dataDir elsewhere. If this server has already served clients with "
             "this data under release 0.2.0, run corrald --new-ensemble");
     }
-    if (!config->ensemble) {
+    if (!membership->ensemble) {
         err = own_data_check_standalone(config, store, error, sizeof(error));
     }
     return err == 0 ? 0
@@ -398,25 +414,26 @@ static int check_role(const struct config *config, struct store *store,
 }
 
 /* Refuses to start if the stored addresses may belong to other servers, and
- * zoo.cfg cannot replace them. May change *relocation and config. */
-static int check_location(struct config *config,
+ * zoo.cfg cannot replace them. May change *relocation and membership. */
+static int check_location(const struct config *config,
+                          struct membership *membership,
                           const struct durable_state *durable,
                           enum relocation *relocation)
 {
     /* Without the members file, an emptied member would serve an empty tree. */
     if (config->members_file_ignored && durable->members_count == 0 &&
-        !has_other_voters(config) && !config->joins) {
+        !has_other_voters(membership) && !config->joins) {
         return log_start_failure(
             "dataDir/" CONFIG_MEMBERS_FILE " lists an ensemble that zoo.cfg "
             "does not confirm; copy the server.N lines of that file to zoo.cfg "
             "to rejoin the ensemble, or delete the file to run alone");
     }
     if (*relocation == RELOCATION_NONE ||
-        config_own_server_line(config) != NULL) {
+        membership_own_line(membership) != NULL) {
         return 0;
     }
     *relocation = RELOCATION_UNCONFIRMED;
-    return relocation_adopt_address(config, durable)
+    return relocation_adopt_address(config, membership, durable)
                ? 0
                : log_start_failure(RELOCATION_NEEDS_OWN_LINE);
 }
@@ -425,15 +442,16 @@ static int check_location(struct config *config,
  * No membership change can commit without a server that is a quorum by itself,
  * so a later membership in the files proves that the log has lost records. */
 static int check_not_reverted(const struct config *config,
+                              const struct membership *membership,
                               const struct store *store,
                               const struct replica *replica)
 {
     struct inspect_server server;
 
     inspect_server(replica, &server);
-    if (!server.sole_quorum || !has_other_voters(config) ||
+    if (!server.sole_quorum || !has_other_voters(membership) ||
         store_durable_state(store)->recovering ||
-        !members_file_is_ahead(replica, config)) {
+        !members_file_is_ahead(replica, config, membership)) {
         return 0;
     }
     return log_start_failure(
@@ -446,10 +464,12 @@ static int check_not_reverted(const struct config *config,
 
 /* Returns true if the other servers have completed the migration, which they
  * prove by forming a quorum. */
-static bool others_have_taken_over(const struct config *config)
+static bool others_have_taken_over(const struct config *config,
+                                   const struct membership *membership)
 {
-    for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
-        const struct server_line *line = &config->servers[i];
+    for (size_t i = 0; membership->ensemble && i < membership->servers_count;
+         i++) {
+        const struct server_line *line = &membership->servers[i];
         struct server_state state;
 
         if (line->id != config->my_id && !line->observer &&
@@ -467,6 +487,7 @@ static bool others_have_taken_over(const struct config *config)
  * may have been left in zoo.cfg after the migration, in which case a server
  * that has lost its data must resynchronize from the other Corral servers. */
 static bool must_follow_sources(const struct config *config,
+                                const struct membership *membership,
                                 const uint8_t *cluster_id)
 {
     if (config->sources_count == 0 || cluster_has_joined(cluster_id)) {
@@ -481,7 +502,7 @@ static bool must_follow_sources(const struct config *config,
                   "that was not copied from ZooKeeper\"");
         return false;
     }
-    if (others_have_taken_over(config)) {
+    if (others_have_taken_over(config, membership)) {
         log_event(LOG_WARN, "migrate_not",
                   "reason=\"ignoring migrateFrom because the other servers "
                   "have completed the migration\"");
@@ -490,23 +511,23 @@ static bool must_follow_sources(const struct config *config,
     return true;
 }
 
-int boot_open(struct config *config, struct restart_state *previous,
-              struct store **store, struct replica **replica,
-              enum relocation *relocation)
+int boot_open(const struct config *config, struct membership *membership,
+              struct restart_state *previous, struct store **store,
+              struct replica **replica, enum relocation *relocation)
 {
     struct replica_config settings = {0};
     struct member *members;
     struct buf members_text = {0}, own_address = {0}, password = {0};
     struct buf shared = {0};
+    const struct server_line *standalone_line = NULL;
     const uint8_t *cluster_id;
     int err = 0;
 
     *store = previous->store;
     *replica = NULL;
-    /* The emptied server must wait for the new ensemble, and not form one. */
-    config->bootstrap &= !previous->replaced;
+    membership->was_replaced |= previous->replaced;
     if (previous->store == NULL) {
-        err = open_store(config, previous->replaced, store);
+        err = open_store(config, membership, previous->replaced, store);
     }
     if (err != 0) {
         return err;
@@ -515,37 +536,42 @@ int boot_open(struct config *config, struct restart_state *previous,
                      ? store_durable_state(*store)->cluster_id
                      : previous->cluster_id;
     *relocation = previous->store == NULL
-                      ? relocation_detect(config, store_durable_state(*store))
+                      ? relocation_detect(config, membership->ensemble,
+                                          store_durable_state(*store))
                       : RELOCATION_NONE;
-    err = check_role(config, *store, cluster_id);
+    err = check_role(config, membership, *store, cluster_id);
     if (err == 0) {
-        err = check_location(config, store_durable_state(*store), relocation);
+        err = check_location(config, membership, store_durable_state(*store),
+                             relocation);
     }
     if (err != 0) {
         store_close(*store);
         return err;
     }
-    config->follows_sources = must_follow_sources(config, cluster_id);
-    members = make_members(config, &settings.zab.members_count);
+    membership->follows_sources =
+        must_follow_sources(config, membership, cluster_id);
+    members = make_members(config, membership, &settings.zab.members_count);
     settings.zab.members = members;
-    fill_zab_config(config, &settings.zab);
-    fill_replica_config(config, &settings);
+    fill_zab_config(config, membership, &settings.zab);
+    fill_replica_config(config, membership, &settings);
     settings.data_is_new =
         members_data_id_is_new(store_durable_state(*store)->data_id);
     settings.relocated = *relocation == RELOCATION_ENSEMBLE;
-    settings.must_stay_alone = !config->joins && !has_other_voters(config) &&
+    settings.must_stay_alone = !config->joins &&
+                               !has_other_voters(membership) &&
                                !zoo_cfg_lists_other_voters(config) &&
                                !members_file_is_replaceable(config);
     settings.configured_alone_at =
-        configured_alone_at(config, store_durable_state(*store));
+        configured_alone_at(config, membership, store_durable_state(*store));
     settings.checkpoint_log_bytes = store_segment_size(*store);
-    config_format_members(config, &members_text);
+    membership_format(membership, &members_text);
     settings.members_text = buf_bytes(&members_text);
-    if (!config->ensemble && config->servers_count > 0) {
-        server_line_print(&config->servers[0], "0.0.0.0:", &own_address);
+    if (!membership->ensemble && membership->servers_count > 0) {
+        standalone_line = &membership->servers[0];
+        server_line_print(standalone_line, "0.0.0.0:", &own_address);
         settings.own_address = buf_bytes(&own_address);
     }
-    config_format_shared(config, &shared);
+    config_format_shared(config, standalone_line, &shared);
     settings.shared_settings = buf_bytes(&shared);
     settings.applying_zxid =
         crash_record_open(config->data_dir, store_durable_state(*store));
@@ -564,7 +590,7 @@ int boot_open(struct config *config, struct restart_state *previous,
     explicit_bzero(password.data, password.len);
     buf_deinit(&password);
     mem_free(members);
-    err = check_not_reverted(config, *store, *replica);
+    err = check_not_reverted(config, membership, *store, *replica);
     if (err != 0) {
         replica_destroy(*replica);
         *replica = NULL;

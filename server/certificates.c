@@ -12,6 +12,7 @@
 #include "io/thread.h"
 #include "io/tls/tls.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 #include "server/replace_file.h"
 
 #define HOUR_MS INT64_C(3600000)
@@ -96,19 +97,29 @@ static int load_and_remember(struct tls_load *load,
     return err;
 }
 
+static void prepare_load(const struct certificates *certificates,
+                         struct tls_load *load)
+{
+    tls_load_init(load, certificates->config, certificates->tls,
+                  certificates->membership->ensemble,
+                  membership_own_line(certificates->membership));
+}
+
 int certificates_open(struct certificates *certificates,
-                      const struct config *config, const struct config_tls *tls,
-                      struct buf *why)
+                      const struct config *config,
+                      const struct membership *membership,
+                      const struct config_tls *tls, struct buf *why)
 {
     uint64_t files = config_tls_files_hash(tls);
     struct tls_load load;
     int err;
 
     *certificates = (struct certificates){.config = config,
+                                          .membership = membership,
                                           .tls = tls,
                                           .files_seen = files,
                                           .files_loaded = files};
-    tls_load_init(&load, config, tls);
+    prepare_load(certificates, &load);
     /* config_read() has already reported any warning. */
     err = load_and_remember(&load, NULL);
     if (err == 0) {
@@ -138,7 +149,7 @@ static void start_reload(struct certificates *certificates)
     reload->current = &certificates->current;
     reload->is_retry = !certificates->reload_requested &&
                        certificates->files_loaded == certificates->files_seen;
-    tls_load_init(&reload->load, certificates->config, certificates->tls);
+    prepare_load(certificates, &reload->load);
     certificates->reload = reload;
     certificates->reload_requested = false;
     certificates->files_loaded = certificates->files_seen;

@@ -9,8 +9,11 @@
 
 #define CERTIFICATES_POLL_MS 300L
 
+struct membership;
+
 struct certificates {
     const struct config *config;
+    const struct membership *membership;
     const struct config_tls *tls;
     struct tls_contexts current; /* empty if the listener does not use TLS */
     /* A static summary of why the latest files were rejected, or NULL. */
@@ -24,11 +27,12 @@ struct certificates {
     int64_t check_due_ms, retry_due_ms;
 };
 
-/* Loads the certificates. config and tls must outlive them. On failure, returns
- * ERR_INVALID and appends the reason to why. */
+/* Loads the certificates. config, membership and tls must outlive them. On
+ * failure, returns ERR_INVALID and appends the reason to why. */
 int certificates_open(struct certificates *certificates,
-                      const struct config *config, const struct config_tls *tls,
-                      struct buf *why);
+                      const struct config *config,
+                      const struct membership *membership,
+                      const struct config_tls *tls, struct buf *why);
 /* Frees the certificates. Accepts a zeroed struct. */
 void certificates_close(struct certificates *certificates);
 /* Starts and completes reloads, and logs their failures. Call this function at

@@ -7,6 +7,7 @@
 #include "replica/replica.h"
 
 struct loop;
+struct membership;
 
 /* Sets the input's now_ms and wall_ms and passes it to the replica immediately.
  * The resulting effects run at the end of the wake-up. */
@@ -44,6 +45,8 @@ bool loop_peer_budget_exhausted(struct loop *loop);
  * server must stop reading from the leader. */
 bool loop_is_backlogged(const struct loop *loop);
 
+/* Returns the current membership, whose address never changes. */
+const struct membership *loop_membership(const struct loop *loop);
 /* Copies the 16-byte cluster id to id, for the handshake between servers.
  * Returns false if this server has no data and belongs to no cluster yet. */
 bool loop_cluster_id(const struct loop *loop, uint8_t *id);

@@ -36,7 +36,7 @@
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
-#include "server/membership/relocation.h"
+#include "server/membership/membership.h"
 #include "server/options.h"
 #include "server/process/ephemeral.h"
 #include "server/process/notify.h"
@@ -234,11 +234,13 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
 }
 
 /* Without forceSync, the log has no syncs that a deletion could delay. */
-static void start_deleter(const struct config *config)
+static void start_deleter(const struct config *config,
+                          const struct membership *membership)
 {
     if (config->force_sync) {
-        (void)deleter_start(config->data_dir, config->log_dir,
-                            descriptors_get_limits(config).deleted_files);
+        (void)deleter_start(
+            config->data_dir, config->log_dir,
+            descriptors_get_limits(config, membership->ensemble).deleted_files);
     }
 }
 
@@ -247,18 +249,20 @@ static void start_deleter(const struct config *config)
 static int run_server(struct service *service)
 {
     struct restart_state restart_state = {0};
+    struct membership membership;
     struct loop *loop;
     int err = start_audit_log(&service->config);
     bool again = err == 0;
 
+    membership_init(&membership, &service->config);
     while (again) {
         archive_start(&service->config);
-        err = loop_create(&service->config, &restart_state, &loop);
+        err = loop_create(&service->config, &membership, &restart_state, &loop);
         audit_write_server_event("serverStart",
                                  err == 0 ? "success" : "failure");
         again = err == 0;
         if (err == 0) {
-            start_deleter(&service->config);
+            start_deleter(&service->config, &membership);
             err = loop_run(loop, announce_ready, service);
             again = loop_should_restart(loop);
             loop_destroy(loop);
@@ -267,6 +271,7 @@ static int run_server(struct service *service)
         }
         archive_stop();
     }
+    membership_deinit(&membership);
     audit_flush();
     if (err == 0) {
         log_event(LOG_INFO, "stopped", "reason=signal");

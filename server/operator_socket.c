@@ -24,6 +24,7 @@
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/config/tls_load.h"
+#include "server/membership/membership.h"
 #include "server/process/operator.h"
 
 /* A newer socket is never swept, because its server may still be binding it. */
@@ -41,6 +42,7 @@ struct client_port {
 
 struct operator_socket {
     const struct config *config;
+    const struct membership *membership;
     char *path;
     struct client_port plain, tls; /* tls accepts only TLS */
     struct buf bound; /* the addresses of the listeners, separated by commas */
@@ -201,11 +203,13 @@ static bool is_specific_host(const char *host)
 
 /* Returns the host by which clients know this server. For a member of an
  * ensemble, this is the host that clients derive from the membership. */
-static const char *find_own_host(const struct config *config,
+static const char *find_own_host(const struct operator_socket *operator_socket,
                                  const struct client_port *port)
 {
+    const struct config *config = operator_socket->config;
+    const struct membership *membership = operator_socket->membership;
     const struct server_line *own =
-        config->ensemble ? config_own_server_line(config) : NULL;
+        membership->ensemble ? membership_own_line(membership) : NULL;
     const char *bound = port->number == config->secure_port
                             ? config->secure_address
                             : config->client_address;
@@ -221,10 +225,10 @@ static const char *find_own_host(const struct config *config,
 
 /* Returns "host:port", or NULL if there is no such port. The caller must free
  * the result. */
-static char *format_own_address(const struct config *config,
+static char *format_own_address(const struct operator_socket *operator_socket,
                                 const struct client_port *port)
 {
-    const char *host = find_own_host(config, port);
+    const char *host = find_own_host(operator_socket, port);
 
     return port->number == 0
                ? NULL
@@ -244,8 +248,7 @@ static struct buf list_listeners(const struct operator_socket *operator_socket)
     buf_append(&list, buf_bytes(&operator_socket->bound));
     for (size_t i = 0; i < ARRAY_SIZE(ports); i++) {
         if (ports[i].loopback && ports[i].remote) {
-            append_address(&list,
-                           find_own_host(operator_socket->config, &ports[i]),
+            append_address(&list, find_own_host(operator_socket, &ports[i]),
                            ports[i].number);
         }
     }
@@ -273,11 +276,12 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
     const struct client_port *first = plain->number != 0 ? plain : secure;
     const char *line = (const char *)operator_socket->credentials.data;
     const char *colon = line == NULL ? NULL : strchr(line, ':');
-    char *address = format_own_address(config, plain);
+    char *address = format_own_address(operator_socket, plain);
     /* During a switch to tlsDir, other servers may have no secure port yet. */
     bool is_unified = config->client_port_unified && plain->number != 0 &&
                       (secure->number == 0 || config->tls_dir != NULL);
-    char *tls_address = format_own_address(config, is_unified ? plain : secure);
+    char *tls_address =
+        format_own_address(operator_socket, is_unified ? plain : secure);
     char *loopback = text_printf("127.0.0.1:%u", first->number);
     char *network = text_printf("%" PRIu64, unix_socket_network_id());
     char *ca = make_absolute(config_tls_trust_store(tls, false)->file);
@@ -323,6 +327,7 @@ void operator_socket_describe(const struct operator_socket *operator_socket,
 /* ---- lifetime ---- */
 
 int operator_socket_open(const struct config *config,
+                         const struct membership *membership,
                          struct net_client *clients,
                          struct operator_socket **operator_socket)
 {
@@ -334,7 +339,7 @@ int operator_socket_open(const struct config *config,
 
     *operator_socket = NULL;
     /* A server that follows ZooKeeper serves no clients. */
-    if (config->follows_sources ||
+    if (membership->follows_sources ||
         (configured &&
          strcmp(config->operator_socket, CONFIG_NO_SOCKET) == 0)) {
         return 0;
@@ -351,6 +356,7 @@ int operator_socket_open(const struct config *config,
     log_single_field(LOG_INFO, "operator_socket", "path", path);
     made = MEM_NEW(struct operator_socket);
     made->config = config;
+    made->membership = membership;
     made->path = path;
     find_client_ports(made, clients);
     read_secrets(made);

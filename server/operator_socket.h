@@ -6,6 +6,7 @@
 
 struct buf;
 struct config;
+struct membership;
 struct net_client;
 struct operator_socket;
 
@@ -13,6 +14,7 @@ struct operator_socket;
  * the socket is disabled or the default socket cannot be created. Logs the
  * reason and returns ERR_IO if the configured socket cannot be created. */
 int operator_socket_open(const struct config *config,
+                         const struct membership *membership,
                          struct net_client *clients,
                          struct operator_socket **operator_socket);
 /* Removes the socket file. Call this function after net_client_close().

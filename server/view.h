@@ -13,6 +13,7 @@
 
 struct loop;
 struct config;
+struct membership;
 struct replica;
 
 /* The memory held for clients and its limit, in bytes, and the number of
@@ -82,6 +83,7 @@ struct migrate_view {
 
 struct loop_view {
     const struct config *config;
+    const struct membership *membership;
     struct replica *replica; /* only for the functions in replica/inspect.h */
     uint16_t client_port;
     size_t clients;    /* number of client connections */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 
 /* admin_slice_expired() reads the clock only once per this many items, because
  * reading the clock costs as much as processing one or two items. */
@@ -58,7 +59,7 @@ void admin_inspect_server(const struct admin_job *job,
                           struct inspect_server *server)
 {
     inspect_server(job->replica, server);
-    server->standalone = !job->view.config->ensemble;
+    server->standalone = !job->view.membership->ensemble;
 }
 
 const char *admin_mode(const struct inspect_server *server)

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 
 #define ADDRESS_SIZE 80
 /* The dump groups sessions into buckets by expiry time. Each bucket spans at
@@ -223,7 +224,8 @@ static bool collect_local_sessions(struct admin_job *job, struct buf *out)
     }
     if (!job->as_json) {
         buf_append_text(out, "SessionTracker dump:\n");
-        if (job->view.config->local_sessions && job->view.config->ensemble) {
+        if (job->view.config->local_sessions &&
+            job->view.membership->ensemble) {
             print_session_sets_heading(job, "Local ", out);
         }
     }
@@ -241,7 +243,7 @@ static bool collect_global_sessions(struct admin_job *job, struct buf *out)
     if (!job->as_json) {
         print_session_sets_heading(job,
                                    job->view.config->local_sessions &&
-                                           job->view.config->ensemble
+                                           job->view.membership->ensemble
                                        ? "Global "
                                        : "",
                                    out);

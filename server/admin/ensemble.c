@@ -8,6 +8,7 @@
 #include "proto/server_id.h"
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 
 #define ADDRESS_SIZE 300
 /* ZooKeeper reports this for a value that is not available yet. Corral also
@@ -21,7 +22,7 @@ bool admin_leader(struct admin_job *job, struct buf *out)
 
     (void)out;
     admin_inspect_server(job, &server);
-    line = config_server_find(job->view.config, server.leader_id);
+    line = membership_find(job->view.membership, server.leader_id);
     if (server.standalone || line == NULL) {
         (void)snprintf(job->error, sizeof(job->error),
                        "server is not initialized");
@@ -79,13 +80,14 @@ static void add_voter(struct json *json, const struct server_line *line)
 
 bool admin_voting_view(struct admin_job *job, struct buf *out)
 {
-    const struct config *config = job->view.config;
+    const struct membership *membership = job->view.membership;
 
     (void)out;
     json_open(&job->json, "current_config", '{');
-    for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
-        if (!config->servers[i].observer) {
-            add_voter(&job->json, &config->servers[i]);
+    for (size_t i = 0; membership->ensemble && i < membership->servers_count;
+         i++) {
+        if (!membership->servers[i].observer) {
+            add_voter(&job->json, &membership->servers[i]);
         }
     }
     json_close(&job->json, '}');
@@ -185,7 +187,7 @@ static void add_own_addresses(struct admin_job *job,
                               const struct inspect_server *server)
 {
     const struct config *config = job->view.config;
-    const struct server_line *self = config_own_server_line(config);
+    const struct server_line *self = membership_own_line(job->view.membership);
     struct json *json = &job->json;
     char text[ADDRESS_SIZE];
 
@@ -202,7 +204,7 @@ static void add_own_addresses(struct admin_job *job,
 
 bool admin_zab_state(struct admin_job *job, struct buf *out)
 {
-    const struct server_line *self = config_own_server_line(job->view.config);
+    const struct server_line *self = membership_own_line(job->view.membership);
     struct inspect_server server;
     struct json *json = &job->json;
     char zxid[32];

@@ -13,6 +13,7 @@
 #include "proto/server_id.h"
 #include "server/admin/mntr.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 
 /* Maximum number of committed but unapplied transactions on a ready server.
  * With more, clients would read stale data for too long. */
@@ -235,16 +236,15 @@ static bool may_identify_servers(const struct admin_job *job)
 
 static bool may_list_members(const struct admin_job *job)
 {
-    return job->view.config->ensemble && may_identify_servers(job);
+    return job->view.membership->ensemble && may_identify_servers(job);
 }
 
 static void print_members(struct admin_job *job, struct buf *out)
 {
-    const struct config *config = job->view.config;
     struct buf text = {0};
 
     if (may_list_members(job)) {
-        config_format_members(config, &text);
+        membership_format(job->view.membership, &text);
     }
     if (job->as_json) {
         json_slice(&job->json, "members", buf_bytes(&text));
@@ -260,17 +260,17 @@ static void print_members(struct admin_job *job, struct buf *out)
 static uint64_t count_absent_members(const struct admin_job *job,
                                      const struct inspect_server *server)
 {
-    const struct config *config = job->view.config;
+    const struct membership *membership = job->view.membership;
     uint64_t absent = 0, unsynced = 0;
     struct net_peer_info peer;
 
-    if (!config->ensemble) {
+    if (!membership->ensemble) {
         return 0;
     }
     for (size_t i = 0; i < INSPECT_MEMBERS_MAX; i++) {
         absent += loop_peer_info(job->loop, i, &peer) &&
-                  peer.id != config->my_id &&
-                  config_server_find(config, peer.id) != NULL &&
+                  peer.id != membership->my_id &&
+                  membership_find(membership, peer.id) != NULL &&
                   !peer.up[PEER_LINK_ELECTION];
     }
     if (server->role == ZAB_LEADING) {
@@ -475,8 +475,9 @@ bool admin_health(struct admin_job *job, struct buf *out)
     struct inspect_server server;
 
     admin_inspect_server(job, &server);
-    print_number_field(job, out, "server",
-                       config->ensemble ? server_number(config->my_id) : 0);
+    print_number_field(
+        job, out, "server",
+        job->view.membership->ensemble ? server_number(config->my_id) : 0);
     print_wait_reason(job, out);
     print_number_field(job, out, "disk_free_bytes", job->view.disk_free_bytes);
     print_number_field(job, out, "disk_low", server.disk_low ? 1 : 0);

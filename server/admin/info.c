@@ -10,6 +10,7 @@
 #include "proto/server_id.h"
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 
 bool admin_dirs(struct admin_job *job, struct buf *out)
 {
@@ -25,9 +26,10 @@ bool admin_dirs(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static void print_ensemble(const struct config *config, struct buf *out)
+static void print_ensemble(const struct config *config,
+                           const struct membership *membership, struct buf *out)
 {
-    const struct server_line *self = config_own_server_line(config);
+    const struct server_line *self = membership_own_line(membership);
 
     if (self == NULL) {
         return;
@@ -38,12 +40,12 @@ static void print_ensemble(const struct config *config, struct buf *out)
                "membership: \n",
                config->init_limit, config->sync_limit, self->election_port,
                self->quorum_port, self->observer ? 1 : 0);
-    config_format_members(config, out);
+    membership_format(membership, out);
 }
 
-static uint64_t displayed_server_id(const struct config *config)
+static uint64_t displayed_server_id(const struct membership *membership)
 {
-    return config->ensemble ? server_number(config->my_id) : 0;
+    return membership->ensemble ? server_number(membership->my_id) : 0;
 }
 
 static void add_configuration_fields(struct admin_job *job)
@@ -58,7 +60,8 @@ static void add_configuration_fields(struct admin_job *job)
     json_int(json, "max_client_cnxns", config->conns_per_address_max);
     json_int(json, "min_session_timeout", config->session_timeout_ms_min);
     json_int(json, "max_session_timeout", config->session_timeout_ms_max);
-    json_int(json, "server_id", (int64_t)displayed_server_id(config));
+    json_int(json, "server_id",
+             (int64_t)displayed_server_id(job->view.membership));
     json_int(json, "client_port_listen_backlog", config->listen_backlog);
 }
 
@@ -85,9 +88,10 @@ bool admin_conf(struct admin_job *job, struct buf *out)
                "serverId=%" PRIu64 "\n",
                config->tick_ms, config->conns_per_address_max,
                config->session_timeout_ms_min, config->session_timeout_ms_max,
-               config->listen_backlog, displayed_server_id(config));
-    if (config->ensemble) {
-        print_ensemble(config, out);
+               config->listen_backlog,
+               displayed_server_id(job->view.membership));
+    if (job->view.membership->ensemble) {
+        print_ensemble(config, job->view.membership, out);
     }
     return true;
 }
@@ -96,10 +100,13 @@ bool admin_conf(struct admin_job *job, struct buf *out)
  * are set. */
 bool admin_initial_conf(struct admin_job *job, struct buf *out)
 {
+    const struct membership *membership = job->view.membership;
     struct buf text = {0};
 
     (void)out;
-    config_print(job->view.config, &text);
+    config_print_with_members(
+        job->view.config, membership->servers, membership->servers_count,
+        membership->ensemble ? membership->votes_escaped : NULL, &text);
     json_slice(&job->json, "initial_configuration", buf_bytes(&text));
     buf_deinit(&text);
     return true;

@@ -6,6 +6,7 @@
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 
 static void add_hex_field(struct json *json, const char *key, uint64_t value)
 {
@@ -28,24 +29,14 @@ static void add_cluster_id(const struct admin_job *job, struct json *json)
     json_text(json, "cluster", text);
 }
 
-static int64_t count_voters(const struct config *config)
+static int64_t count_voters(const struct membership *membership)
 {
     int64_t voters = 0;
 
-    for (size_t i = 0; i < config->servers_count; i++) {
-        voters += config->servers[i].observer ? 0 : 1;
+    for (size_t i = 0; i < membership->servers_count; i++) {
+        voters += membership->servers[i].observer ? 0 : 1;
     }
     return voters;
-}
-
-static bool is_observer(const struct config *config)
-{
-    for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
-        if (config->servers[i].id == config->my_id) {
-            return config->servers[i].observer;
-        }
-    }
-    return false;
 }
 
 static void add_zookeeper_servers(const struct config *config,
@@ -114,14 +105,16 @@ bool admin_migrate(struct admin_job *job, struct buf *out)
             "stop the server, move the data elsewhere, and restart the server");
     }
     json_int(json, "id", (int64_t)server_number(config->my_id));
-    json_int(json, "voters", config->ensemble ? count_voters(config) : 1);
+    json_int(json, "voters",
+             job->view.membership->ensemble ? count_voters(job->view.membership)
+                                            : 1);
     add_hex_field(json, "zxid", server.zxid);
     add_hex_field(json, "zxid_logged", server.zxid_logged);
     json_int(json, "epoch", server.epoch);
     json_bool(json, "serving", server.serving && !follows);
     add_cluster_id(job, json);
     json_int(json, "attempt", loop_migration_attempt(job->loop));
-    json_bool(json, "observer", is_observer(config));
+    json_bool(json, "observer", membership_is_observer(job->view.membership));
     add_zookeeper_servers(config, json);
     if (follows) {
         add_replication_status(&view, json);

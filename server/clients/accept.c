@@ -12,6 +12,8 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
+#include "server/loop_input.h"
+#include "server/membership/membership.h"
 
 #define ACCEPTS_MAX 64 /* maximum connections accepted per wake-up */
 #define ACCEPT_PAUSE_MS 100
@@ -217,31 +219,32 @@ static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
 int net_open_listeners(struct net_client *net)
 {
     const struct config *config = net->config;
+    const struct membership *membership = loop_membership(net->loop);
     int err = 0;
 
     net->reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     CHECK(event_assign(&net->pause, net->base, -1, 0, on_accept_pause_expired,
                        net) == 0);
-    if (config->follows_sources) {
+    if (membership->follows_sources) {
         /* Do not open the client ports during a migration, because ZooKeeper
          * may still be using them. */
         return 0;
     }
     if (config->client_port_given || config->secure_port == 0) {
-        err =
-            add_listeners(net,
-                          &(struct net_endpoint){config, config->client_address,
-                                                 config->client_port},
-                          config_client_port_requires_tls(config) ? SOCKET_TLS
-                          : config->client_port_unified ? SOCKET_EITHER
-                                                        : SOCKET_PLAIN);
+        err = add_listeners(
+            net,
+            &(struct net_endpoint){config, config->client_address,
+                                   config->client_port, membership->ensemble},
+            config_client_port_requires_tls(config) ? SOCKET_TLS
+            : config->client_port_unified           ? SOCKET_EITHER
+                                                    : SOCKET_PLAIN);
     }
     if (err == 0 && config->secure_port != 0) {
-        err =
-            add_listeners(net,
-                          &(struct net_endpoint){config, config->secure_address,
-                                                 config->secure_port},
-                          SOCKET_TLS);
+        err = add_listeners(
+            net,
+            &(struct net_endpoint){config, config->secure_address,
+                                   config->secure_port, membership->ensemble},
+            SOCKET_TLS);
     }
     return err;
 }

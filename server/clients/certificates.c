@@ -9,6 +9,7 @@
 #include "io/tls/tls.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
+#include "server/loop_input.h"
 
 static void apply_new_certificates(struct net_client *net)
 {
@@ -71,7 +72,8 @@ int net_certificates_open(struct net_client *net)
                                         &why);
 
     CHECK(err == 0); /* config_read() has already validated the rule. */
-    err = certificates_open(&certificates->files, config, &config->client_tls,
+    err = certificates_open(&certificates->files, config,
+                            loop_membership(net->loop), &config->client_tls,
                             &why);
     if (err != 0) {
         log_single_field(LOG_ERROR, "start_failed", "reason", buf_text(&why));

@@ -11,19 +11,22 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
+#include "server/loop_input.h"
+#include "server/membership/membership.h"
 
 int net_client_listen(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client **net)
 {
     struct net_client *made = MEM_NEW(struct net_client);
     bool secure = config_clients_may_use_tls(config);
+    bool ensemble = loop_membership(loop)->ensemble;
     int err;
 
     made->base = base;
     made->config = config;
     made->loop = loop;
-    made->count_max =
-        min_size(descriptors_get_limits(config).clients, NET_SLOTS_MAX);
+    made->count_max = min_size(descriptors_get_limits(config, ensemble).clients,
+                               NET_SLOTS_MAX);
     made->random.used = sizeof(made->random.bytes);
     CHECK(getrandom(&made->hash_seed, sizeof(made->hash_seed), 0) ==
           sizeof(made->hash_seed));

@@ -162,6 +162,7 @@ struct net_endpoint {
     const struct config *config;
     const char *address; /* NULL means all addresses */
     uint16_t port;       /* 0 means any free port */
+    bool waits_for_name; /* retry until the address resolves to this machine */
 };
 /* Opens a listening socket for each address that the endpoint's host name
  * resolves to. Returns the number of sockets, or ERR_IO. */

@@ -153,7 +153,7 @@ static int listen_on_host_name_with_retry(const struct net_endpoint *endpoint,
     static const struct timespec second = {1, 0};
     int count = listen_on_host_name(endpoint, fds, why);
 
-    for (int i = 0; count == 0 && endpoint->config->ensemble; i++) {
+    for (int i = 0; count == 0 && endpoint->waits_for_name; i++) {
         if (i % LOG_EVERY_S == 0) {
             struct log_line line;
 

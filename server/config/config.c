@@ -143,7 +143,6 @@ void config_deinit(struct config *config)
     server_lines_free(config->servers, config->servers_count);
     server_lines_free(config->configured, config->configured_count);
     server_lines_free(config->sources, config->sources_count);
-    server_line_deinit(&config->own);
     mem_free(config->votes);
     mem_free(config->votes_escaped);
     mem_free(config->file);
@@ -731,7 +730,10 @@ int config_read_draft(struct config *config, const char *name,
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }
 
-void config_print(const struct config *config, struct buf *out)
+void config_print_with_members(const struct config *config,
+                               const struct server_line *lines,
+                               size_t lines_count, const char *votes_escaped,
+                               struct buf *out)
 {
     size_t count;
     const struct config_key *keys = config_keys(&count);
@@ -746,18 +748,25 @@ void config_print(const struct config *config, struct buf *out)
             config_value_print(config, &keys[i], out);
         }
     }
-    for (size_t i = 0; i < config->servers_count; i++) {
+    for (size_t i = 0; i < lines_count; i++) {
         /* Print the server lines as comments if they came from a
          * dynamicConfigFile. */
         buf_append_text(out, config->dynamic_file != NULL ? "# " : "");
-        config_server_print(config_server_in_print_order(config, i), "", out);
+        config_server_print(config_server_in_print_order(lines, lines_count, i),
+                            "", out);
         buf_append_text(out, "\n");
     }
-    /* A standalone server neither validates nor uses groups and weights. */
-    if (config->ensemble && config->votes != NULL &&
-        config->dynamic_file == NULL) {
-        buf_append_text(out, config->votes_escaped);
+    if (votes_escaped != NULL && config->dynamic_file == NULL) {
+        buf_append_text(out, votes_escaped);
     }
+}
+
+void config_print(const struct config *config, struct buf *out)
+{
+    /* A standalone server neither validates nor uses groups and weights. */
+    config_print_with_members(config, config->servers, config->servers_count,
+                              config->ensemble ? config->votes_escaped : NULL,
+                              out);
 }
 
 bool config_four_letter_allowed(const struct config *config, const char *word)

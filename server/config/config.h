@@ -1,6 +1,8 @@
 /* The server's configuration, which is read from zoo.cfg (see
  * docs/reference/configuration.md). proto/config_keys.def defines the keys and
- * their defaults. struct config owns all of its strings. */
+ * their defaults. struct config owns all of its strings, and is constant once
+ * it has been loaded. Its members are those at startup. A running server finds
+ * the current members in struct membership. */
 #ifndef CORRAL_SERVER_CONFIG_CONFIG_H
 #define CORRAL_SERVER_CONFIG_CONFIG_H
 
@@ -67,9 +69,6 @@ struct config {
     char *file; /* path of zoo.cfg, or NULL if only defaults are used */
     bool client_port_given;
     bool log_level_fixed; /* the command line overrides logLevel */
-    /* True if this server's own server.N line had a wildcard host, such as
-     * 0.0.0.0, before a membership change replaced the line. */
-    bool own_was_any;
     bool reply_size_given, output_max_given; /* false if the default applies */
     bool replay_bytes_given;
     bool bootstrap;
@@ -80,7 +79,7 @@ struct config {
         *servers; /* sorted by id; the position is the member index */
     size_t servers_count;
     /* The server lines that zoo.cfg or its dynamicConfigFile had at startup.
-     * Unlike `servers`, they are never replaced by the stored membership. */
+     * Unlike `servers`, they never come from CONFIG_MEMBERS_FILE. */
     struct server_line *configured;
     size_t configured_count;
     /* Whether CONFIG_MEMBERS_FILE supplied `servers`, and whether the file was
@@ -90,9 +89,6 @@ struct config {
      * overrides, and the N of the last such server.N line. */
     size_t overridden_voters;
     uint64_t overridden_voter_number;
-    /* A copy of this server's line, saved at each membership change because the
-     * change may remove this server. */
-    struct server_line own;
     /* The group.N and weight.N lines, or NULL. They are published in
      * /zookeeper/config, so every release must store the same text. */
     char *votes;
@@ -102,8 +98,6 @@ struct config {
      * servers follow them until the takeover. */
     struct server_line *sources;
     size_t sources_count;
-    /* This server is following ZooKeeper, and has no clients or peers. */
-    bool follows_sources;
     /* True in ZooKeeper's quorum mode, which means several voters or
      * standaloneEnabled=false. Otherwise the server is standalone and has at
      * most one server line. */
@@ -154,6 +148,12 @@ int config_parse(struct config *config, const char *name, const char *text,
 /* Appends the effective settings in zoo.cfg format. For a secret, shows only
  * whether it is set. */
 void config_print(const struct config *config, struct buf *out);
+/* Works like config_print(), but prints the given server lines and the given
+ * group.N and weight.N lines, which may be NULL. */
+void config_print_with_members(const struct config *config,
+                               const struct server_line *lines,
+                               size_t lines_count, const char *votes_escaped,
+                               struct buf *out);
 /* Returns true if `name`, without the "zookeeper." prefix, is a known key. */
 bool config_has_key(const char *name);
 /* Returns true if the setting weakens security or durability. Such a setting
@@ -209,10 +209,6 @@ static inline bool config_is_wildcard_address(const char *address)
     return strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0;
 }
 
-/* Replaces the server lines after the membership change at zxid, and frees the
- * old lines. Takes ownership of lines, which must be sorted by id. */
-void config_members_set(struct config *config, struct server_line *lines,
-                        size_t count, uint64_t zxid);
 /* Returns the server.N line with the given id, or NULL. */
 const struct server_line *config_server_find(const struct config *config,
                                              uint64_t id);
@@ -234,12 +230,14 @@ int32_t config_peer_wait_ms(const struct config *config);
 /* The file in the data directory that lists known addresses, which are used to
  * detect relocated data (see server/membership/relocation.h). */
 #define CONFIG_ADDRESSES_FILE "known-addresses"
-/* Returns true if this server is an observer that connects to an observer
- * master instead of the leader. */
-bool config_uses_observer_master(const struct config *config);
 /* Appends the membership in the format of ZooKeeper's /zookeeper/config.
  * Appends nothing for a standalone server. */
 void config_format_members(const struct config *config, struct buf *out);
+/* Works like config_format_members() for any lines that are sorted by id. votes
+ * contains the group.N and weight.N lines, or is NULL. */
+void config_format_server_lines(const struct server_line *lines, size_t count,
+                                const char *votes, uint64_t version,
+                                struct buf *out);
 /* Appends a copy of the zoo.cfg text in which a reference to the
  * dynamicConfigFile replaces the server lines. `own` is this server's line in
  * the dynamic file. If `all` is true, adds quorumListenOnAllIPs=true, because

@@ -257,7 +257,8 @@ void config_server_report(struct config_parser *parser, bool error,
 /* Returns the server line at the given position when the lines are ordered by
  * N. server.0 comes first, although its internal id is the highest. */
 const struct server_line *
-config_server_in_print_order(const struct config *config, size_t index);
+config_server_in_print_order(const struct server_line *lines, size_t count,
+                             size_t index);
 /* Appends a server line in zoo.cfg format, without a newline. The argument
  * `any` is printed in place of a missing client address. */
 void config_server_print(const struct server_line *line, const char *any,

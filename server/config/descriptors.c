@@ -30,11 +30,12 @@ static size_t clamp_descriptor_count(size_t of, size_t max)
     return of == 0 ? 1 : min_size(of, max);
 }
 
-struct descriptors descriptors_get_limits(const struct config *config)
+struct descriptors descriptors_get_limits(const struct config *config,
+                                          bool ensemble)
 {
     size_t threads = 2 * (size_t)config->client_threads + 1;
     size_t reserved = (size_t)STORE + OPERATOR_CONNS_MAX +
-                      (config->ensemble ? PEERS : 0) + threads * THREAD;
+                      (ensemble ? PEERS : 0) + threads * THREAD;
     struct descriptors shares = {0};
     struct rlimit limit;
     size_t left;

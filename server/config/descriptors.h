@@ -4,6 +4,7 @@
 #ifndef CORRAL_SERVER_CONFIG_DESCRIPTORS_H
 #define CORRAL_SERVER_CONFIG_DESCRIPTORS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct config;
@@ -19,7 +20,9 @@ struct descriptors {
     size_t deleted_files; /* files that the deleter thread keeps open */
 };
 
-/* Computes each limit from the process's current RLIMIT_NOFILE. */
-struct descriptors descriptors_get_limits(const struct config *config);
+/* Computes each limit from the process's current RLIMIT_NOFILE. A server in an
+ * ensemble also reserves descriptors for its peers. */
+struct descriptors descriptors_get_limits(const struct config *config,
+                                          bool ensemble);
 
 #endif

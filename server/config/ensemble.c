@@ -335,20 +335,27 @@ static void check_ensemble_timeouts(struct config_parser *parser)
     }
 }
 
-void config_format_members(const struct config *config, struct buf *out)
+void config_format_server_lines(const struct server_line *lines, size_t count,
+                                const char *votes, uint64_t version,
+                                struct buf *out)
 {
-    if (!config->ensemble) {
-        return;
-    }
-    for (size_t i = 0; i < config->servers_count; i++) {
-        config_server_print(config_server_in_print_order(config, i),
+    for (size_t i = 0; i < count; i++) {
+        config_server_print(config_server_in_print_order(lines, count, i),
                             "0.0.0.0:", out);
         buf_append_text(out, "\n");
     }
-    if (config->votes != NULL) {
-        buf_append_text(out, config->votes);
+    if (votes != NULL) {
+        buf_append_text(out, votes);
     }
-    buf_printf(out, "version=%" PRIx64, config->members_zxid);
+    buf_printf(out, "version=%" PRIx64, version);
+}
+
+void config_format_members(const struct config *config, struct buf *out)
+{
+    if (config->ensemble) {
+        config_format_server_lines(config->servers, config->servers_count,
+                                   config->votes, config->members_zxid, out);
+    }
 }
 
 /* Validates the group.N and weight.N lines against the server lines. */
@@ -407,29 +414,6 @@ void config_ensemble_validate(struct config_parser *parser)
 const struct server_line *config_own_server_line(const struct config *config)
 {
     return config_server_find(config, config->my_id);
-}
-
-void config_members_set(struct config *config, struct server_line *lines,
-                        size_t count, uint64_t zxid)
-{
-    const struct server_line *self = config_own_server_line(config);
-
-    if (self != NULL) {
-        config->own_was_any |= config_is_wildcard_address(self->host);
-        server_line_deinit(&config->own);
-        config->own = server_line_copy(self);
-    }
-    server_lines_free(config->servers, config->servers_count);
-    mem_free(config->votes);
-    mem_free(config->votes_escaped);
-    /* Discard the group.N and weight.N lines, because the membership record now
-     * contains them. */
-    config->votes = NULL;
-    config->votes_escaped = NULL;
-    config->servers = lines;
-    config->servers_count = count;
-    config->members_zxid = zxid;
-    config->ensemble = count > 1 || !config->standalone_enabled;
 }
 
 /* Parses this server's id from the first non-blank line of myid, or reports an
@@ -574,12 +558,4 @@ bool config_has_other_servers(const struct config *config)
     return config->servers_count > 1 ||
            (config->servers_count == 1 &&
             config_own_server_line(config) == NULL);
-}
-
-bool config_uses_observer_master(const struct config *config)
-{
-    const struct server_line *self = config_own_server_line(config);
-
-    return config->observer_port != 0 && config->ensemble && self != NULL &&
-           self->observer;
 }

@@ -10,12 +10,7 @@
 const struct server_line *config_server_find(const struct config *config,
                                              uint64_t id)
 {
-    for (size_t i = 0; i < config->servers_count; i++) {
-        if (config->servers[i].id == id) {
-            return &config->servers[i];
-        }
-    }
-    return NULL;
+    return server_lines_find(config->servers, config->servers_count, id);
 }
 
 char *config_parse_host(const char *text)
@@ -207,12 +202,12 @@ void config_server_check_tls_address(struct config_parser *parser, size_t index)
 }
 
 const struct server_line *
-config_server_in_print_order(const struct config *config, size_t index)
+config_server_in_print_order(const struct server_line *lines, size_t count,
+                             size_t index)
 {
-    size_t count = config->servers_count;
-    bool zero = config->servers[count - 1].id == SERVER_ID_MAX;
+    bool zero = lines[count - 1].id == SERVER_ID_MAX;
 
-    return &config->servers[zero ? (index + count - 1) % count : index];
+    return &lines[zero ? (index + count - 1) % count : index];
 }
 
 void config_server_print(const struct server_line *line, const char *any,

@@ -154,7 +154,9 @@ void config_collect_shared(struct config_parser *parser)
     buf_deinit(&text);
 }
 
-void config_format_shared(const struct config *config, struct buf *out)
+void config_format_shared(const struct config *config,
+                          const struct server_line *standalone_line,
+                          struct buf *out)
 {
     buf_printf(out, "myid=%" PRIu64 "\n", server_number(config->my_id));
     if (config->client_port_given) {
@@ -164,10 +166,10 @@ void config_format_shared(const struct config *config, struct buf *out)
         !config_is_wildcard_address(config->client_address)) {
         buf_printf(out, "clientPortAddress=%s\n", config->client_address);
     }
-    if (!config->ensemble && config->servers_count > 0) {
+    if (standalone_line != NULL) {
         buf_printf(out, "server.%" PRIu64 "=",
-                   server_number(config->servers[0].id));
-        server_line_print(&config->servers[0], "", out);
+                   server_number(standalone_line->id));
+        server_line_print(standalone_line, "", out);
         buf_append_text(out, "\n");
     }
     buf_printf(

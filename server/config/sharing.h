@@ -6,6 +6,7 @@
 #include "base/buf.h"
 
 struct config;
+struct server_line;
 
 enum config_sharing {
     CONFIG_UNCLASSIFIED, /* an unknown or unsupported key, which is not sent */
@@ -23,8 +24,11 @@ bool config_key_is_secret(const char *name);
 /* Appends the settings for a joining server in zoo.cfg format: the keys that
  * the file sets and that are not CONFIG_MACHINE, and the effective timeouts.
  * The machine keys myid, clientPort and clientPortAddress, and the server.N
- * line of a standalone server, describe this server. */
-void config_format_shared(const struct config *config, struct buf *out);
+ * line of a standalone server, describe this server.
+ * standalone_line is the server.N line of a standalone server, or NULL. */
+void config_format_shared(const struct config *config,
+                          const struct server_line *standalone_line,
+                          struct buf *out);
 
 struct config_setting {
     char *key, *value; /* an alias is replaced by the key's usual name */

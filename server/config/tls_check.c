@@ -54,7 +54,8 @@ static bool check_files(struct config_parser *parser,
     struct tls_load load;
     bool usable;
 
-    tls_load_init(&load, parser->config, tls);
+    tls_load_init(&load, parser->config, tls, parser->config->ensemble,
+                  config_own_server_line(parser->config));
     /* A single server needs no trust store for outgoing links. */
     load.dials &= config_has_other_servers(parser->config) ||
                   tls->client_key_store.file != NULL;

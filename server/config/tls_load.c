@@ -18,12 +18,12 @@ static bool is_same_store(const struct config_store *a,
 }
 
 void tls_load_init(struct tls_load *load, const struct config *config,
-                   const struct config_tls *tls)
+                   const struct config_tls *tls, bool ensemble,
+                   const struct server_line *line)
 {
     const struct config_tls *peers = &config->peer_tls;
     const struct config_store *keys = config_tls_key_store(tls, true);
     const struct config_store *trust = config_tls_trust_store(tls, true);
-    const struct server_line *line = config_own_server_line(config);
 
     *load = (struct tls_load){.tls = tls,
                               .dials = tls == peers,
@@ -35,7 +35,7 @@ void tls_load_init(struct tls_load *load, const struct config *config,
     }
     /* A listener that shares the certificate of the peer ports has their
      * requirements, so that all ports accept or reject a renewal together. */
-    if (!(config->ensemble || tls == peers) ||
+    if (!(ensemble || tls == peers) ||
         !(config->peers_use_tls || config->peer_port_unified) ||
         !is_same_store(keys, config_tls_key_store(peers, true))) {
         return;

@@ -11,6 +11,7 @@
 
 struct config;
 struct config_tls;
+struct server_line;
 struct tls_context;
 
 struct tls_contexts {
@@ -46,9 +47,11 @@ struct tls_load {
     const char *list_summary;
 };
 
-/* Prepares a load. Only tls must remain valid afterwards. */
+/* Prepares a load. `line` is this server's current line, or NULL. Only tls must
+ * remain valid afterwards. */
 void tls_load_init(struct tls_load *load, const struct config *config,
-                   const struct config_tls *tls);
+                   const struct config_tls *tls, bool ensemble,
+                   const struct server_line *line);
 /* Loads the files, on any thread. Returns ERR_INVALID if they are unusable.
  *
  * The checks can only predict what the other end accepts, because its settings

@@ -295,8 +295,8 @@ static bool charge_subscriptions(struct loop *loop, uint64_t id, size_t bytes)
     return net_client_charge_subscriptions(loop->clients, id, bytes);
 }
 
-int loop_create(struct config *config, struct restart_state *restart_state,
-                struct loop **loop)
+int loop_create(const struct config *config, struct membership *membership,
+                struct restart_state *restart_state, struct loop **loop)
 {
     struct loop *made = MEM_NEW(struct loop);
     struct event_config *how;
@@ -313,19 +313,22 @@ int loop_create(struct config *config, struct restart_state *restart_state,
     event_config_free(how);
     CHECK(made->base != NULL);
     made->config = config;
+    made->membership = membership;
     made->restart_state = restart_state;
     made->steps.what = "";
     replica_effects_init(&made->effects);
-    err = boot_open(config, restart_state, &store, &made->replica, &relocation);
+    err = boot_open(config, membership, restart_state, &store, &made->replica,
+                    &relocation);
     if (err == 0) {
         made->disk = disk_start(made->base, store, on_disk_done, made);
         made->history = history_thread_start(
             made->base, config, store, loop_input, charge_subscriptions, made);
         disk_set_slow_threshold(made->disk, config->sync_warning_ms);
-        if (config->follows_sources) {
+        if (membership->follows_sources) {
             made->migrate = migrate_open(made->base, config, made);
         } else {
-            made->members = members_open(made->replica, config, relocation);
+            made->members =
+                members_open(made->replica, config, membership, relocation);
             err = net_peer_open(made->base, config,
                                 members_include_peers(made->replica), made,
                                 &made->peers);
@@ -339,11 +342,11 @@ int loop_create(struct config *config, struct restart_state *restart_state,
         err = net_client_listen(made->base, config, made, &made->clients);
     }
     if (err == 0) {
-        err =
-            operator_socket_open(config, made->clients, &made->operator_socket);
+        err = operator_socket_open(config, membership, made->clients,
+                                   &made->operator_socket);
     }
     if (err == 0) {
-        err = boot_delete_initialize_file(config);
+        err = boot_delete_initialize_file(config, membership);
     }
     if (err != 0) {
         loop_destroy(made);
@@ -553,7 +556,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop->web = web_start(loop->base, loop->config, loop, loop->clients);
     loop->watchdog = watchdog_start(loop->disk, replica_budget(loop->replica),
                                     watchdog_timeout_ms(loop->config),
-                                    loop->config->ensemble);
+                                    loop->membership->ensemble);
     for (size_t i = 0; i < net_client_threads(loop->clients); i++) {
         watchdog_add_client_thread(loop->watchdog,
                                    net_client_pulse(loop->clients, i));

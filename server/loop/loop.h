@@ -10,16 +10,17 @@
 struct restart_state;
 struct config;
 struct loop;
+struct membership;
 
-/* Opens the store, creates the replica and sets config->follows_sources.
+/* Opens the store, creates the replica and sets membership->follows_sources.
  * Returns 0 on success. On failure, logs the reason, sets *loop to NULL and
  * returns an ERR_* value.
  *
- * The loop keeps the members in config up to date until loop_destroy(). It
+ * The loop keeps the membership up to date until loop_destroy(). It
  * takes the restart state of the previous loop, if any, and may store its own
  * state there when it is destroyed. */
-int loop_create(struct config *config, struct restart_state *restart_state,
-                struct loop **loop);
+int loop_create(const struct config *config, struct membership *membership,
+                struct restart_state *restart_state, struct loop **loop);
 void loop_destroy(struct loop *loop); /* accepts NULL */
 /* loop_run() runs the loop until loop_request_stop() stops it. It returns 0
  * after a clean stop, or an ERR_* value after a logged failure. It calls ready

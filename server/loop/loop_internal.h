@@ -35,7 +35,8 @@ struct suspend_state {
 };
 
 struct loop {
-    struct config *config; /* modified only by members_refresh() */
+    const struct config *config;
+    const struct membership *membership; /* members_refresh() updates it */
     struct event_base *base;
     struct event tick;
     struct deferred_timer deferred_timer;

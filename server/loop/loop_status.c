@@ -53,6 +53,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
     disk_space(loop->disk, &space);
     *view = (struct loop_view){
         .config = loop->config,
+        .membership = loop->membership,
         .replica = loop->replica,
         .client_port = net_client_port(loop->clients),
         .clients = net_client_count(loop->clients),
@@ -124,6 +125,11 @@ bool loop_clients_are_loopback_only(const struct loop *loop)
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
 {
     return migrate_get_status(loop->migrate, view);
+}
+
+const struct membership *loop_membership(const struct loop *loop)
+{
+    return loop->membership;
 }
 
 struct lineage loop_lineage(const struct loop *loop)

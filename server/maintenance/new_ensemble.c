@@ -136,8 +136,8 @@ static int prepare_plan(struct recovery_run *recovery)
                     sizeof(plan->placeholder_password),
                     0) == sizeof(plan->placeholder_password));
     plan->min_zxid = recovery->options->min_zxid;
-    plan->relocated =
-        relocation_detect(recovery->config, &plan->durable) != RELOCATION_NONE;
+    plan->relocated = relocation_detect(recovery->config, plan->ensemble,
+                                        &plan->durable) != RELOCATION_NONE;
     if (plan->relocated && recovery->config->configured_count == 0) {
         return report_failure(RELOCATION_NEEDS_OWN_LINE);
     }

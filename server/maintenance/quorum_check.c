@@ -71,7 +71,8 @@ static bool read_own_data(struct quorum_check *check)
             blob_bytes(durable->members[durable->members_count - 1].payload),
             check->arena, &stored) == 0) {
         check->members =
-            relocation_detect(check->config, durable) == RELOCATION_NONE
+            relocation_detect(check->config, check->config->ensemble,
+                              durable) == RELOCATION_NONE
                 ? stored.now
                 : members_relocate(&check->members, &stored.now, check->arena);
     }

@@ -280,7 +280,8 @@ static void format_cluster_comment(const struct replica *replica,
 }
 
 bool members_file_is_ahead(const struct replica *replica,
-                           const struct config *config)
+                           const struct config *config,
+                           const struct membership *membership)
 {
     struct buf comment = {0}, text = {0};
     struct inspect_server server;
@@ -289,7 +290,7 @@ bool members_file_is_ahead(const struct replica *replica,
     inspect_server(replica, &server);
     format_cluster_comment(replica, &comment);
     ahead =
-        config->members_zxid > server.zxid_logged && comment.len > 0 &&
+        membership->version > server.zxid_logged && comment.len > 0 &&
         config->dynamic_file != NULL &&
         text_file_read_raw(config->dynamic_file, CONFIG_SIZE_MAX, &text) == 0 &&
         text.len > 0 &&
@@ -325,20 +326,21 @@ bool members_file_is_replaceable(const struct config *config)
     return replaceable && fd >= 0;
 }
 
-struct members_file *members_file_open(const struct config *config)
+struct members_file *members_file_open(zxid_t version)
 {
     struct members_file *file = MEM_NEW(struct members_file);
 
     (void)pthread_mutex_init(&file->mutex, NULL);
-    file->zxid = config->members_zxid;
+    file->zxid = version;
     return file;
 }
 
 void members_file_write(struct members_file *file,
                         const struct replica *replica,
-                        const struct config *config)
+                        const struct config *config,
+                        const struct membership *membership)
 {
-    const struct server_line *self = config_own_server_line(config);
+    const struct server_line *self = membership_own_line(membership);
     struct slice text;
     struct members_write_job *job;
     zxid_t zxid;
@@ -358,7 +360,8 @@ void members_file_write(struct members_file *file,
     job->my_id_file = text_printf("%s/myid", config->data_dir);
     job->kept_file = text_printf("%s/" CONFIG_MEMBERS_FILE, config->data_dir);
     job->own = server_line_copy(self);
-    job->all = config->own_was_any && !config_is_wildcard_address(self->host);
+    job->all =
+        membership->own_was_any && !config_is_wildcard_address(self->host);
     format_dynamic_config(text, self, &job->members);
     format_cluster_comment(replica, &job->members);
     job->zxid = zxid;

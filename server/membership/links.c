@@ -1,5 +1,5 @@
-/* Applies membership changes to the links between servers and to the in-memory
- * configuration. */
+/* Applies membership changes to the links between servers and to
+ * struct membership. */
 #include "server/membership/membership.h"
 
 #include <inttypes.h>
@@ -15,7 +15,8 @@
 
 struct server_members {
     const struct replica *replica;
-    struct config *config;
+    const struct config *config;
+    struct membership *membership;
     struct members_file *file;
     struct members_trust trust;
     bool trusted; /* the addresses in the last record may be used */
@@ -49,15 +50,16 @@ static bool parse_recorded_address(const struct inspect_member *member,
 /* Determines each member's address from the stored membership or from the
  * configuration. */
 static void resolve_server_lines(struct member_addresses *table,
-                                 const struct config *config, bool trusted)
+                                 const struct membership *membership,
+                                 bool trusted)
 {
     for (size_t i = 0; i < table->count; i++) {
         const struct inspect_member *member = &table->members[i];
         const struct server_line *known =
-            config_server_find(config, member->id);
+            membership_find(membership, member->id);
 
         if (trusted && parse_recorded_address(member, known != NULL,
-                                              member->id == config->my_id,
+                                              member->id == membership->my_id,
                                               &table->lines[i])) {
             table->changed |= !member->is_static;
         } else {
@@ -94,15 +96,15 @@ static bool matches_current_member(const struct member_addresses *table,
  * lines. This server's own line is exempt, because other servers may need a
  * different address to reach it. */
 static void warn_about_ignored_edits(const struct member_addresses *table,
-                                     const struct config *config)
+                                     const struct membership *membership)
 {
     struct buf names = {0};
     struct log_line line;
 
-    for (size_t i = 0; i < config->servers_count; i++) {
-        const struct server_line *server = &config->servers[i];
+    for (size_t i = 0; i < membership->servers_count; i++) {
+        const struct server_line *server = &membership->servers[i];
 
-        if (server->id != config->my_id &&
+        if (server->id != membership->my_id &&
             !matches_current_member(table, server)) {
             buf_printf(&names, "%sserver.%" PRIu64, names.len > 0 ? ", " : "",
                        server_number(server->id));
@@ -139,16 +141,17 @@ static void warn_about_differing_voters(const struct replica *replica)
     buf_deinit(&voters);
 }
 
-/* Replaces the server lines in config with the current members, sorted by id
- * instead of by slot. This server keeps its own line after it is removed,
+/* Replaces the server lines in membership with the current members, sorted by
+ * id instead of by slot. This server keeps its own line after it is removed,
  * because the other servers must be able to reach it to add it again. */
-static void update_config_members(const struct member_addresses *table,
-                                  const struct replica *replica,
-                                  struct config *config)
+static void update_membership(const struct member_addresses *table,
+                              const struct replica *replica,
+                              const struct config *config,
+                              struct membership *membership)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, table->count + 1);
     struct slice text;
-    zxid_t zxid = config->members_zxid;
+    zxid_t zxid = membership->version;
     size_t count = 0;
 
     for (size_t i = 0; i < table->count; i++) {
@@ -165,7 +168,7 @@ static void update_config_members(const struct member_addresses *table,
         count++;
     }
     (void)inspect_last_members_change(replica, &zxid, &text);
-    config_members_set(config, lines, count, zxid);
+    membership_set(membership, config, lines, count, zxid);
 }
 
 static void update_peer_links(const struct member_addresses *table,
@@ -187,26 +190,26 @@ static void update_peer_links(const struct member_addresses *table,
     net_peer_set_members(peers, members, table->count);
 }
 
-/* Reads the replica's members and applies them to peers and config. `begins` is
- * true at startup, when config still holds the contents of its files. */
+/* Reads the replica's members and applies them to peers and the membership.
+ * `begins` is true at startup. */
 static void apply_membership(struct server_members *members,
                              struct net_peer *peers, bool begins)
 {
     const struct replica *replica = members->replica;
-    struct config *config = members->config;
+    const struct config *config = members->config;
     struct arena *arena = arena_create(4096);
     struct member_addresses *table = MEM_NEW(struct member_addresses);
 
     table->count = inspect_members(replica, arena, table->members);
     members->trusted =
         members_trust_update(&members->trust, replica, config, peers);
-    resolve_server_lines(table, config, members->trusted);
+    resolve_server_lines(table, members->membership, members->trusted);
     update_peer_links(table, peers, members->trust.is_new);
     if (table->changed && begins) {
-        warn_about_ignored_edits(table, config);
+        warn_about_ignored_edits(table, members->membership);
     }
     if (table->changed) {
-        update_config_members(table, replica, config);
+        update_membership(table, replica, config, members->membership);
     }
     for (size_t i = 0; i < table->count; i++) {
         server_line_deinit(&table->lines[i]);
@@ -216,15 +219,18 @@ static void apply_membership(struct server_members *members,
 }
 
 struct server_members *members_open(const struct replica *replica,
-                                    struct config *config,
+                                    const struct config *config,
+                                    struct membership *membership,
                                     enum relocation relocation)
 {
     struct server_members *members = MEM_NEW(struct server_members);
 
     members->replica = replica;
     members->config = config;
-    members->file = members_file_open(config);
-    members_trust_init(&members->trust, replica, config, relocation);
+    members->membership = membership;
+    members->file = members_file_open(membership->version);
+    members_trust_init(&members->trust, replica, config, membership,
+                       relocation);
     apply_membership(members, NULL, true);
     warn_about_differing_voters(replica);
     return members;
@@ -261,7 +267,7 @@ void members_refresh(struct server_members *members, struct event_base *base,
         return;
     }
     apply_membership(members, *peers, false);
-    if (*peers == NULL && config_has_other_servers(members->config) &&
+    if (*peers == NULL && membership_has_other_servers(members->membership) &&
         net_peer_open_at_runtime(base, members->config, loop, peers) == 0) {
         apply_membership(members, *peers, false);
     }
@@ -300,6 +306,7 @@ void members_save(struct server_members *members, bool caught_up)
         members_file_reconcile(members->file, members->replica);
     }
     if (applied_record_is_trusted(members)) {
-        members_file_write(members->file, members->replica, members->config);
+        members_file_write(members->file, members->replica, members->config,
+                           members->membership);
     }
 }

@@ -13,10 +13,10 @@
 
 /* Appends the command that stores this server's configured address without
  * changing its role. */
-static void format_add_command(const struct config *config,
+static void format_add_command(const struct membership *membership,
                                const struct member *recorded, struct buf *out)
 {
-    struct server_line line = *config_own_server_line(config);
+    struct server_line line = *membership_own_line(membership);
 
     line.observer = recorded != NULL ? recorded->weight == 0 : line.observer;
     buf_printf(out, "corral server add '%" PRIu64 "=", server_number(line.id));
@@ -28,7 +28,7 @@ static void format_add_command(const struct config *config,
     }
 }
 
-static void log_relocation(const struct config *config,
+static void log_relocation(const struct membership *membership,
                            const struct members *record,
                            enum relocation relocation)
 {
@@ -53,8 +53,8 @@ static void log_relocation(const struct config *config,
     } else {
         buf_append_text(&reason, "; if this server has moved, run this command "
                                  "on another server: ");
-        format_add_command(config, members_find(&record->now, config->my_id),
-                           &reason);
+        format_add_command(
+            membership, members_find(&record->now, membership->my_id), &reason);
     }
     log_single_field(LOG_WARN, "data_relocated", "reason", buf_text(&reason));
     buf_deinit(&reason);
@@ -92,7 +92,9 @@ static struct server_line parse_own_address(const struct config *config,
 
 void members_trust_init(struct members_trust *trust,
                         const struct replica *replica,
-                        const struct config *config, enum relocation relocation)
+                        const struct config *config,
+                        const struct membership *membership,
+                        enum relocation relocation)
 {
     struct arena *arena = arena_create(4096);
     struct members record;
@@ -109,7 +111,7 @@ void members_trust_init(struct members_trust *trust,
         }
         /* With a static membership, editing one address is routine. */
         if (!record.is_static || relocation == RELOCATION_ENSEMBLE) {
-            log_relocation(config, &record, relocation);
+            log_relocation(membership, &record, relocation);
         }
     } else if (zxid != 0) {
         trust->from_zxid = zxid;

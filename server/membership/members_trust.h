@@ -7,7 +7,7 @@
 
 #include "proto/server_line.h"
 #include "proto/zxid.h"
-#include "server/membership/relocation.h"
+#include "server/membership/membership.h"
 
 struct net_peer;
 struct replica;
@@ -28,6 +28,7 @@ struct members_trust {
 void members_trust_init(struct members_trust *trust,
                         const struct replica *replica,
                         const struct config *config,
+                        const struct membership *membership,
                         enum relocation relocation);
 void members_trust_deinit(struct members_trust *trust);
 /* Returns true if the last record's addresses may be used. peers may be NULL.

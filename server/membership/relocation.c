@@ -20,6 +20,7 @@
 #include "proto/server_id.h"
 #include "proto/store_op.h"
 #include "server/config/config.h"
+#include "server/membership/membership.h"
 #include "server/replace_file.h"
 #include "store/owner.h"
 
@@ -218,7 +219,7 @@ static bool decode_last_record(const struct durable_state *durable,
                arena, record) == 0;
 }
 
-enum relocation relocation_detect(const struct config *config,
+enum relocation relocation_detect(const struct config *config, bool ensemble,
                                   const struct durable_state *durable)
 {
     struct arena *arena = arena_create(4096);
@@ -227,7 +228,7 @@ enum relocation relocation_detect(const struct config *config,
 
     /* A standalone server ignores static records. */
     if (decode_last_record(durable, arena, &record) &&
-        (config->ensemble || !record.is_static)) {
+        (ensemble || !record.is_static)) {
         relocation = compare_with_record(config, &record, arena);
     }
     arena_destroy(arena);
@@ -245,7 +246,8 @@ static bool may_be_local(const struct server_line *line)
     return fd != ERR_IO;
 }
 
-bool relocation_adopt_address(struct config *config,
+bool relocation_adopt_address(const struct config *config,
+                              struct membership *membership,
                               const struct durable_state *durable)
 {
     struct arena *arena = arena_create(4096);
@@ -261,7 +263,7 @@ bool relocation_adopt_address(struct config *config,
 
     if (usable) {
         line->id = config->my_id;
-        config_members_set(config, line, 1, config->members_zxid);
+        membership_set(membership, config, line, 1, membership->version);
     } else {
         server_lines_free(line, 1);
     }

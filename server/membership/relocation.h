@@ -9,6 +9,7 @@
 
 struct config;
 struct durable_state;
+struct membership;
 
 #define RELOCATION_NEEDS_OWN_LINE                                            \
     "the data belongs to an ensemble, and this server cannot listen on the " \
@@ -32,12 +33,14 @@ struct member_list relocation_configured(const struct config *config,
                                          struct arena *arena);
 /* Compares the configuration with the last membership record. Call this
  * function before listening for peers. The call may wait for a DNS reply. */
-enum relocation relocation_detect(const struct config *config,
+enum relocation relocation_detect(const struct config *config, bool ensemble,
                                   const struct durable_state *durable);
-/* Adds this server's recorded address to a configuration without server.N
- * lines, so that the server can start as RELOCATION_UNCONFIRMED. Returns false
- * if the server could never listen for the members at that address. */
-bool relocation_adopt_address(struct config *config,
+/* Adds this server's recorded address to the membership if zoo.cfg has no
+ * server.N lines, so that the server can start as RELOCATION_UNCONFIRMED.
+ * Returns false if the server could never listen for the members at that
+ * address. */
+bool relocation_adopt_address(const struct config *config,
+                              struct membership *membership,
                               const struct durable_state *durable);
 /* Returns true if config was read with a CONFIG_MEMBERS_FILE that belongs to
  * other addresses. The same restrictions apply as for relocation_detect(). */

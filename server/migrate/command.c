@@ -23,6 +23,7 @@
 #include "replica/inspect.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate_internal.h"
 #include "server/migrate/translate.h"
@@ -203,7 +204,7 @@ static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
     /* Only a leader of the Corral ensemble writes a membership record, so the
      * record proves a takeover even while this server has no quorum. */
     has_taken_over = server.serving || inspect_has_members_record(view.replica);
-    if (cluster == NULL ? !view.config->follows_sources
+    if (cluster == NULL ? !view.membership->follows_sources
                         : memcmp(own, id, sizeof(id)) != 0 ||
                               !cluster_has_joined(own) || has_taken_over) {
         return reject_command(

@@ -161,7 +161,7 @@ static int listen_on_all(struct net_peer *net, uint16_t port,
 
 static bool listens_on_all_addresses(const struct net_peer *net)
 {
-    return net->config->quorum_listen_on_all || net->config->own_was_any ||
+    return net->config->quorum_listen_on_all || net->membership->own_was_any ||
            net->port.name_is_local ||
            config_is_wildcard_address(net->members[net->self].line.host);
 }
@@ -240,8 +240,7 @@ static void warn_own_name_unresolved(struct net_peer *net, int64_t now_ms)
  * observerMasterPort, because it serves observers when it is a follower. */
 static int ports_count(const struct net_peer *net)
 {
-    return net->config->observer_port != 0 &&
-                   !config_uses_observer_master(net->config)
+    return net->config->observer_port != 0 && !peer_uses_observer_master(net)
                ? 3
                : 2;
 }

@@ -55,8 +55,8 @@ static bool dial_address(struct peer_dial *dial, const char **why)
     uint16_t port = dial->link == PEER_LINK_ELECTION
                         ? member->line.election_port
                         : member->line.quorum_port;
-    bool fed = dial->link == PEER_LINK_LEADER &&
-               config_uses_observer_master(dial->net->config);
+    bool fed =
+        dial->link == PEER_LINK_LEADER && peer_uses_observer_master(dial->net);
     struct sockaddr_storage at = dial->address;
     struct peer_conn *conn;
     int fd;

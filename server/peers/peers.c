@@ -163,6 +163,7 @@ static int create_net_peer(struct event_base *base, const struct config *config,
 
     made->base = base;
     made->config = config;
+    made->membership = loop_membership(loop);
     made->loop = loop;
     made->port.reserve_fd = -1;
     CHECK(getrandom(&seed, sizeof(seed), 0) == sizeof(seed));
@@ -193,15 +194,16 @@ static int create_net_peer(struct event_base *base, const struct config *config,
 int net_peer_open(struct event_base *base, const struct config *config,
                   bool has_peers, struct loop *loop, struct net_peer **net)
 {
+    const struct membership *membership = loop_membership(loop);
     int err;
 
     *net = NULL;
     /* An ensemble of one server still listens if reconfiguration lets others
      * join it. A standalone server does not, unless joinEnsemble shows that it
      * may belong to an ensemble that will connect to it. */
-    if (!has_peers && !config_has_other_servers(config) &&
-        !(config->ensemble && config->reconfig) &&
-        !(config->joins && config_own_server_line(config) != NULL)) {
+    if (!has_peers && !membership_has_other_servers(membership) &&
+        !(membership->ensemble && config->reconfig) &&
+        !(config->joins && membership_own_line(membership) != NULL)) {
         return 0;
     }
     err = create_net_peer(base, config, loop, net);

@@ -24,6 +24,7 @@
 #include "server/certificates.h"
 #include "server/config/secrets.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 #include "server/peers/peers.h"
 
 /* A keepalive of four zero bytes is sent after sending nothing for this
@@ -291,6 +292,7 @@ struct peer_dns {
 struct net_peer {
     struct event_base *base;
     const struct config *config;
+    const struct membership *membership;
     struct loop *loop;
     struct prng prng;
     /* Array of PEER_MEMBERS_MAX entries, which never move. */
@@ -326,7 +328,10 @@ struct net_peer {
 };
 
 /* table.c */
-/* Fills the member table from the configuration. */
+/* Returns true if this server is an observer that connects to an observer
+ * master instead of the leader. */
+bool peer_uses_observer_master(const struct net_peer *net);
+/* Fills the member table from the membership. */
 void peer_table_init(struct net_peer *net);
 void peer_table_deinit(struct net_peer *net);
 /* Returns the table index of a server, or SIZE_MAX if it is unknown. */

@@ -193,7 +193,7 @@ int peer_tls_init(struct net_peer *net)
         return 0;
     }
     err = certificates_open(&net->secure.certificates, net->config,
-                            &net->config->peer_tls, &why);
+                            net->membership, &net->config->peer_tls, &why);
     if (err == 0) {
         note_new_certificates(&net->secure);
     } else {

@@ -75,26 +75,32 @@ size_t peer_table_find(const struct net_peer *net, uint64_t id)
     return SIZE_MAX;
 }
 
+bool peer_uses_observer_master(const struct net_peer *net)
+{
+    return net->config->observer_port != 0 &&
+           membership_is_observer(net->membership);
+}
+
 void peer_table_init(struct net_peer *net)
 {
-    const struct config *config = net->config;
+    const struct membership *membership = net->membership;
 
     net->members = MEM_ARRAY(struct peer_member, PEER_MEMBERS_MAX);
-    for (size_t i = 0; i < config->servers_count; i++) {
-        size_t entry = allocate_entry(net, config->servers[i].id);
+    for (size_t i = 0; i < membership->servers_count; i++) {
+        size_t entry = allocate_entry(net, membership->servers[i].id);
 
         CHECK(entry == i);
         net->members[i].slot = i;
         net->members[i].named = true;
-        set_server_line(&net->members[i], &config->servers[i]);
+        set_server_line(&net->members[i], &membership->servers[i]);
     }
-    net->self = peer_table_find(net, config->my_id);
+    net->self = peer_table_find(net, membership->my_id);
     /* This server was removed from the ensemble, but may be added again. */
     if (net->self == SIZE_MAX) {
-        net->self = allocate_entry(net, config->my_id);
+        net->self = allocate_entry(net, membership->my_id);
         CHECK(net->self != SIZE_MAX);
-        if (config->own.host != NULL) {
-            set_server_line(&net->members[net->self], &config->own);
+        if (membership->former_own.host != NULL) {
+            set_server_line(&net->members[net->self], &membership->former_own);
         }
     }
     update_own_address(net);

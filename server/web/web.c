@@ -25,6 +25,8 @@
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
 #include "server/config/memory.h"
+#include "server/loop_input.h"
+#include "server/membership/membership.h"
 #include "server/process/operator.h"
 #include "server/web/api_access.h"
 #include "server/web/web_connect.h"
@@ -40,6 +42,7 @@
 
 struct web {
     const struct config *config;
+    const struct membership *membership;
     struct admin_web *admin;
     struct gateway *gateway;   /* the HTTP API on the main listener */
     struct api_access *access; /* NULL if the API is unrestricted */
@@ -64,17 +67,22 @@ static size_t http_memory_limit(const struct config *config)
 
 /* Returns the size limit for request bodies. It is normally twice the largest
  * write, because a multi carries its data in base64. */
-static size_t http_body_limit(const struct config *config)
+static size_t http_body_limit(const struct web *web)
 {
-    size_t max = 2 * (size_t)config->frame_size_max;
+    size_t max = 2 * (size_t)web->config->frame_size_max;
 
-    return config->follows_sources || max > BODY_MAX ? BODY_MAX : max;
+    return web->membership->follows_sources || max > BODY_MAX ? BODY_MAX : max;
 }
 
-static size_t api_session_limit(const struct config *config)
+static struct descriptors descriptor_limits(const struct web *web)
 {
-    size_t files = descriptors_get_limits(config).http_sessions;
-    size_t memory = http_memory_limit(config) / SESSION_MEMORY;
+    return descriptors_get_limits(web->config, web->membership->ensemble);
+}
+
+static size_t api_session_limit(const struct web *web)
+{
+    size_t files = descriptor_limits(web).http_sessions;
+    size_t memory = http_memory_limit(web->config) / SESSION_MEMORY;
 
     return memory > 0 && memory < files ? memory : files;
 }
@@ -159,8 +167,8 @@ static void load_certificates(struct web *web)
 {
     struct buf why = {0};
 
-    if (certificates_open(&web->files, web->config, &web->certificates, &why) ==
-        0) {
+    if (certificates_open(&web->files, web->config, web->membership,
+                          &web->certificates, &why) == 0) {
         web->tls = tls_context_copy(web->files.current.accepts);
     } else {
         log_listener_error(LOG_WARN, "admin.portUnification", &why);
@@ -193,9 +201,10 @@ static void append_certificate_names(const struct config_tls *tls,
 
 /* Appends the host names that the configuration gives to this server, separated
  * by commas. */
-static void append_own_names(const struct config *config, struct buf *names)
+static void append_own_names(const struct web *web, struct buf *names)
 {
-    const struct server_line *line = config_own_server_line(config);
+    const struct config *config = web->config;
+    const struct server_line *line = membership_own_line(web->membership);
 
     buf_append_text(names,
                     config->admin.names != NULL ? config->admin.names : "");
@@ -225,13 +234,13 @@ static void open_admin_listener(struct web *web)
                                     : HTTP_PLAIN,
         .nice = NICE,
         .idle_ms = admin->idle_ms,
-        .connections_max = descriptors_get_limits(web->config).http,
+        .connections_max = descriptor_limits(web).http,
         .memory_max = http_memory_limit(web->config),
-        .body_max = http_body_limit(web->config),
+        .body_max = http_body_limit(web),
     };
     struct buf why = {0}, names = {0};
 
-    append_own_names(web->config, &names);
+    append_own_names(web, &names);
     settings.names = buf_text(&names);
     if (uses_tls(admin)) {
         select_certificates(web);
@@ -258,7 +267,7 @@ static void open_metrics_listener(struct web *web)
         .address = address_to_bind(admin->metrics_address),
         .port = admin->metrics_port,
         .nice = NICE,
-        .connections_max = descriptors_get_limits(web->config).metrics,
+        .connections_max = descriptor_limits(web).metrics,
         .memory_max = http_memory_limit(web->config)};
     struct buf why = {0};
 
@@ -284,7 +293,7 @@ static void log_listener_opened(const char *what, const char *address,
  * to be reachable, or NULL. The caller must free the result. */
 static char *find_certified_host(const struct web *web, const char *address)
 {
-    const struct server_line *line = config_own_server_line(web->config);
+    const struct server_line *line = membership_own_line(web->membership);
     bool all = config_is_wildcard_address(address);
     bool loopback = address_host_is_local(address);
     struct buf names = {0};
@@ -425,7 +434,7 @@ static void set_up_api(struct web *web, const struct net_client *clients)
                                                   .sasl = needs_sasl(config),
                                                   .upgrade = upgrade,
 .operator_file = operator},
-                       1, api_session_limit(config));
+                       1, api_session_limit(web));
     mem_free(operator);
     if (!config->admin.api_unrestricted) {
         web->access = api_access_create(config, clients, &web->certificates);
@@ -461,6 +470,7 @@ struct web *web_start(struct event_base *base, const struct config *config,
     struct web *web = MEM_NEW(struct web);
 
     web->config = config;
+    web->membership = loop_membership(loop);
     if (config->admin.enabled) {
         open_admin_listener(web);
     }

@@ -169,8 +169,9 @@ if grep -rn --include='*.[ch]' '#include "store/old/' store server tools |
     failed=1
 fi
 # These parts of server/ do not include one another. They share only
-# server/loop_input.h (input), server/view.h (output) and server/admin_job.h with
-# the process. The tools do not include one another either.
+# server/loop_input.h (input), server/view.h (output), server/admin_job.h and
+# server/membership/membership.h with the process. The tools do not include one
+# another either.
 for part in server/admin server/clients server/config server/migrate \
     server/peers server/sasl tools/bench tools/corral tools/dump; do
     case $part in
@@ -183,6 +184,10 @@ for part in server/admin server/clients server/config server/migrate \
             shared="$shared|config/tls_load|import/[a-z_/]+" ;;
         *) shared='config/[a-z]+|loop_input|certificates|view|admin_job' ;;
     esac
+    case $part in
+        server/config | tools/*) ;;
+        *) shared="$shared|membership/membership" ;;
+    esac
     if grep -rsnE --include='*.[ch]' '#include "(server|tools)/' $part |
         grep -vE "\"($part/[a-z_/]+|${part%%/*}/($shared))\.(h|def)\""; then
         echo "$part/: only its own headers; of ${part%%/*}/: $shared"
@@ -191,10 +196,8 @@ for part in server/admin server/clients server/config server/migrate \
 done
 if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     server/log/*.[ch] server/maintenance/*.[ch] server/process/*.[ch] \
-    server/loop/*.[ch] \
-    server/disk/*.[ch] \
+    server/disk/*.[ch] server/loop/*.[ch] server/membership/*.[ch] \
     server/web/*.[ch] \
-    server/membership/*.[ch] \
     2>/dev/null | grep -vE '^(server/[a-z]+/)[^:]*:[0-9]+:#include "\1'; then
     echo 'server/: an _internal.h is private to its subdirectory'
     failed=1

@@ -14,6 +14,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
 
     *view = (struct loop_view){
         .config = &fake.config,
+        .membership = &fake.membership,
         .replica = (struct replica *)(void *)loop, /* never dereferenced */
         .client_port = 2181,
         .clients = fake.conns,

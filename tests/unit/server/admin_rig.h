@@ -11,10 +11,12 @@
 #include "server/admin_job.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 #include "server/view.h"
 
 struct admin_fake {
     struct config config;
+    struct membership membership;
     struct admin_state admin;
     struct inspect_server server;
     struct inspect_learner learners[3];

@@ -145,10 +145,9 @@ bool config_four_letter_allowed(const struct config *config, const char *word)
            strcmp(word, "stmk") == 0;
 }
 
-const struct server_line *config_own_server_line(const struct config *config)
+const struct membership *loop_membership(const struct loop *loop)
 {
-    (void)config;
-    return NULL;
+    return &loop->membership;
 }
 
 struct admin_job {

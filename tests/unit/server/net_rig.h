@@ -10,10 +10,12 @@
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 
 struct loop {
     struct event_base *base;
     struct config config;
+    struct membership membership;
     struct net_client *net;
     struct arena *bytes;          /* of replies, until the flush */
     struct slice replies[200000]; /* of this wake-up */

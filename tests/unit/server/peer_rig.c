@@ -64,6 +64,11 @@ bool loop_cluster_id(const struct loop *loop, uint8_t *id)
     return loop->has_cluster;
 }
 
+const struct membership *loop_membership(const struct loop *loop)
+{
+    return &loop->membership;
+}
+
 struct lineage loop_lineage(const struct loop *loop)
 {
     (void)loop;
@@ -174,10 +179,10 @@ struct loop *rig_server(struct rig *rig, uint64_t id)
 {
     struct loop *loop = MEM_NEW(struct loop);
 
-    loop->config.my_id = id;
-    loop->config.ensemble = true;
-    loop->config.servers = rig->lines;
-    loop->config.servers_count = RIG_SERVERS;
+    loop->config.my_id = loop->membership.my_id = id;
+    loop->membership.ensemble = true;
+    loop->membership.servers = rig->lines;
+    loop->membership.servers_count = RIG_SERVERS;
     loop->config.peer_version_max = HELLO_VERSION;
     loop->version_least = HELLO_VERSION_LEAST;
     loop->config.election_bind_retries = 1;

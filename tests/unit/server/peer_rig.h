@@ -12,6 +12,7 @@
 #include "proto/hello.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
+#include "server/membership/membership.h"
 #include "server/peers/peers.h"
 
 #define RIG_SERVERS 3
@@ -31,6 +32,7 @@ struct told {
 /* One server. */
 struct loop {
     struct config config;
+    struct membership membership;
     struct net_peer *net;
     bool has_cluster;
     uint8_t cluster; /* the value of each byte of the cluster ID */

@@ -48,7 +48,7 @@ Test(server_admin, isro_and_srvr_report_read_only_mode)
     int slices;
     char *got;
 
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     fake.server.serving = false;
     fake.server.read_only = true;
     fake.server.role = ZAB_LOOKING;
@@ -70,7 +70,7 @@ Test(server_admin, srvr_uses_zookeepers_mode_names)
                  {ZAB_OBSERVING, "Mode: observer\n"}};
     int slices;
 
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
         char *text;
 
@@ -102,7 +102,7 @@ static void expect_lacks(const char *word, const char *part)
 Test(server_admin, only_the_leader_reports_proposal_sizes)
 {
     expect_lacks("srvr", "Proposal");
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     expect_has("srvr", "\nProposal sizes last/min/max: -1/-1/-1\n");
     expect_has("mntr", "zk_min_proposal_size\t-1\n");
     fake.server.zab = (struct zab_counts){.proposals = 3,
@@ -118,7 +118,7 @@ Test(server_admin, only_the_leader_reports_proposal_sizes)
 
 Test(server_admin, only_the_leader_reports_learner_metrics)
 {
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     fake.server.members = 3;
     fake.server.voters = 2;
     fake.server.learners = 2;
@@ -149,7 +149,7 @@ Test(server_admin, only_the_leader_reports_learner_metrics)
     expect_has("mntr", "zk_quorum_size\t2\n");
     expect_lacks("mntr", "zk_synced_followers");
     expect_lacks("mntr", "zk_corral_peer_2_lag");
-    fake.config.ensemble = false;
+    fake.membership.ensemble = false;
     expect_lacks("mntr", "zk_peer_state");
 }
 
@@ -202,7 +202,7 @@ Test(server_admin, mntr_output_is_compatible_with_monitoring_scripts)
                                           ZAB_OBSERVING, ZAB_LOOKING};
     const uint64_t most = UINT64_MAX;
 
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     fake.server = (struct inspect_server){
         .serving = true,
         .members = 3,
@@ -247,8 +247,8 @@ Test(server_admin, mntr_output_is_compatible_with_monitoring_scripts)
 
 Test(server_admin, mntr_reports_the_links_to_other_servers)
 {
-    fake.config.ensemble = true;
-    fake.config.my_id = 2;
+    fake.membership.ensemble = true;
+    fake.config.my_id = fake.membership.my_id = 2;
     fake.server.role = ZAB_FOLLOWING;
     fake.server.members = 3;
     fake.peers[0].id = 1;
@@ -326,12 +326,12 @@ Test(server_admin, conf_shows_the_ensemble)
                                       .observer = true}};
 
     expect_lacks("conf", "membership");
-    fake.config.ensemble = true;
-    fake.config.my_id = 9;
+    fake.membership.ensemble = true;
+    fake.config.my_id = fake.membership.my_id = 9;
     fake.config.init_limit = 10;
     fake.config.sync_limit = 5;
-    fake.config.servers = servers;
-    fake.config.servers_count = 2;
+    fake.membership.servers = servers;
+    fake.membership.servers_count = 2;
     expect_has("conf", "\nserverId=9\ninitLimit=10\nsyncLimit=5\n"
                        "electionAlg=3\nelectionPort=3889\nquorumPort=2889\n"
                        "peerType=1\nmembership: \n"
@@ -341,7 +341,7 @@ Test(server_admin, conf_shows_the_ensemble)
 
 Test(server_admin, dump_on_a_follower_omits_global_session_deadlines)
 {
-    fake.config.ensemble = true;
+    fake.membership.ensemble = true;
     fake.server.role = ZAB_FOLLOWING;
     fake.server.sessions = 2;
     fake.sessions = 2;

@@ -74,7 +74,7 @@ Test(server_admin_json, four_letter_commands_are_available_over_http)
         "conf", "crst", "cons", "dirs", "dump", "envi", "gtmk", "hash", "isro",
         "mntr", "ruok", "srvr", "srst", "stat", "wchs", "wchc", "wchp"};
 
-    fake.config.my_id = 1;
+    fake.config.my_id = fake.membership.my_id = 1;
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         char *got;
 
@@ -206,8 +206,8 @@ Test(server_admin_json, metrics_are_exported_in_prometheus_format)
 {
     struct admin_request scrape = {.path = "/metrics"};
 
-    fake.config.ensemble = true;
-    fake.config.my_id = 9;
+    fake.membership.ensemble = true;
+    fake.config.my_id = fake.membership.my_id = 9;
     fake.server.members = 3;
     fake.server.znodes = 7;
     fake.learners[0] = (struct inspect_learner){

@@ -29,7 +29,9 @@ Test(server_config_sharing, passwords_and_machine_keys_are_not_sent)
                                   &said),
                  0);
     buf_deinit(&said);
-    config_format_shared(&config, &text);
+    config_format_shared(
+        &config, !config.ensemble ? config_own_server_line(&config) : NULL,
+        &text);
     cr_expect_str_eq(buf_text(&text),
                      "myid=1\nclientPort=2181\ntickTime=3000\ninitLimit=10\n"
                      "syncLimit=5\nmaxCnxns=2\nssl.keyStore.password=\n"

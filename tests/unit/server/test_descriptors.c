@@ -19,7 +19,7 @@ static struct descriptors share(const struct config *config, rlim_t limit,
     }
     files.rlim_cur = limit;
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
-    shares = descriptors_get_limits(config);
+    shares = descriptors_get_limits(config, config->ensemble);
     *all = shares.clients + shares.http + shares.metrics +
            3 * shares.http_sessions;
     return shares;

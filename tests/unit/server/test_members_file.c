@@ -127,13 +127,16 @@ TestSuite(server_members_file, .init = begin, .fini = end, .timeout = 120);
 static void start(const char *name)
 {
     struct config config;
+    struct membership membership;
     struct members_file *file;
 
     config_init(&config);
     cr_assert_eq(config_read(&config, path(name), NULL), 0);
-    file = members_file_open(&config);
-    members_file_write(file, NULL, &config);
+    membership_init(&membership, &config);
+    file = members_file_open(membership.version);
+    members_file_write(file, NULL, &config, &membership);
     members_file_close(file);
+    membership_deinit(&membership);
     config_deinit(&config);
 }
 
@@ -143,6 +146,7 @@ static void change(const struct member_list *list)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, list->count + 1);
     struct members_file *file;
+    struct membership membership;
     struct config config;
     size_t count = 0;
 
@@ -156,10 +160,12 @@ static void change(const struct member_list *list)
             server_line_parse(list->items[i].address, &lines[count]));
         lines[count++].id = list->items[i].id;
     }
-    file = members_file_open(&config);
-    config_members_set(&config, lines, count, 0x10000002f);
-    members_file_write(file, NULL, &config);
+    membership_init(&membership, &config);
+    file = members_file_open(membership.version);
+    membership_set(&membership, &config, lines, count, 0x10000002f);
+    members_file_write(file, NULL, &config, &membership);
     members_file_close(file);
+    membership_deinit(&membership);
     config_deinit(&config);
 }
 

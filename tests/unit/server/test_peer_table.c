@@ -31,7 +31,7 @@ static struct loop *serve(uint64_t id, size_t count)
 
     loop->has_cluster = true;
     loop->cluster = 7;
-    loop->config.servers_count = count;
+    loop->membership.servers_count = count;
     rig_serve(&rig, id);
     return loop;
 }
