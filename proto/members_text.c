@@ -410,7 +410,7 @@ static void print_group(const struct member_list *list, uint32_t group,
     buf_append_text(out, "\n");
 }
 
-static void print_groups(const struct member_list *list, struct buf *out)
+void members_text_print_groups(const struct member_list *list, struct buf *out)
 {
     for (size_t i = 0; i < list->count; i++) {
         uint32_t group = member_in_display_order(list, i)->group;
@@ -446,7 +446,7 @@ void members_text_print(const struct member_list *list, zxid_t version,
         buf_append_text(out, "\n");
     }
     if (members_have_groups(list)) {
-        print_groups(list, out);
+        members_text_print_groups(list, out);
     }
     buf_printf(out, "version=%" PRIx64, (uint64_t)version);
 }

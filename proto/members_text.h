@@ -37,6 +37,8 @@ zxid_t members_text_version(struct slice text);
  * Returns false if nothing was replaced. */
 bool members_text_replace_local_host(struct slice text, uint64_t id,
                                      const char *host, struct buf *out);
+/* Appends the group.N lines and the weight.N lines of the servers in groups. */
+void members_text_print_groups(const struct member_list *list, struct buf *out);
 /* Appends the complete configuration to out, without a trailing newline. */
 void members_text_print(const struct member_list *list, zxid_t version,
                         struct buf *out);

@@ -27,6 +27,7 @@ struct member_addresses {
     /* The address of each member. host is NULL if the address is unknown. */
     struct server_line lines[INSPECT_MEMBERS_MAX];
     size_t count;
+    struct members record; /* the last membership record */
     /* the stored membership overrides the server lines in zoo.cfg */
     bool changed;
 };
@@ -168,7 +169,7 @@ static void update_membership(const struct member_addresses *table,
         count++;
     }
     (void)inspect_last_members_change(replica, &zxid, &text);
-    membership_set(membership, config, lines, count, zxid);
+    membership_set(membership, config, lines, count, &table->record.now, zxid);
 }
 
 static void update_peer_links(const struct member_addresses *table,
@@ -201,6 +202,7 @@ static void apply_membership(struct server_members *members,
     struct member_addresses *table = MEM_NEW(struct member_addresses);
 
     table->count = inspect_members(replica, arena, table->members);
+    (void)inspect_members_record(replica, arena, &table->record);
     members->trusted =
         members_trust_update(&members->trust, replica, config, peers);
     resolve_server_lines(table, members->membership, members->trusted);

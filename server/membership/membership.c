@@ -1,7 +1,12 @@
 /* Owns the current list of members. */
 #include "server/membership/membership.h"
 
+#include <inttypes.h>
+
+#include "base/buf.h"
 #include "base/mem.h"
+#include "proto/members_text.h"
+#include "proto/server_id.h"
 #include "server/config/config.h"
 
 void membership_init(struct membership *membership, const struct config *config)
@@ -33,8 +38,44 @@ void membership_deinit(struct membership *membership)
     *membership = (struct membership){0};
 }
 
+/* Returns the group.N and weight.N lines for the membership's servers, or NULL
+ * if there are no groups. The caller must free the result. */
+static char *format_votes(const struct membership *membership,
+                          const struct member_list *recorded)
+{
+    struct member items[MEMBERS_MAX];
+    struct member_list listed = {items, 0};
+    struct buf text = {0};
+    char *votes;
+
+    /* A group must not name a server that has no line. */
+    for (size_t i = 0; i < recorded->count; i++) {
+        if (membership_find(membership, recorded->items[i].id) != NULL) {
+            items[listed.count++] = recorded->items[i];
+        }
+    }
+    if (!members_have_groups(&listed)) {
+        return NULL;
+    }
+    members_text_print_groups(&listed, &text);
+    /* A participant needs a group or weight 0, even if it has been removed. */
+    for (size_t i = 0; i < membership->servers_count; i++) {
+        const struct server_line *line = &membership->servers[i];
+        const struct member *member = members_find(&listed, line->id);
+
+        if (!line->observer && (member == NULL || member->group == 0)) {
+            buf_printf(&text, "weight.%" PRIu64 "=0\n",
+                       server_number(line->id));
+        }
+    }
+    votes = text_copy(buf_bytes(&text));
+    buf_deinit(&text);
+    return votes;
+}
+
 void membership_set(struct membership *membership, const struct config *config,
-                    struct server_line *lines, size_t count, zxid_t version)
+                    struct server_line *lines, size_t count,
+                    const struct member_list *recorded, zxid_t version)
 {
     const struct server_line *own = membership_own_line(membership);
 
@@ -46,8 +87,8 @@ void membership_set(struct membership *membership, const struct config *config,
     free_list(membership);
     membership->servers = lines;
     membership->servers_count = count;
-    membership->votes = NULL;
-    membership->votes_escaped = NULL;
+    membership->votes = format_votes(membership, recorded);
+    membership->votes_escaped = mem_copy_text(membership->votes);
     membership->version = version;
     membership->ensemble = count > 1 || !config->standalone_enabled;
 }

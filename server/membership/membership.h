@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "proto/members.h"
 #include "proto/server_line.h"
 #include "proto/zxid.h"
 #include "server/membership/relocation.h"
@@ -48,9 +49,11 @@ void membership_init(struct membership *membership,
                      const struct config *config);
 void membership_deinit(struct membership *membership);
 /* Replaces the server lines after the membership change at `version`. Takes
- * ownership of lines, which must be sorted by id. */
+ * ownership of lines, which must be sorted by id. `recorded` supplies their
+ * groups and weights. */
 void membership_set(struct membership *membership, const struct config *config,
-                    struct server_line *lines, size_t count, zxid_t version);
+                    struct server_line *lines, size_t count,
+                    const struct member_list *recorded, zxid_t version);
 /* Appends the membership in the format of ZooKeeper's /zookeeper/config.
  * Appends nothing for a standalone server. */
 void membership_format(const struct membership *membership, struct buf *out);

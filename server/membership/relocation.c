@@ -263,7 +263,8 @@ bool relocation_adopt_address(const struct config *config,
 
     if (usable) {
         line->id = config->my_id;
-        membership_set(membership, config, line, 1, membership->version);
+        membership_set(membership, config, line, 1, &(struct member_list){0},
+                       membership->version);
     } else {
         server_lines_free(line, 1);
     }

@@ -140,6 +140,30 @@ static void start(const char *name)
     config_deinit(&config);
 }
 
+/* Checks that the text of conf and hlth has the weights and groups of the list.
+ */
+static void expect_same_votes(const struct membership *membership,
+                              const struct member_list *list)
+{
+    struct arena *arena = arena_create(4096);
+    struct member_list shown;
+    struct buf text = {0};
+
+    membership_format(membership, &text);
+    cr_assert_null(members_text_parse(buf_bytes(&text), arena, &shown), "%s",
+                   buf_text(&text));
+    for (size_t i = 0; membership->ensemble && i < list->count; i++) {
+        const struct member *found = members_find(&shown, list->items[i].id);
+
+        cr_assert_not_null(found, "%s", buf_text(&text));
+        cr_expect_eq(found->weight, list->items[i].weight, "%s",
+                     buf_text(&text));
+        cr_expect_eq(found->group, list->items[i].group, "%s", buf_text(&text));
+    }
+    buf_deinit(&text);
+    arena_destroy(arena);
+}
+
 /* Applies a membership change. As in server/membership/links.c, a removed
  * server keeps its own line. */
 static void change(const struct member_list *list)
@@ -162,7 +186,8 @@ static void change(const struct member_list *list)
     }
     membership_init(&membership, &config);
     file = members_file_open(membership.version);
-    membership_set(&membership, &config, lines, count, 0x10000002f);
+    membership_set(&membership, &config, lines, count, list, 0x10000002f);
+    expect_same_votes(&membership, list);
     members_file_write(file, NULL, &config, &membership);
     members_file_close(file);
     membership_deinit(&membership);
