@@ -172,3 +172,24 @@ zxid_t quorum_highest_acked(const struct quorum *quorum, const zxid_t *acked)
     }
     return best;
 }
+
+uint32_t quorum_group_number(const struct member_list *list, size_t index)
+{
+    uint32_t first = 0;
+
+    while (list->items[first].group != list->items[index].group) {
+        first++;
+    }
+    return first;
+}
+
+bool quorum_reached_in_list(const struct member_list *list, uint64_t members)
+{
+    struct quorum quorum = {0};
+
+    for (size_t i = 0; i < list->count; i++) {
+        quorum_add(&quorum.now, i, list->items[i].weight,
+                   quorum_group_number(list, i));
+    }
+    return quorum_reached(&quorum, members);
+}

@@ -38,6 +38,9 @@ struct quorum {
     bool one_of_two;
 };
 
+/* Returns the number that quorum_add() needs for the group of a list's member,
+ * which is the index of the group's first member. */
+uint32_t quorum_group_number(const struct member_list *list, size_t index);
 /* Adds a member to the list. The index must be less than MEMBERS_MAX. A member
  * with weight 0 is an observer and is ignored. */
 void quorum_add(struct quorum_votes *votes, size_t index, uint32_t weight,
@@ -52,6 +55,9 @@ uint64_t quorum_voters(const struct quorum *quorum);
 /* Returns true if the given members (one bit per member index) form a
  * quorum. */
 bool quorum_reached(const struct quorum *quorum, uint64_t members);
+/* Works like quorum_reached() for a single list of at most MEMBERS_MAX servers.
+ * `members` has one bit per list index. */
+bool quorum_reached_in_list(const struct member_list *list, uint64_t members);
 /* Returns how many of the given members can fail, whichever they are, while the
  * remaining members still form a quorum. Does not rely on the quorum oracle,
  * whose answer after a failure is unknown. */

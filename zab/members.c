@@ -106,19 +106,6 @@ bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id,
     return false;
 }
 
-/* Returns a small number that identifies a member's group, namely the list
- * index of the group's first member. */
-static uint32_t member_group_number(const struct member_list *list,
-                                    size_t index)
-{
-    uint32_t first = 0;
-
-    while (list->items[first].group != list->items[index].group) {
-        first++;
-    }
-    return first;
-}
-
 /* Returns the member index of a server. If the server has no slot, allocates
  * one and adds it to *changed. Returns SIZE_MAX if the table is full. */
 static size_t find_or_allocate_slot(struct zab *zab, uint64_t id,
@@ -173,7 +160,7 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
         }
         if (votes != NULL) {
             quorum_add(votes, slot, member->weight,
-                       member_group_number(list, i));
+                       quorum_group_number(list, i));
             if (!data_id_matches(member, peer->data)) {
                 ZAB_MARK(zab, MEMBERS_STRANGER);
                 quorum_exclude_voter(votes, slot);
@@ -704,7 +691,6 @@ static bool is_quorum_of_list(const struct zab *zab, uint64_t servers,
                               const struct member_list *list)
 {
     uint64_t ready = 0;
-    struct quorum quorum = {0};
 
     if (list->count > MEMBERS_RECORD_MAX) {
         return false;
@@ -712,14 +698,12 @@ static bool is_quorum_of_list(const struct zab *zab, uint64_t servers,
     for (size_t i = 0; i < list->count; i++) {
         size_t slot = zab_member_index(zab, list->items[i].id);
 
-        quorum_add(&quorum.now, i, list->items[i].weight,
-                   member_group_number(list, i));
         if (slot != SIZE_MAX && (servers & zab_bit(slot)) != 0 &&
             data_id_matches(&list->items[i], zab->peers[slot].data)) {
             ready |= zab_bit(i);
         }
     }
-    return quorum_reached(&quorum, ready);
+    return quorum_reached_in_list(list, ready);
 }
 
 bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)

@@ -17,6 +17,7 @@
 #include "base/text_file.h"
 #include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
+#include "proto/quorum.h"
 #include "proto/record.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
@@ -40,7 +41,8 @@ struct recovery_run {
     struct new_ensemble_result result;
     /* What the queries of the other servers have found. */
     bool has_quorum, may_be_serving, newer_data_exists, is_unnecessary;
-    size_t running_voters; /* only those with complete data */
+    /* The running voters with complete data, by index in plan.members. */
+    uint64_t running_voters;
 };
 
 static int report_failure(const char *why)
@@ -186,6 +188,12 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
 
 /* ---- informing the operator ---- */
 
+static uint64_t member_bit(const struct recovery_run *recovery,
+                           const struct member *member)
+{
+    return UINT64_C(1) << (member - recovery->plan.members.items);
+}
+
 /* Describes a server that is running without a quorum. */
 static void print_waiting_server(struct recovery_run *recovery,
                                  const struct member *member,
@@ -207,7 +215,8 @@ static void print_waiting_server(struct recovery_run *recovery,
         (void)printf(": running without a quorum, %szxid 0x%" PRIx64,
                      newer ? "has NEWER DATA, " : "", data->zxid);
         recovery->newer_data_exists |= newer;
-        recovery->running_voters += member->weight > 0 ? 1 : 0;
+        recovery->running_voters |=
+            member->weight > 0 ? member_bit(recovery, member) : 0;
     }
 }
 
@@ -252,11 +261,9 @@ static void print_other_servers(struct recovery_run *recovery)
 {
     const struct member_list *members = &recovery->plan.members;
     const struct member *self = members_find(members, recovery->config->my_id);
-    size_t voters = 0;
 
     (void)printf("The other servers are:\n");
     for (size_t i = 0; i < members->count; i++) {
-        voters += members->items[i].weight > 0 ? 1 : 0;
         if (members->items[i].id != recovery->config->my_id) {
             print_member(recovery, &members->items[i]);
         }
@@ -265,7 +272,7 @@ static void print_other_servers(struct recovery_run *recovery)
         "They will quarantine their data and resynchronize from this "
         "server. Make sure\nthat the unreachable servers stay stopped until "
         "this server is running.\n\n");
-    if (2 * recovery->running_voters > voters) {
+    if (quorum_reached_in_list(members, recovery->running_voters)) {
         (void)printf("WARNING: A majority of the voters is STILL RUNNING with "
                      "data, and will form a\nquorum as soon as those voters "
                      "can reach each other.\n\n");
@@ -275,10 +282,11 @@ static void print_other_servers(struct recovery_run *recovery)
                      "If you continue, both\nensembles can accept writes and "
                      "grant the same locks.\n\n");
     }
-    recovery->is_unnecessary = recovery->running_voters > 0 && self != NULL &&
-                               self->weight > 0 &&
-                               !store_log_is_outdated(recovery->store) &&
-                               2 * (recovery->running_voters + 1) > voters;
+    recovery->is_unnecessary =
+        recovery->running_voters != 0 && self != NULL && self->weight > 0 &&
+        !store_log_is_outdated(recovery->store) &&
+        quorum_reached_in_list(members, recovery->running_voters |
+                                            member_bit(recovery, self));
     if (recovery->is_unnecessary) {
         (void)printf("WARNING: Starting this server as usual would restore the "
                      "quorum without losing\nany writes.\n\n");

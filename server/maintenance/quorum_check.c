@@ -80,6 +80,20 @@ static bool read_own_data(struct quorum_check *check)
     return votes;
 }
 
+/* Returns true if the server is a leader whose counts prove that it has a
+ * quorum. With groups, a majority of the voters proves nothing. */
+static bool reports_quorum(const struct quorum_check *check,
+                           const struct server_state *state)
+{
+    if (state->voters <= 0) {
+        return false;
+    }
+    return members_have_groups(&check->members)
+               ? state->voters_up == state->voters ||
+                     state->tolerated_failures > 0
+               : 2 * state->voters_up > state->voters;
+}
+
 /* Queries a voter, and returns a description of its state. */
 static const char *query_voter(struct quorum_check *check, size_t index,
                                const struct server_line *line)
@@ -96,7 +110,7 @@ static const char *query_voter(struct quorum_check *check, size_t index,
         return "running, but did not report its data";
     }
     /* The leader's membership can be newer than ours, as after a recovery. */
-    check->has_leader |= state.voters > 0 && 2 * state.voters_up > state.voters;
+    check->has_leader |= reports_quorum(check, &state);
     if (state.data.state != DATA_COMPLETE) {
         check->answered = true;
         return "running without data";
@@ -113,13 +127,12 @@ static const char *query_voter(struct quorum_check *check, size_t index,
 static enum quorum_verdict query_voters(struct quorum_check *check,
                                         struct buf *report)
 {
-    struct quorum quorum = {0};
+    const struct member_list *members = &check->members;
 
-    for (size_t i = 0; i < check->members.count; i++) {
-        const struct member *member = &check->members.items[i];
+    for (size_t i = 0; i < members->count; i++) {
+        const struct member *member = &members->items[i];
         struct server_line line = {.id = member->id};
 
-        quorum_add(&quorum.now, i, member->weight, member->group);
         if (member->weight > 0 && member->id != check->config->my_id &&
             !check->has_leader &&
             server_line_parse(member->address, &line) == NULL) {
@@ -129,11 +142,11 @@ static enum quorum_verdict query_voters(struct quorum_check *check,
         }
         server_line_deinit(&line);
     }
-    if (check->has_leader || quorum_reached(&quorum, check->usable)) {
+    if (check->has_leader || quorum_reached_in_list(members, check->usable)) {
         return QUORUM_UNAFFECTED;
     }
-    return check->answered &&
-                   !quorum_reached(&quorum, check->usable | check->silent)
+    return check->answered && !quorum_reached_in_list(
+                                  members, check->usable | check->silent)
                ? QUORUM_LOST
                : QUORUM_UNKNOWN;
 }
