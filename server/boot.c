@@ -14,23 +14,17 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "proto/members_text.h"
-#include "proto/server_id.h"
-#include "replica/inspect.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/config/memory.h"
 #include "server/config/sharing.h"
 #include "server/log/audit.h"
-#include "server/maintenance/other_server.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
 #include "server/membership/membership.h"
-#include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/process/crash_record.h"
 #include "server/process/operator.h"
-
-#define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
  * learner's clients has had a watch for this long. The wait is needed because
@@ -140,35 +134,13 @@ static struct member *make_members(const struct config *config,
     return members;
 }
 
-/* Returns true if db.autocreate=false applies to this server. */
-static bool needs_initialize_file(const struct config *config,
-                                  const struct membership *membership)
-{
-    return !config->db_autocreate && membership->ensemble &&
-           !membership->follows_sources;
-}
-
-/* Returns true if db.autocreate=false forbids this server to form a new
- * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
- * for one start. */
-static bool must_wait_for_data(const struct config *config,
-                               const struct membership *membership)
-{
-    char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
-    bool waits =
-        needs_initialize_file(config, membership) && access(path, F_OK) != 0;
-
-    mem_free(path);
-    return waits;
-}
-
 int boot_delete_initialize_file(const struct config *config,
                                 const struct membership *membership)
 {
-    char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
+    char *path = text_printf("%s/" START_INITIALIZE_FILE, config->data_dir);
     int err = 0;
 
-    if (needs_initialize_file(config, membership) && unlink(path) != 0 &&
+    if (start_needs_initialize_file(config, membership) && unlink(path) != 0 &&
         errno != ENOENT) {
         char *reason =
             text_printf("cannot delete %s: %s", path, errno_text(errno));
@@ -183,6 +155,7 @@ int boot_delete_initialize_file(const struct config *config,
 
 static void fill_zab_config(const struct config *config,
                             const struct membership *membership,
+                            const struct start_plan *plan,
                             struct zab_config *zab)
 {
     zab->self_id = config->my_id;
@@ -198,17 +171,11 @@ static void fill_zab_config(const struct config *config,
                 ? ZAB_WAIT_UNLIMITED
                 : ms_to_zab_ticks(config->restart_wait_ms);
     }
-    /* An emptied server must wait for the new ensemble, and not form one. */
-    zab->bootstrap = config->bootstrap && !membership->was_replaced;
+    zab->bootstrap = plan->bootstrap;
     zab->members_change = true;
-    /* A nonzero membership version means that the members were copied from an
-     * existing ensemble. ZooKeeper also puts this version in the names of its
-     * dynamic files. */
-    zab->members_of_record = must_wait_for_data(config, membership) ||
-                             config->joins || membership->version != 0;
+    zab->members_of_record = plan->members_of_record;
     zab->joins = config->joins;
-    zab->wants_snapshot =
-        !membership->follows_sources && store_was_moved_aside(config->data_dir);
+    zab->wants_snapshot = plan->wants_snapshot;
     zab->standalone = !membership->ensemble;
     zab->proposals_inflight_max = config->proposals_inflight_max;
     zab->counter_max = config->counter_max;
@@ -274,44 +241,6 @@ static void fill_replica_config(const struct config *config,
     replica->import_grace_ms = membership->ensemble ? sync_limit_ms(config) : 0;
 }
 
-/* Returns true if the ensemble has another voter. A sole voter holds the only
- * complete copy of the data, so its data must never be quarantined. */
-static bool has_other_voters(const struct membership *membership)
-{
-    for (size_t i = 0; membership->ensemble && i < membership->servers_count;
-         i++) {
-        if (!membership->servers[i].observer &&
-            membership->servers[i].id != membership->my_id) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if the server lines that the saved membership overrides include
- * another voter. These lines apply again if the server loses its data. */
-static bool zoo_cfg_lists_other_voters(const struct config *config)
-{
-    return config->overridden_voters > 1 ||
-           (config->overridden_voters == 1 &&
-            config->overridden_voter_number != server_number(config->my_id));
-}
-
-/* Returns the last stored zxid if zoo.cfg makes this server the only voter, and
- * otherwise 0. */
-static zxid_t configured_alone_at(const struct config *config,
-                                  const struct membership *membership,
-                                  const struct durable_state *durable)
-{
-    if (config->joins ||
-        (config->overridden_voters > 0 ? zoo_cfg_lists_other_voters(config)
-                                       : has_other_voters(membership))) {
-        return 0;
-    }
-    return durable->zxid_last != 0 ? durable->zxid_last
-                                   : durable->zxid_checkpoint;
-}
-
 /* Logs why the server cannot start and returns ERR_INVALID. */
 static int log_start_failure(const char *reason)
 {
@@ -346,7 +275,7 @@ static int open_store(const struct config *config,
         .sync = config->force_sync,
         .archive = config->archive_dir != NULL,
         .history = config->history_bytes != 0,
-        .quarantine = replaced || has_other_voters(membership),
+        .quarantine = replaced || start_has_other_voters(membership),
         .finish_quarantine = membership->ensemble,
         .server_id = membership->ensemble ? config->my_id : 0};
     struct buf zookeeper_message = {0};
@@ -389,126 +318,37 @@ static int open_store(const struct config *config,
     return err;
 }
 
-/* Returns 0 if the configuration suits the data, and otherwise logs why the
- * server cannot start. */
-static int check_role(const struct config *config,
-                      const struct membership *membership, struct store *store,
-                      const uint8_t *cluster_id)
+static int log_refusal(enum start_refusal refusal, const struct store *store)
 {
-    char error[512] = "";
-    int err = 0;
+    struct buf reason = {0};
+    int err;
 
-    if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
-        return log_start_failure(
-            "dataDir contains data from an unfinished ZooKeeper migration: "
-            "restore the migrateFrom lines in zoo.cfg, or move the contents of "
-            "dataDir elsewhere. If this server has already served clients with "
-            "this data under release 0.2.0, run corrald --new-ensemble");
-    }
-    if (!membership->ensemble) {
-        err = own_data_check_standalone(config, store, error, sizeof(error));
-    }
-    return err == 0 ? 0
-                    : log_start_failure(
-                          error[0] != '\0' ? error : store_failure(store));
+    start_format_refusal(refusal, store_server_id(store), &reason);
+    err = log_start_failure(buf_text(&reason));
+    buf_deinit(&reason);
+    return err;
 }
 
-/* Refuses to start if the stored addresses may belong to other servers, and
- * zoo.cfg cannot replace them. May change *relocation and membership. */
-static int check_location(const struct config *config,
-                          struct membership *membership,
-                          const struct durable_state *durable,
-                          enum relocation *relocation)
+/* Changes the store and logs as the plan requires. Returns 0 if the server may
+ * start. */
+static int carry_out_plan(const struct start_plan *plan, struct store *store)
 {
-    /* Without the members file, an emptied member would serve an empty tree. */
-    if (config->members_file_ignored && durable->members_count == 0 &&
-        !has_other_voters(membership) && !config->joins) {
-        return log_start_failure(
-            "dataDir/" CONFIG_MEMBERS_FILE " lists an ensemble that zoo.cfg "
-            "does not confirm; copy the server.N lines of that file to zoo.cfg "
-            "to rejoin the ensemble, or delete the file to run alone");
+    if (plan->clears_server_id && store_clear_server_id(store) != 0) {
+        return log_start_failure(store_failure(store));
     }
-    if (*relocation == RELOCATION_NONE ||
-        membership_own_line(membership) != NULL) {
-        return 0;
+    if (plan->refusal != START_ALLOWED) {
+        return log_refusal(plan->refusal, store);
     }
-    *relocation = RELOCATION_UNCONFIRMED;
-    return relocation_adopt_address(config, membership, durable)
-               ? 0
-               : log_start_failure(RELOCATION_NEEDS_OWN_LINE);
-}
-
-/* Refuses to start a server that would lead alone with data that has reverted.
- * No membership change can commit without a server that is a quorum by itself,
- * so a later membership in the files proves that the log has lost records. */
-static int check_not_reverted(const struct config *config,
-                              const struct membership *membership,
-                              const struct store *store,
-                              const struct replica *replica)
-{
-    struct inspect_server server;
-
-    inspect_server(replica, &server);
-    if (!server.sole_quorum || !has_other_voters(membership) ||
-        store_durable_state(store)->recovering ||
-        !members_file_is_ahead(replica, config, membership)) {
-        return 0;
-    }
-    return log_start_failure(
-        "dataDir has reverted to an older copy in which this server is a "
-        "quorum by itself, but the dynamicConfigFile contains a later "
-        "membership with other voters; run 'corrald --quarantine' to "
-        "resynchronize from those voters, or 'corrald --new-ensemble' to "
-        "continue from the older copy and lose all later writes");
-}
-
-/* Returns true if the other servers have completed the migration, which they
- * prove by forming a quorum. */
-static bool others_have_taken_over(const struct config *config,
-                                   const struct membership *membership)
-{
-    for (size_t i = 0; membership->ensemble && i < membership->servers_count;
-         i++) {
-        const struct server_line *line = &membership->servers[i];
-        struct server_state state;
-
-        if (line->id != config->my_id && !line->observer &&
-            other_server_query(config, line, &state) ==
-                OTHER_SERVER_IN_QUORUM &&
-            state.data.state == DATA_COMPLETE &&
-            cluster_has_joined(state.data.cluster_id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if the server must replicate the migrateFrom servers. The lines
- * may have been left in zoo.cfg after the migration, in which case a server
- * that has lost its data must resynchronize from the other Corral servers. */
-static bool must_follow_sources(const struct config *config,
-                                const struct membership *membership,
-                                const uint8_t *cluster_id)
-{
-    if (config->sources_count == 0 || cluster_has_joined(cluster_id)) {
-        return false;
-    }
-    if (cluster_is_following(cluster_id)) {
-        return true;
-    }
-    if (!cluster_id_is_unset(cluster_id)) {
+    if (plan->migration == START_IGNORE_SOURCES_OTHER_DATA) {
         log_event(LOG_WARN, "migrate_not",
                   "reason=\"ignoring migrateFrom because dataDir contains data "
                   "that was not copied from ZooKeeper\"");
-        return false;
-    }
-    if (others_have_taken_over(config, membership)) {
+    } else if (plan->migration == START_IGNORE_SOURCES_COMPLETED) {
         log_event(LOG_WARN, "migrate_not",
                   "reason=\"ignoring migrateFrom because the other servers "
                   "have completed the migration\"");
-        return false;
     }
-    return true;
+    return 0;
 }
 
 int boot_open(const struct config *config, struct membership *membership,
@@ -520,7 +360,7 @@ int boot_open(const struct config *config, struct membership *membership,
     struct buf members_text = {0}, own_address = {0}, password = {0};
     struct buf shared = {0};
     const struct server_line *standalone_line = NULL;
-    const uint8_t *cluster_id;
+    struct start_plan plan;
     int err = 0;
 
     *store = previous->store;
@@ -532,37 +372,24 @@ int boot_open(const struct config *config, struct membership *membership,
     if (err != 0) {
         return err;
     }
-    cluster_id = previous->store == NULL
-                     ? store_durable_state(*store)->cluster_id
-                     : previous->cluster_id;
-    *relocation = previous->store == NULL
-                      ? relocation_detect(config, membership->ensemble,
-                                          store_durable_state(*store))
-                      : RELOCATION_NONE;
-    err = check_role(config, membership, *store, cluster_id);
-    if (err == 0) {
-        err = check_location(config, membership, store_durable_state(*store),
-                             relocation);
-    }
+    membership_plan_start(membership, config, *store,
+                          previous->store != NULL ? previous->cluster_id : NULL,
+                          &plan);
+    err = carry_out_plan(&plan, *store);
     if (err != 0) {
         store_close(*store);
         return err;
     }
-    membership->follows_sources =
-        must_follow_sources(config, membership, cluster_id);
+    *relocation = plan.relocation;
     members = make_members(config, membership, &settings.zab.members_count);
     settings.zab.members = members;
-    fill_zab_config(config, membership, &settings.zab);
+    fill_zab_config(config, membership, &plan, &settings.zab);
     fill_replica_config(config, membership, &settings);
     settings.data_is_new =
         members_data_id_is_new(store_durable_state(*store)->data_id);
-    settings.relocated = *relocation == RELOCATION_ENSEMBLE;
-    settings.must_stay_alone = !config->joins &&
-                               !has_other_voters(membership) &&
-                               !zoo_cfg_lists_other_voters(config) &&
-                               !members_file_is_replaceable(config);
-    settings.configured_alone_at =
-        configured_alone_at(config, membership, store_durable_state(*store));
+    settings.relocated = plan.relocation == RELOCATION_ENSEMBLE;
+    settings.must_stay_alone = plan.must_stay_alone;
+    settings.configured_alone_at = plan.configured_alone_at;
     settings.checkpoint_log_bytes = store_segment_size(*store);
     membership_format(membership, &members_text);
     settings.members_text = buf_bytes(&members_text);
@@ -590,8 +417,8 @@ int boot_open(const struct config *config, struct membership *membership,
     explicit_bzero(password.data, password.len);
     buf_deinit(&password);
     mem_free(members);
-    err = check_not_reverted(config, membership, *store, *replica);
-    if (err != 0) {
+    if (membership_has_reverted(membership, config, *store, *replica)) {
+        err = log_refusal(START_REVERTED, *store);
         replica_destroy(*replica);
         *replica = NULL;
         crash_record_close();

@@ -315,8 +315,7 @@ static int load_config(const struct options *options, struct config *config)
         return EXIT_FAILURE;
     }
     /* A running server would make the test of the stored address fail. */
-    if (options->check_file == NULL &&
-        relocation_affects_members_file(config) &&
+    if (options->check_file == NULL && membership_file_is_relocated(config) &&
         config_read_without_members_file(config, file, options->data_dir) !=
             0) {
         return EXIT_FAILURE;

@@ -228,7 +228,7 @@ int32_t config_peer_wait_ms(const struct config *config);
  * the members in zoo.cfg are older. */
 #define CONFIG_MEMBERS_FILE "members"
 /* The file in the data directory that lists known addresses, which are used to
- * detect relocated data (see server/membership/relocation.h). */
+ * detect relocated data (see server/membership/README). */
 #define CONFIG_ADDRESSES_FILE "known-addresses"
 /* Appends the membership in the format of ZooKeeper's /zookeeper/config.
  * Appends nothing for a standalone server. */

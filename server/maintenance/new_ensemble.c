@@ -26,8 +26,7 @@
 #include "server/import/import.h"
 #include "server/maintenance/new_ensemble_plan.h"
 #include "server/maintenance/other_server.h"
-#include "server/maintenance/own_data.h"
-#include "server/membership/relocation.h"
+#include "server/membership/membership.h"
 #include "store/store.h"
 
 struct recovery_run {
@@ -50,6 +49,18 @@ static int report_failure(const char *why)
     (void)fflush(stdout);
     (void)fprintf(stderr, "corrald: cannot create a new ensemble: %s\n", why);
     return ERR_INVALID;
+}
+
+static int report_refusal(const struct recovery_run *recovery,
+                          enum start_refusal refusal)
+{
+    struct buf why = {0};
+    int err;
+
+    start_format_refusal(refusal, store_server_id(recovery->store), &why);
+    err = report_failure(buf_text(&why));
+    buf_deinit(&why);
+    return err;
 }
 
 /* ---- reading the existing data ---- */
@@ -113,9 +124,10 @@ static int open_existing_store(struct recovery_run *recovery)
     if (err != 0) {
         return err;
     }
-    return own_data_has_other_identity(config, recovery->store, error,
-                                       sizeof(error))
-               ? report_failure(error)
+    return start_has_other_identity(config->my_id,
+                                    store_server_id(recovery->store),
+                                    store_durable_state(recovery->store))
+               ? report_refusal(recovery, START_MEMBER_DATA)
                : 0;
 }
 
@@ -138,16 +150,16 @@ static int prepare_plan(struct recovery_run *recovery)
                     sizeof(plan->placeholder_password),
                     0) == sizeof(plan->placeholder_password));
     plan->min_zxid = recovery->options->min_zxid;
-    plan->relocated = relocation_detect(recovery->config, plan->ensemble,
-                                        &plan->durable) != RELOCATION_NONE;
+    plan->relocated = membership_detect_relocation(
+                          recovery->config, &plan->durable) != RELOCATION_NONE;
     if (plan->relocated && recovery->config->configured_count == 0) {
-        return report_failure(RELOCATION_NEEDS_OWN_LINE);
+        return report_refusal(recovery, START_NEEDS_OWN_LINE);
     }
     if (plan->ensemble || plan->relocated) {
         struct buf text = {0};
 
         if (plan->relocated) {
-            relocation_format_configured(recovery->config, &text);
+            membership_format_configured(recovery->config, &text);
         } else {
             config_format_members(recovery->config, &text);
         }

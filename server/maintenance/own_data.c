@@ -1,5 +1,5 @@
-/* Checks that a server's local data suits its role, and removes or quarantines
- * the data so that the server resynchronizes from the other servers. */
+/* Removes or quarantines a server's local data, so that the server
+ * resynchronizes from the other servers. */
 #include "server/maintenance/own_data.h"
 
 #include <inttypes.h>
@@ -12,7 +12,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/text_file.h"
-#include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/import/as_owner.h"
 #include "server/import/corral_data.h"
@@ -49,51 +48,6 @@ int own_data_discard_if_empty(const struct store_options *options,
               "reason=\"the data from before this server joined the ensemble "
               "contained no znodes\"");
     return store_open(options, store, error, error_size);
-}
-
-#define MEMBER_DATA                                                       \
-    "the data belongs to server %" PRIu64 " of an ensemble, but zoo.cfg " \
-    "configures a standalone server; restore the server.N lines"
-
-bool own_data_has_other_identity(const struct config *config,
-                                 const struct store *store, char *error,
-                                 size_t error_size)
-{
-    uint64_t id = store_server_id(store);
-
-    if (id == 0 || id == config->my_id ||
-        !durable_has_dynamic_members(store_durable_state(store))) {
-        return false;
-    }
-    (void)snprintf(error, error_size, MEMBER_DATA, server_number(id));
-    return true;
-}
-
-int own_data_check_standalone(const struct config *config, struct store *store,
-                              char *error, size_t error_size)
-{
-    const struct durable_state *durable = store_durable_state(store);
-    uint64_t id = store_server_id(store);
-
-    if (own_data_has_other_identity(config, store, error, error_size)) {
-        return ERR_INVALID;
-    }
-    /* A dynamic record takes precedence over zoo.cfg. */
-    if (id == 0 || durable_has_dynamic_members(durable)) {
-        return 0;
-    }
-    /* The ID alone proves nothing, because older releases kept the ID when a
-     * standalone server used the data. Such a server emptied the list. */
-    if (!durable->recovering &&
-        !corral_data_lists_servers(store, config->data_dir)) {
-        return store_clear_server_id(store);
-    }
-    (void)snprintf(error, error_size, MEMBER_DATA "%s", server_number(id),
-                   durable->recovering
-                       ? ""
-                       : ", or run 'corrald --new-ensemble' with this zoo.cfg "
-                         "to leave the ensemble permanently");
-    return ERR_INVALID;
 }
 
 static int report_failure(const char *why)

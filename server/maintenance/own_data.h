@@ -1,7 +1,6 @@
 /* Handles data that was written in another role than the configured one. A new
  * member often has standalone data, because a packaged server starts serving as
- * soon as it is installed. A standalone server has a member's data if zoo.cfg
- * has lost its server.N lines. */
+ * soon as it is installed.  */
 #ifndef CORRAL_SERVER_MAINTENANCE_OWN_DATA_H
 #define CORRAL_SERVER_MAINTENANCE_OWN_DATA_H
 
@@ -19,17 +18,6 @@ struct store_options;
 int own_data_discard_if_empty(const struct store_options *options,
                               struct store **store, char *error,
                               size_t error_size);
-/* Returns true, and writes the reason to error, if the data records the
- * ensemble's members and belongs to another server ID than the configured one.
- * store_open() does not check this for a standalone configuration. */
-bool own_data_has_other_identity(const struct config *config,
-                                 const struct store *store, char *error,
-                                 size_t error_size);
-/* Refuses to start a standalone server with the data of an ensemble member,
- * because the ensemble and this server would both accept writes. Reports errors
- * like own_data_discard_if_empty(), but leaves the store open. */
-int own_data_check_standalone(const struct config *config, struct store *store,
-                              char *error, size_t error_size);
 /* Implements corrald --quarantine, which quarantines a stopped server's data so
  * that the server resynchronizes from a snapshot at its next start. Unless
  * assume_yes is true, asks for confirmation if the other voters have no quorum

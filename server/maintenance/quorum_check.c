@@ -13,7 +13,7 @@
 #include "proto/server_id.h"
 #include "server/config/config.h"
 #include "server/maintenance/other_server.h"
-#include "server/membership/relocation.h"
+#include "server/membership/membership.h"
 #include "store/store.h"
 
 struct quorum_check {
@@ -71,8 +71,8 @@ static bool read_own_data(struct quorum_check *check)
             blob_bytes(durable->members[durable->members_count - 1].payload),
             check->arena, &stored) == 0) {
         check->members =
-            relocation_detect(check->config, check->config->ensemble,
-                              durable) == RELOCATION_NONE
+            membership_detect_relocation(check->config, durable) ==
+                    RELOCATION_NONE
                 ? stored.now
                 : members_relocate(&check->members, &stored.now, check->arena);
     }

@@ -1,6 +1,7 @@
 /* Writes the dynamicConfigFile after a membership change. As with ZooKeeper's
  * reconfig, the members go to ZOO_CFG.dynamic.VERSION, and a reference to that
- * file replaces the server lines in zoo.cfg. */
+ * file replaces the server lines in zoo.cfg. Also maintains CONFIG_MEMBERS_FILE
+ * and CONFIG_ADDRESSES_FILE. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -16,14 +17,158 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "io/thread.h"
+#include "proto/members_location.h"
+#include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/membership/membership.h"
+#include "server/membership/membership_internal.h"
 #include "server/replace_file.h"
 #include "store/owner.h"
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
+
+#define FILE_HEADER "# Known addresses of this data, format 1"
+#define FILE_SIZE_MAX ((size_t)4 * 1024 * 1024)
+#define ADDRESSES_MAX 1024 /* The file keeps the most recent addresses. */
+#define LINES_MAX (2 * ADDRESSES_MAX) /* Limits the search for duplicates. */
+
+/* ---- the known addresses ---- */
+
+/* Returns the distinct addresses in the server.N lines of the text. */
+static struct member_list parse_addresses(struct slice text,
+                                          struct arena *arena)
+{
+    struct member *items = ARENA_NEW(arena, struct member, ADDRESSES_MAX);
+    struct member_list list = {items, 0};
+    struct slice line;
+
+    for (int i = 0; i < LINES_MAX && list.count < ADDRESSES_MAX &&
+                    text_next_line(&text, &line);
+         i++) {
+        struct member member;
+
+        if (members_text_parse_server(line, arena, &member) == NULL &&
+            !members_have_peer_address(&list, &member)) {
+            items[list.count++] = member;
+        }
+    }
+    return list;
+}
+
+static void format_lines(const struct server_line *lines, size_t count,
+                         struct buf *out)
+{
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(out, "server.%" PRIu64 "=", server_number(lines[i].id));
+        server_line_print(&lines[i], "0.0.0.0:", out);
+        buf_append_text(out, "\n");
+    }
+}
+
+struct member_list members_from_lines(const struct server_line *lines,
+                                      size_t count, struct arena *arena)
+{
+    struct buf text = {0};
+    struct member_list list;
+
+    format_lines(lines, count, &text);
+    list = parse_addresses(buf_bytes(&text), arena);
+    buf_deinit(&text);
+    return list;
+}
+
+void membership_format_configured(const struct config *config, struct buf *out)
+{
+    format_lines(config->configured, config->configured_count, out);
+}
+
+/* Returns the contents of the file, or nothing if the file is unreadable or has
+ * another format. */
+static struct slice read_known_addresses(const char *data_dir,
+                                         struct arena *arena)
+{
+    char *path = text_printf("%s/" CONFIG_ADDRESSES_FILE, data_dir);
+    struct slice text = SLICE_LITERAL("");
+    struct buf raw = {0}, bytes = {0};
+    const char *why;
+
+    if (text_file_read_raw(path, FILE_SIZE_MAX, &raw) == 0) {
+        struct slice rest, header;
+
+        /* Use the lines before any error, because they can reveal a copy. */
+        (void)text_decode(buf_bytes(&raw), &bytes, &why);
+        rest = buf_bytes(&bytes);
+        if (text_next_line(&rest, &header) &&
+            slice_equal_text(header, FILE_HEADER)) {
+            text = arena_copy(arena, buf_bytes(&bytes));
+        }
+    }
+    buf_deinit(&raw);
+    buf_deinit(&bytes);
+    mem_free(path);
+    return text;
+}
+
+struct member_list known_addresses_read(const char *data_dir,
+                                        struct arena *arena)
+{
+    return parse_addresses(read_known_addresses(data_dir, arena), arena);
+}
+
+static void write_known_addresses(const char *data_dir, const struct buf *text)
+{
+    const struct stat like = {
+        .st_mode = 0644, .st_uid = geteuid(), .st_gid = getegid()};
+    char *path = text_printf("%s/" CONFIG_ADDRESSES_FILE, data_dir);
+    int err = replace_file(path, text, &like);
+    struct log_line line;
+
+    if (err == 0) {
+        owner_inherit_from_parent(path);
+    } else {
+        log_begin(&line, LOG_WARN, "members_not_written");
+        log_text(&line, "file", path);
+        log_text(&line, "reason", errno_text(err));
+        log_end(&line);
+    }
+    mem_free(path);
+}
+
+void known_addresses_add(const char *data_dir, uint64_t self,
+                         struct slice configured, struct slice members)
+{
+    struct arena *arena = arena_create(4096);
+    const struct slice before = read_known_addresses(data_dir, arena);
+    const struct member_list ours = parse_addresses(configured, arena);
+    struct member_list known = parse_addresses(before, arena);
+    struct buf text = {0};
+
+    buf_append(&text, configured);
+    buf_append(&text, members);
+    /* Forget the addresses from before a move, so that the data can be moved
+     * back to them. */
+    if (ours.count == 0 || members_same_location(&ours, &known, self)) {
+        buf_append_text(&text, "\n");
+        buf_append(&text, before);
+    }
+    known = parse_addresses(buf_bytes(&text), arena);
+    buf_clear(&text);
+    buf_append_text(&text, FILE_HEADER "\n");
+    for (size_t i = 0; i < known.count; i++) {
+        buf_printf(&text, "server.%" PRIu64 "=",
+                   server_number(known.items[i].id));
+        buf_append(&text, known.items[i].address);
+        buf_append_text(&text, "\n");
+    }
+    if (!slice_equal(buf_bytes(&text), before)) {
+        write_known_addresses(data_dir, &text);
+    }
+    buf_deinit(&text);
+    arena_destroy(arena);
+}
+
+/* ---- the dynamic file and the members file ---- */
 
 struct members_write_job {
     char *config_file;
@@ -184,7 +329,7 @@ static void run_write_job(const struct members_write_job *job)
     }
     /* Record the addresses last. Otherwise, a members file from before a move
      * could be accepted as current. */
-    relocation_remember(job->data_dir, job->own.id, buf_bytes(&job->configured),
+    known_addresses_add(job->data_dir, job->own.id, buf_bytes(&job->configured),
                         buf_bytes(&job->members));
     log_end(&line);
     mem_free(dynamic);
@@ -300,32 +445,6 @@ bool members_file_is_ahead(const struct replica *replica,
     return ahead;
 }
 
-bool members_file_is_replaceable(const struct config *config)
-{
-    char *path = config->file != NULL ? realpath(config->file, NULL) : NULL;
-    char *temporary;
-    bool replaceable;
-    int fd;
-
-    if (path == NULL) {
-        return false;
-    }
-    temporary = text_printf("%s" TEMPORARY_SUFFIX, path);
-    /* A file that is a mount point, as is common in containers, can be neither
-     * linked nor replaced. Other errors of link() prove nothing. */
-    (void)unlink(temporary);
-    replaceable = link(path, temporary) == 0 || errno != EXDEV;
-    (void)unlink(temporary);
-    fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd >= 0) {
-        (void)close(fd); /* nothing was written */
-        (void)unlink(temporary);
-    }
-    mem_free(temporary);
-    free(path); /* allocated by realpath() */
-    return replaceable && fd >= 0;
-}
-
 struct members_file *members_file_open(zxid_t version)
 {
     struct members_file *file = MEM_NEW(struct members_file);
@@ -356,7 +475,7 @@ void members_file_write(struct members_file *file,
     job = MEM_NEW(struct members_write_job);
     job->config_file = mem_copy_text(config->file);
     job->data_dir = mem_copy_text(config->data_dir);
-    relocation_format_configured(config, &job->configured);
+    membership_format_configured(config, &job->configured);
     job->my_id_file = text_printf("%s/myid", config->data_dir);
     job->kept_file = text_printf("%s/" CONFIG_MEMBERS_FILE, config->data_dir);
     job->own = server_line_copy(self);

@@ -11,6 +11,7 @@
 #include "replica/inspect.h"
 #include "server/config/config.h"
 #include "server/membership/members_trust.h"
+#include "server/membership/membership_internal.h"
 #include "server/peers/peers.h"
 
 struct server_members {

@@ -3,5 +3,7 @@ server_membership_sources = \
 	server/membership/links.c \
 	server/membership/members_trust.c server/membership/members_trust.h \
 	server/membership/membership.c server/membership/membership.h \
-	server/membership/relocation.c server/membership/relocation.h
+	server/membership/membership_internal.h \
+	server/membership/probes.c \
+	server/membership/start.c server/membership/start.h
 EXTRA_DIST += server/membership/README

@@ -9,6 +9,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
+#include "server/membership/membership_internal.h"
 #include "server/peers/peers.h"
 
 /* Appends the command that stores this server's configured address without
@@ -67,9 +68,9 @@ static void remember_addresses(const struct config *config,
 {
     struct buf configured = {0}, members = {0};
 
-    relocation_format_configured(config, &configured);
+    membership_format_configured(config, &configured);
     members_text_print(&record->now, zxid, &members);
-    relocation_remember(config->data_dir, config->my_id, buf_bytes(&configured),
+    known_addresses_add(config->data_dir, config->my_id, buf_bytes(&configured),
                         buf_bytes(&members));
     buf_deinit(&configured);
     buf_deinit(&members);
@@ -155,7 +156,8 @@ static bool record_belongs_here(const struct members_trust *trust,
                                 const struct net_peer *peers,
                                 struct arena *arena)
 {
-    const struct member_list configured = relocation_configured(config, arena);
+    const struct member_list configured =
+        members_from_lines(config->configured, config->configured_count, arena);
     struct server_line own = parse_own_address(config, record);
     /* A relocated server keeps its configured address until a command changes
      * the record. */

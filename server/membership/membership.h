@@ -9,15 +9,15 @@
 #include "proto/members.h"
 #include "proto/server_line.h"
 #include "proto/zxid.h"
-#include "server/membership/relocation.h"
 
 struct config;
+struct durable_state;
 struct event_base;
 struct loop;
-struct members_file;
 struct net_peer;
 struct replica;
 struct server_members;
+struct store;
 
 /* The membership outlives the event loop, because a server that has quarantined
  * its data must still know its peers. Only server/membership/ and boot.c modify
@@ -88,6 +88,100 @@ static inline bool membership_is_observer(const struct membership *membership)
     return membership->ensemble && own != NULL && own->observer;
 }
 
+/* ---- starting (start.c and probes.c) ---- */
+
+/* As in ZooKeeper, this file in dataDir lifts db.autocreate=false for one
+ * start. */
+#define START_INITIALIZE_FILE "initialize"
+
+/* Describes data that has been copied or moved to other addresses. A server
+ * with such data must not contact the addresses in the stored membership,
+ * because the original ensemble may still run there
+ * (docs/internals/disk-format.md#relocated-data). */
+enum relocation {
+    RELOCATION_NONE,
+    /* This server's address has changed, but the configuration still lists
+     * another server at the recorded address. */
+    RELOCATION_SERVER,
+    RELOCATION_ENSEMBLE, /* No configured address is in the record. */
+    /* The configuration has no address, and NAT or a DNS failure prevents a
+     * test of the recorded address. The server contacts no member until a
+     * member has connected to that address. */
+    RELOCATION_UNCONFIRMED,
+};
+
+enum start_refusal {
+    START_ALLOWED,
+    START_UNFINISHED_MIGRATION,
+    /* zoo.cfg is standalone, but the data belongs to a member of an ensemble.
+     */
+    START_MEMBER_DATA,
+    START_MEMBER_DATA_MAY_LEAVE, /* likewise, but --new-ensemble would work */
+    START_UNCONFIRMED_MEMBERS_FILE,
+    START_NEEDS_OWN_LINE,
+    START_REVERTED,
+};
+
+/* What the server does with the migrateFrom lines. */
+enum start_migration {
+    START_NO_MIGRATION,
+    START_FOLLOW_SOURCES,
+    START_IGNORE_SOURCES_OTHER_DATA,
+    START_IGNORE_SOURCES_COMPLETED,
+};
+
+struct start_plan {
+    /* The caller must first clear the store's server ID, even if it then
+     * refuses to start. */
+    bool clears_server_id;
+    enum start_refusal refusal;
+    /* The other fields are valid only with START_ALLOWED. */
+    enum relocation relocation;
+    enum start_migration migration;
+    /* These fields go to struct replica_config and struct zab_config. */
+    bool bootstrap, members_of_record, wants_snapshot, must_stay_alone;
+    zxid_t configured_alone_at;
+};
+
+/* Decides whether and how the server starts with the opened store, and updates
+ * membership accordingly. migrated_cluster_id is the new cluster ID if the
+ * store has stayed open after a migration, and otherwise NULL. Call this
+ * function before listening for peers. The call may wait for DNS and for other
+ * servers. */
+void membership_plan_start(struct membership *membership,
+                           const struct config *config, struct store *store,
+                           const uint8_t *migrated_cluster_id,
+                           struct start_plan *plan);
+/* Returns true if the replica, which has not run yet, would lead alone with
+ * data that has reverted. */
+bool membership_has_reverted(const struct membership *membership,
+                             const struct config *config,
+                             const struct store *store,
+                             const struct replica *replica);
+/* Compares the configuration of a stopped server with the last membership
+ * record. The call may wait for a DNS reply. */
+enum relocation
+membership_detect_relocation(const struct config *config,
+                             const struct durable_state *durable);
+/* Returns true if config was read with a CONFIG_MEMBERS_FILE that belongs to
+ * other addresses. The call may wait for a DNS reply. */
+bool membership_file_is_relocated(const struct config *config);
+
+/* Returns true if the ensemble has another voter. A sole voter holds the only
+ * complete copy of the data, so its data must never be quarantined. */
+bool start_has_other_voters(const struct membership *membership);
+/* Returns true if db.autocreate=false applies to this server. */
+bool start_needs_initialize_file(const struct config *config,
+                                 const struct membership *membership);
+/* Returns true if the data records the ensemble's members and belongs to
+ * another server ID than my_id. store_open() does not check this for a
+ * standalone configuration. */
+bool start_has_other_identity(uint64_t my_id, uint64_t stored_id,
+                              const struct durable_state *durable);
+/* Appends the message for a refusal. stored_id is the store's server ID. */
+void start_format_refusal(enum start_refusal refusal, uint64_t stored_id,
+                          struct buf *out);
+
 /* ---- following the replica (links.c) ---- */
 
 /* Reads the replica's membership at startup. If the data records a membership
@@ -109,34 +203,7 @@ void members_refresh(struct server_members *members, struct event_base *base,
  * caught_up is true if the server has just synchronized with a leader. */
 void members_save(struct server_members *members, bool caught_up);
 
-/* ---- the files (files.c) ---- */
-
-/* Returns true if a membership change could be written to zoo.cfg. */
-bool members_file_is_replaceable(const struct config *config);
-/* Returns true if the dynamicConfigFile contains a membership that the
- * replica's ensemble committed after the end of the replica's log. */
-bool members_file_is_ahead(const struct replica *replica,
-                           const struct config *config,
-                           const struct membership *membership);
-/* Creates the writer of the dynamicConfigFile. `version` is the membership
- * version that the files have. */
-struct members_file *members_file_open(zxid_t version);
-/* Writes the latest membership, unless it has been written already. As in
- * ZooKeeper, the members go to a new file next to zoo.cfg, and zoo.cfg is
- * updated to name that file. A separate thread does the writing, because the
- * disk may be slow. A failure is only a warning, because the data also contains
- * the membership. */
-void members_file_write(struct members_file *file,
-                        const struct replica *replica,
-                        const struct config *config,
-                        const struct membership *membership);
-/* Treats the files as outdated if their version is higher than the replica's,
- * which happens when a recovery has started a new history. Call this function
- * only when the server has caught up with a leader, because until then the
- * files may be ahead of the log. */
-void members_file_reconcile(struct members_file *file,
-                            const struct replica *replica);
-/* Waits for any write in progress and frees the writer. */
-void members_file_close(struct members_file *file); /* accepts NULL */
+/* Appends the server.N lines of zoo.cfg or of its dynamicConfigFile to out. */
+void membership_format_configured(const struct config *config, struct buf *out);
 
 #endif

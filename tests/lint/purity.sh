@@ -35,6 +35,17 @@ for lib in base proto proto/apache zab znode session replica; do
         failed=1
     fi
 done
+# The rules in server/membership/ must not probe, log or use the store either.
+rules='start'
+effects='access|unlink|resolve|(log|socket|store|text_file|net_peer|inspect)_[a-z_]*'
+for name in $rules; do
+    object=$build/server/membership/libserver_a-$name.o
+    if ! nm "$object" >"$build/purity.tmp" ||
+        grep -E " U (__)?($banned|$effects)(_chk|_2)?\$| [bBdD] " "$build/purity.tmp"; then
+        echo "server/membership/$name.c: is not pure"
+        failed=1
+    fi
+done
 rm -f "$build/purity.tmp"
 [ $failed = 0 ] && echo 'purity: ok'
 exit $failed

@@ -67,6 +67,8 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/test_recent_stats.c \
 	tests/unit/server/test_migrate_login.c \
 	tests/unit/server/test_members_file.c \
+	tests/unit/server/membership_rig.c tests/unit/server/membership_rig.h \
+	tests/unit/server/test_membership_start.c \
 	tests/unit/server/test_notify.c \
 	tests/unit/server/test_secrets.c \
 	tests/unit/server/test_sasl_exchange.c \

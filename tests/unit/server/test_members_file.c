@@ -15,7 +15,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/membership/membership.h"
+#include "server/membership/membership_internal.h"
 
 #define ONE "server.1=a:1:2:participant;0.0.0.0:2181\n"
 #define TWO "server.2=b:1:2:participant;0.0.0.0:2181\n"
