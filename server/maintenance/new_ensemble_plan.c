@@ -16,6 +16,7 @@
 #include "proto/members_text.h"
 #include "proto/recovery.h"
 #include "proto/txn.h"
+#include "server/membership/membership.h"
 
 /* Adds this server, which the last membership record no longer contains, with
  * the address from its own configuration. */
@@ -47,8 +48,7 @@ static const char *add_self_to_members(struct new_ensemble_plan *plan)
 }
 
 /* Reads the members from the last dynamic record, or from zoo.cfg if there is
- * no such record or the data has been relocated. If a reconfiguration was in
- * progress, both the old and the new members are included. */
+ * no such record or the data has been relocated. */
 static const char *find_members(struct new_ensemble_plan *plan)
 {
     const struct durable_state *durable = &plan->durable;
@@ -64,13 +64,7 @@ static const char *find_members(struct new_ensemble_plan *plan)
         return "the list of ensemble members stored in dataDir is corrupt; "
                "run this command on another server";
     }
-    plan->members = found.now;
-    for (size_t i = 0; i < found.old.count; i++) {
-        if (members_find(&found.now, found.old.items[i].id) == NULL) {
-            plan->members = members_copy_with(&plan->members,
-                                              &found.old.items[i], plan->arena);
-        }
-    }
+    plan->members = addresses_for_recovery(&found, plan->arena);
     return members_find(&plan->members, plan->self_id) != NULL
                ? NULL
                : add_self_to_members(plan);

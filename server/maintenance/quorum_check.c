@@ -7,7 +7,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client-lib/admin/recovery.h"
-#include "proto/members_location.h"
 #include "proto/members_text.h"
 #include "proto/quorum.h"
 #include "proto/server_id.h"
@@ -70,11 +69,11 @@ static bool read_own_data(struct quorum_check *check)
         members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
             check->arena, &stored) == 0) {
-        check->members =
-            membership_detect_relocation(check->config, durable) ==
-                    RELOCATION_NONE
-                ? stored.now
-                : members_relocate(&check->members, &stored.now, check->arena);
+        check->members = addresses_for_quorum_check(
+            &check->members, &stored,
+            membership_detect_relocation(check->config, durable) !=
+                RELOCATION_NONE,
+            check->arena);
     }
     store_close(store);
     return votes;

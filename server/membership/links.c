@@ -7,10 +7,11 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/membership/members_trust.h"
+#include "server/membership/addresses.h"
 #include "server/membership/membership_internal.h"
 #include "server/peers/peers.h"
 
@@ -19,59 +20,59 @@ struct server_members {
     const struct config *config;
     struct membership *membership;
     struct members_file *file;
-    struct members_trust trust;
+    struct address_trust trust;
     bool trusted; /* the addresses in the last record may be used */
 };
 
-struct member_addresses {
-    struct inspect_member members[INSPECT_MEMBERS_MAX];
-    /* The address of each member. host is NULL if the address is unknown. */
-    struct server_line lines[INSPECT_MEMBERS_MAX];
-    size_t count;
-    struct members record; /* the last membership record */
-    /* the stored membership overrides the server lines in zoo.cfg */
-    bool changed;
-};
+/* ---- warnings ---- */
 
-/* Parses the address that the last membership record contains for a member.
- * Returns false if that address does not apply. A static record only completes
- * zoo.cfg, and may contain the wildcard address under which a leader knew
- * itself. A server cannot listen on SERVER_LINE_UNKNOWN_HOST. */
-static bool parse_recorded_address(const struct inspect_member *member,
-                                   bool configured, bool is_self,
-                                   struct server_line *line)
+/* Appends the command that stores this server's configured address without
+ * changing its role. */
+static void format_add_command(const struct membership *membership,
+                               const struct member *recorded, struct buf *out)
 {
-    return member->address.len > 0 && !(member->is_static && configured) &&
-           server_line_parse(member->address, line) == NULL &&
-           (member->is_static
-                ? server_line_host_is_specific(line)
-                : !is_self ||
-                      strcmp(line->host, SERVER_LINE_UNKNOWN_HOST) != 0);
+    struct server_line line = *membership_own_line(membership);
+
+    line.observer = recorded != NULL ? recorded->weight == 0 : line.observer;
+    buf_printf(out, "corral server add '%" PRIu64 "=", server_number(line.id));
+    server_line_print(&line, "", out);
+    buf_append_text(out, "'");
+    if (!server_line_host_is_specific(&line)) {
+        buf_printf(out, " (replace %s with this server's host name)",
+                   line.host);
+    }
 }
 
-/* Determines each member's address from the stored membership or from the
- * configuration. */
-static void resolve_server_lines(struct member_addresses *table,
-                                 const struct membership *membership,
-                                 bool trusted)
+static void log_relocation(const struct membership *membership,
+                           const struct members *record,
+                           enum relocation relocation)
 {
-    for (size_t i = 0; i < table->count; i++) {
-        const struct inspect_member *member = &table->members[i];
-        const struct server_line *known =
-            membership_find(membership, member->id);
+    struct buf reason = {0};
 
-        if (trusted && parse_recorded_address(member, known != NULL,
-                                              member->id == membership->my_id,
-                                              &table->lines[i])) {
-            table->changed |= !member->is_static;
-        } else {
-            server_line_deinit(&table->lines[i]);
-            if (known != NULL) {
-                table->lines[i] = server_line_copy(known);
-            }
-        }
-        table->lines[i].id = member->id;
+    if (relocation == RELOCATION_UNCONFIRMED) {
+        log_single_field(
+            LOG_WARN, "data_relocated", "reason",
+            "the data may be a copy, so this server contacts no other server "
+            "until a member connects to the stored address; to avoid the wait, "
+            "add this server's server.N line to zoo.cfg");
+        return;
     }
+    buf_append_text(&reason, "the data was copied or moved from another "
+                             "address, so this server contacts only the "
+                             "servers in its configuration");
+    if (relocation == RELOCATION_ENSEMBLE) {
+        buf_append_text(&reason,
+                        "; list and start a quorum of the voters with their "
+                        "data, or stop this server and run 'corrald "
+                        "--new-ensemble' to continue with only this copy");
+    } else {
+        buf_append_text(&reason, "; if this server has moved, run this command "
+                                 "on another server: ");
+        format_add_command(
+            membership, members_find(&record->now, membership->my_id), &reason);
+    }
+    log_single_field(LOG_WARN, "data_relocated", "reason", buf_text(&reason));
+    buf_deinit(&reason);
 }
 
 /* Returns true if the server line matches a current member's id and address. */
@@ -143,10 +144,13 @@ static void warn_about_differing_voters(const struct replica *replica)
     buf_deinit(&voters);
 }
 
+/* ---- applying the membership ---- */
+
 /* Replaces the server lines in membership with the current members, sorted by
  * id instead of by slot. This server keeps its own line after it is removed,
  * because the other servers must be able to reach it to add it again. */
 static void update_membership(const struct member_addresses *table,
+                              const struct members *record,
                               const struct replica *replica,
                               const struct config *config,
                               struct membership *membership)
@@ -170,7 +174,7 @@ static void update_membership(const struct member_addresses *table,
         count++;
     }
     (void)inspect_last_members_change(replica, &zxid, &text);
-    membership_set(membership, config, lines, count, &table->record.now, zxid);
+    membership_set(membership, config, lines, count, &record->now, zxid);
 }
 
 static void update_peer_links(const struct member_addresses *table,
@@ -192,6 +196,28 @@ static void update_peer_links(const struct member_addresses *table,
     net_peer_set_members(peers, members, table->count);
 }
 
+static struct address_evidence
+collect_evidence(const struct server_members *members,
+                 const struct net_peer *peers, struct arena *arena)
+{
+    const struct config *config = members->config;
+    struct address_evidence evidence = {
+        .configured = members_from_lines(config->configured,
+                                         config->configured_count, arena),
+        .called_host = net_peer_called_host(peers)};
+    struct inspect_server server;
+
+    evidence.zxid =
+        inspect_members_record(members->replica, arena, &evidence.record);
+    for (size_t i = 0; i < evidence.record.now.count; i++) {
+        evidence.announced[i] =
+            net_peer_announced(peers, evidence.record.now.items[i].id);
+    }
+    inspect_server(members->replica, &server);
+    evidence.caught_up = server.serving && !server.read_only;
+    return evidence;
+}
+
 /* Reads the replica's members and applies them to peers and the membership.
  * `begins` is true at startup. */
 static void apply_membership(struct server_members *members,
@@ -201,23 +227,65 @@ static void apply_membership(struct server_members *members,
     const struct config *config = members->config;
     struct arena *arena = arena_create(4096);
     struct member_addresses *table = MEM_NEW(struct member_addresses);
+    const struct address_evidence evidence =
+        collect_evidence(members, peers, arena);
 
     table->count = inspect_members(replica, arena, table->members);
-    (void)inspect_members_record(replica, arena, &table->record);
-    members->trusted =
-        members_trust_update(&members->trust, replica, config, peers);
-    resolve_server_lines(table, members->membership, members->trusted);
+    members->trusted = addresses_trust_update(&members->trust, &evidence);
+    addresses_choose(table, members->membership, members->trusted);
     update_peer_links(table, peers, members->trust.is_new);
     if (table->changed && begins) {
         warn_about_ignored_edits(table, members->membership);
     }
     if (table->changed) {
-        update_membership(table, replica, config, members->membership);
+        update_membership(table, &evidence.record, replica, config,
+                          members->membership);
     }
-    for (size_t i = 0; i < table->count; i++) {
-        server_line_deinit(&table->lines[i]);
-    }
+    addresses_deinit(table);
     mem_free(table);
+    arena_destroy(arena);
+}
+
+/* Adds the configured addresses to the file of known addresses, because zoo.cfg
+ * may have been edited or may predate that file. */
+static void remember_addresses(const struct config *config,
+                               const struct members *record, zxid_t zxid)
+{
+    struct buf configured = {0}, members = {0};
+
+    membership_format_configured(config, &configured);
+    members_text_print(&record->now, zxid, &members);
+    known_addresses_add(config->data_dir, config->my_id, buf_bytes(&configured),
+                        buf_bytes(&members));
+    buf_deinit(&configured);
+    buf_deinit(&members);
+}
+
+/* Initializes the trust, and warns about relocated data. */
+static void examine_last_record(struct server_members *members,
+                                enum relocation relocation)
+{
+    const struct config *config = members->config;
+    struct arena *arena = arena_create(4096);
+    struct members record;
+    zxid_t zxid = inspect_members_record(members->replica, arena, &record);
+    uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
+
+    addresses_trust_init(&members->trust, config->my_id, &record, zxid,
+                         relocation,
+                         inspect_cluster_id(members->replica, cluster_id));
+    if (relocation != RELOCATION_NONE) {
+        /* With a static membership, editing one address is routine. */
+        if (!record.is_static || relocation == RELOCATION_ENSEMBLE) {
+            log_relocation(members->membership, &record, relocation);
+        }
+    } else if (zxid != 0 && !record.is_static) {
+        /* A move is incomplete while its JOINT record can still be truncated,
+         * or while the members file has the former addresses. */
+        if (!members_are_joint(&record) && !config->members_file_ignored) {
+            remember_addresses(config, &record, zxid);
+        }
+    }
     arena_destroy(arena);
 }
 
@@ -232,8 +300,7 @@ struct server_members *members_open(const struct replica *replica,
     members->config = config;
     members->membership = membership;
     members->file = members_file_open(membership->version);
-    members_trust_init(&members->trust, replica, config, membership,
-                       relocation);
+    examine_last_record(members, relocation);
     apply_membership(members, NULL, true);
     warn_about_differing_voters(replica);
     return members;
@@ -243,7 +310,7 @@ void members_close(struct server_members *members)
 {
     if (members != NULL) {
         members_file_close(members->file);
-        members_trust_deinit(&members->trust);
+        addresses_trust_deinit(&members->trust);
         mem_free(members);
     }
 }
@@ -285,19 +352,14 @@ static bool applied_record_is_trusted(const struct server_members *members)
     struct members record;
     zxid_t applied,
         last = inspect_members_record(members->replica, arena, &record);
-    const struct member *own =
-        members_find(&record.now, members->config->my_id);
     struct slice text;
-    /* Keep the configured address until a command supplies a new address. */
-    bool unknown =
-        own != NULL &&
-        slice_starts_with(own->address,
-                          SLICE_LITERAL(SERVER_LINE_UNKNOWN_HOST ":"));
+    bool trusted =
+        members->trusted &&
+        inspect_last_members_change(members->replica, &applied, &text) &&
+        addresses_may_save(&members->trust, &record, last, applied);
 
     arena_destroy(arena);
-    return members->trusted && !unknown &&
-           inspect_last_members_change(members->replica, &applied, &text) &&
-           (applied == last || applied >= members->trust.from_zxid);
+    return trusted;
 }
 
 void members_save(struct server_members *members, bool caught_up)

@@ -1,7 +1,7 @@
 server_membership_sources = \
+	server/membership/addresses.c server/membership/addresses.h \
 	server/membership/files.c \
 	server/membership/links.c \
-	server/membership/members_trust.c server/membership/members_trust.h \
 	server/membership/membership.c server/membership/membership.h \
 	server/membership/membership_internal.h \
 	server/membership/probes.c \

@@ -182,6 +182,28 @@ bool start_has_other_identity(uint64_t my_id, uint64_t stored_id,
 void start_format_refusal(enum start_refusal refusal, uint64_t stored_id,
                           struct buf *out);
 
+/* ---- choosing addresses (addresses.c) ---- */
+
+/* Returns true if the address that a member has announced may be used instead
+ * of its listed address. Only a server without data (`provisional`) accepts
+ * another address than the configured one, because the announcement could come
+ * from a copy of the member. Both lines may be NULL. */
+bool addresses_may_use_announced(const struct server_line *announced,
+                                 const struct server_line *configured,
+                                 bool provisional);
+/* Returns the members that corrald --quarantine queries if the data has a
+ * dynamic record. Relocated data keeps its votes, but gets the configured
+ * addresses. */
+struct member_list
+addresses_for_quorum_check(const struct member_list *configured,
+                           const struct members *record, bool relocated,
+                           struct arena *arena);
+/* Returns the members that corrald --new-ensemble keeps if the data has a
+ * dynamic record and has not been relocated. If a change was in progress, both
+ * the old and the new members are included. */
+struct member_list addresses_for_recovery(const struct members *record,
+                                          struct arena *arena);
+
 /* ---- following the replica (links.c) ---- */
 
 /* Reads the replica's membership at startup. If the data records a membership

@@ -56,10 +56,10 @@ struct net_peer_member {
  * stay open. */
 void net_peer_set_members(struct net_peer *net,
                           const struct net_peer_member *members, size_t count);
-/* Returns true if the server line->id announced this address in its last
- * handshake. net may be NULL. */
-bool net_peer_has_announced(const struct net_peer *net,
-                            const struct server_line *line);
+/* Returns the address that the server announced in its last handshake, or NULL.
+ * net may be NULL. */
+const struct server_line *net_peer_announced(const struct net_peer *net,
+                                             uint64_t id);
 /* Returns the host name by which a member last addressed this server, or an
  * empty slice. net may be NULL. */
 struct slice net_peer_called_host(const struct net_peer *net);

@@ -299,19 +299,14 @@ void peer_table_save_announced(struct peer_member *member, struct slice address,
     }
 }
 
-static bool has_announced(const struct peer_member *member,
-                          const struct server_line *line)
+const struct server_line *net_peer_announced(const struct net_peer *net,
+                                             uint64_t id)
 {
-    return member->id == line->id && member->announced.host != NULL &&
-           server_line_same_peer_address(&member->announced, line);
-}
+    size_t entry = net != NULL ? peer_table_find(net, id) : SIZE_MAX;
 
-bool net_peer_has_announced(const struct net_peer *net,
-                            const struct server_line *line)
-{
-    size_t entry = net != NULL ? peer_table_find(net, line->id) : SIZE_MAX;
-
-    return entry != SIZE_MAX && has_announced(&net->members[entry], line);
+    return entry != SIZE_MAX && net->members[entry].announced.host != NULL
+               ? &net->members[entry].announced
+               : NULL;
 }
 
 struct slice net_peer_called_host(const struct net_peer *net)
@@ -319,29 +314,18 @@ struct slice net_peer_called_host(const struct net_peer *net)
     return net != NULL ? buf_bytes(&net->called) : SLICE_LITERAL("");
 }
 
-/* Returns true if the member's announced address may be used. A server with
- * data accepts only a configured address, because the announcement could come
- * from a copy of the member. */
-static bool may_use_announced(const struct net_peer *net,
-                              const struct peer_member *member)
-{
-    for (size_t i = 0; i < net->config->configured_count; i++) {
-        if (has_announced(member, &net->config->configured[i])) {
-            return true;
-        }
-    }
-    return member->provisional && member->announced.host != NULL;
-}
-
 /* Alternates the addresses, because only the listed address works with NAT. */
 void peer_table_try_other_address(struct net_peer *net, size_t entry)
 {
     struct peer_member *member = &net->members[entry];
+    const struct server_line *configured = server_lines_find(
+        net->config->configured, net->config->configured_count, member->id);
 
     if (member->replaced.host != NULL) {
         update_member_address(net, entry, &member->replaced);
         server_line_deinit(&member->replaced);
-    } else if (may_use_announced(net, member)) {
+    } else if (addresses_may_use_announced(net_peer_announced(net, member->id),
+                                           configured, member->provisional)) {
         member->replaced = server_line_copy(&member->line);
         update_member_address(net, entry, &member->announced);
     }

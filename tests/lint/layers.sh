@@ -202,6 +202,11 @@ if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     echo 'server/: an _internal.h is private to its subdirectory'
     failed=1
 fi
+if grep -rn --include='*.[ch]' '#include "server/membership/' server |
+    grep -v -e '^server/membership/' -e '"server/membership/membership.h"'; then
+    echo 'server/: of membership/, only membership.h'
+    failed=1
+fi
 # Recipes are built on the public API, plus the few internal headers listed
 # here. The core client must not depend on the recipes or on the compatibility
 # layer.

@@ -36,7 +36,7 @@ for lib in base proto proto/apache zab znode session replica; do
     fi
 done
 # The rules in server/membership/ must not probe, log or use the store either.
-rules='start'
+rules='addresses start'
 effects='access|unlink|resolve|(log|socket|store|text_file|net_peer|inspect)_[a-z_]*'
 for name in $rules; do
     object=$build/server/membership/libserver_a-$name.o

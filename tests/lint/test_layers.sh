@@ -44,6 +44,9 @@ for room in admin clients migrate peers sasl; do
     done
 done
 try 1 server/config/keys.c server/view.h
+try 0 server/boot.c server/membership/membership.h
+try 1 server/boot.c server/membership/start.h
+try 1 server/config/keys.c server/membership/membership.h
 try 1 tools/corral/main.c server/config/config.h
 try 1 tools/bench/run.c replica/replica.h
 try 1 tools/bench/run.c tools/corral/text.h

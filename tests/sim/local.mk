@@ -3,6 +3,7 @@
 check_LIBRARIES += tests/sim/libsim.a
 tests_sim_libsim_a_SOURCES = \
 	server/maintenance/new_ensemble_plan.c server/stored_sessions.c \
+	server/membership/addresses.c \
 	tests/sim/archive_check.c tests/sim/archive_check.h \
 	tests/sim/change.c tests/sim/edit.c \
 	tests/sim/checker.c tests/sim/checker.h tests/sim/checker_internal.h \

@@ -42,6 +42,7 @@ BY_TESTS = {
     107: ('unit-replica', 'replica_session_confirmation/*'),
     113: ('unit-replica', 'replica_resume/*'),
     114: ('unit-replica', 'replica_drain/*'),
+    117: ('unit-server', 'membership_addresses/*'),
     81: ('unit-replica', 'replica_author/*'),
     86: ('unit-history', 'history_access/*'),
     **dict.fromkeys((71, 76, 77, 78, 92, 93),

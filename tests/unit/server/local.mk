@@ -68,6 +68,7 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/test_migrate_login.c \
 	tests/unit/server/test_members_file.c \
 	tests/unit/server/membership_rig.c tests/unit/server/membership_rig.h \
+	tests/unit/server/test_membership_addresses.c \
 	tests/unit/server/test_membership_start.c \
 	tests/unit/server/test_notify.c \
 	tests/unit/server/test_secrets.c \
