@@ -47,6 +47,7 @@ void features_draw(struct sim_options *options)
     features->rolls_back = gen_one_in(&source, 2);
     features->inline_acls = gen_one_in(&source, 2);
     features->replay_bytes = replay_sizes[gen_below(&source, 8)];
+    features->read_only_config = gen_one_in(&source, 4);
 }
 
 void features_apply(struct sim_options *options, struct replica_config *config)

@@ -31,6 +31,7 @@ struct sim_features {
     bool named_ensemble;   /* the ensemble is called GEN_ENSEMBLE */
     bool administrators;   /* GEN_BOB is a configured administrator */
     bool zookeeper_passwords;
+    bool read_only_config; /* no server can rewrite its zoo.cfg */
     /* For these settings of struct replica_config, 0 selects the default. */
     uint32_t children_max, children_bytes_max, ephemerals_max, reply_size_max;
     uint32_t slow_request_ms;

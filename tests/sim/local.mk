@@ -3,7 +3,8 @@
 check_LIBRARIES += tests/sim/libsim.a
 tests_sim_libsim_a_SOURCES = \
 	server/maintenance/new_ensemble_plan.c server/stored_sessions.c \
-	server/membership/addresses.c \
+	server/membership/addresses.c server/membership/start.c \
+	server/migrate/cluster.c \
 	tests/sim/archive_check.c tests/sim/archive_check.h \
 	tests/sim/change.c tests/sim/edit.c \
 	tests/sim/checker.c tests/sim/checker.h tests/sim/checker_internal.h \
@@ -81,6 +82,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/slow.c \
 	tests/sim/sim.c tests/sim/sim.h tests/sim/sim_internal.h \
 	tests/sim/simfs.c tests/sim/simfs.h tests/sim/simfs_internal.h \
+	tests/sim/startup.c \
 	tests/sim/store_oracle.c tests/sim/store_oracle.h \
 	tests/sim/trace.c \
 	tests/sim/wire.c \

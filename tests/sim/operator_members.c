@@ -283,6 +283,21 @@ const struct member_list *operators_next_request(const struct operators *all,
 
 /* ---- replies */
 
+/* Returns true if the request adds a vote to a sole voter that may be unable to
+ * record the growth in its zoo.cfg. */
+static bool growth_may_be_unsafe(const struct sim *sim,
+                                 const struct member_list *base,
+                                 const struct member_list *result)
+{
+    size_t voters = 0;
+
+    for (size_t i = 0; i < base->count; i++) {
+        voters += base->items[i].weight > 0;
+    }
+    return sim->options.features.read_only_config && voters == 1 &&
+           !members_model_same_voters(base, result);
+}
+
 /* Returns true if the rejection is correct for the committed state at the
  * reply's zxid. */
 static bool rejection_is_valid(const struct task *task,
@@ -305,6 +320,12 @@ static bool rejection_is_valid(const struct task *task,
         if (reply->code == errors.codes[i]) {
             return true;
         }
+    }
+    if (reply->code == (form_is_reconfig(spec->form) ? ZK_BAD_ARGUMENTS
+                                                     : ZK_DATA_INCONSISTENCY) &&
+        growth_may_be_unsafe(task->sim, &base->now, &result)) {
+        sim_count(task->sim, "growth refused because zoo.cfg is read-only");
+        return true;
     }
     switch (reply->code) {
         case ZK_RECONFIG_IN_PROGRESS:

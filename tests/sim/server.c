@@ -50,6 +50,7 @@ void server_finish(struct sim *sim, struct server *server)
     disk_destroy(server->rollback.copy);
     mem_free(server->ops);
     mem_free(server->held);
+    startup_destroy(server->startup);
 }
 
 const struct zab *server_zab(const struct server *server)
@@ -228,6 +229,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             sim_peer_drop_effect(sim, server, e, index);
             break;
         case REPLICA_MEMBERS:
+            startup_check_addresses(sim, server);
             break;
         case REPLICA_STORE:
             if (e->store.type == STORE_PURGE) {
@@ -572,7 +574,6 @@ void server_start(struct sim *sim, struct server *server)
     config.zab.self_id = server->number;
     config.zab.members = server->files;
     config.zab.members_count = server->files_count;
-    config.zab.members_of_record = server->files_of_record;
     config.zab.joins = server->files_of_record;
     server->fed = sim->options.fed && observes(server);
     config.zab.fed = server->fed;
@@ -594,6 +595,7 @@ void server_start(struct sim *sim, struct server *server)
     disk_open(sim, server);
     durable = *disk_durable(server->disk);
     durable.data_id = server->data_id;
+    startup_decide(sim, server, &durable, &config);
     sim_trace(sim, server->id,
               "! start accepted=%u current=%u checkpoint=%u.%u last=%u.%u",
               durable.epoch_accepted, durable.epoch_current,

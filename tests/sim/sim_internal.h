@@ -150,7 +150,8 @@ struct server {
     struct member files[MEMBERS_MAX]; /* members in its configuration files */
     size_t files_count;
     bool files_of_record;
-    bool fed; /* an observer that followers feed */
+    struct startup *startup; /* NULL until the first start */
+    bool fed;                /* an observer that followers feed */
     struct sim_traffic sent;
     bool up, paused, accepting, serving, dying, wake_scheduled, fatal;
     /* The phase of a server that is dying, and the time limit of that phase. */
@@ -393,6 +394,18 @@ bool server_is_fed(const struct server *server);
 /* Returns true if the server's files list another voter. Otherwise, corrald
  * refuses to start with corrupt data instead of quarantining the data. */
 bool server_lists_other_voter(const struct server *server);
+
+/* ---- startup.c */
+
+/* Decides how the server starts, as corrald does, and sets the replica's flags.
+ */
+void startup_decide(struct sim *sim, struct server *server,
+                    const struct durable_state *durable,
+                    struct replica_config *config);
+/* Chooses the members' addresses as corrald does, and checks the invariant
+ * Addresses. */
+void startup_check_addresses(struct sim *sim, struct server *server);
+void startup_destroy(struct startup *startup); /* accepts NULL */
 
 /* ---- packet.c */
 /* Has one reference. */
