@@ -95,7 +95,7 @@ void inspect_server(const struct replica *replica,
     *server = (struct inspect_server){
         .role = zab_role(replica->zab),
         .leader_id = zab_leader_id(replica->zab),
-        .phase = zab_phase_name(replica->zab),
+        .phase = zab_get_phase(replica->zab),
         .members = (unsigned)zab_slots_count(replica->zab),
         .leader_uptime_ms =
             replica->role.leading

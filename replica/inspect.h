@@ -46,10 +46,10 @@ enum inspect_step {
 struct inspect_server {
     enum zab_role role;
     uint64_t leader_id; /* 0 if no leader is known. */
-    const char *phase;  /* The name of zab's current phase. */
-    unsigned members;   /* The number of voters and observers. */
-    unsigned voters;    /* ZooKeeper's quorum_size metric. */
-    unsigned learners;  /* On the leader, the number of connected learners. */
+    enum zab_phase phase;
+    unsigned members;  /* The number of voters and observers. */
+    unsigned voters;   /* ZooKeeper's quorum_size metric. */
+    unsigned learners; /* On the leader, the number of connected learners. */
     /* On the leader, the number of synchronized followers. */
     unsigned synced_voters;
     unsigned synced_observers;

@@ -155,7 +155,12 @@ bool zab_tree_is_committed(const struct zab *zab)
            zab->logged != zab->log.checkpoint;
 }
 
-const char *zab_phase_name(const struct zab *zab)
+enum zab_phase zab_get_phase(const struct zab *zab)
+{
+    return zab->phase;
+}
+
+const char *zab_phase_text(enum zab_phase phase)
 {
     static const char *const names[ZAB_PHASES_COUNT] = {
         [ZAB_PHASE_NEW] = "new",
@@ -173,7 +178,12 @@ const char *zab_phase_name(const struct zab *zab)
         [ZAB_PHASE_DAMAGED] = "damaged",
     };
 
-    return names[zab->phase];
+    return names[phase];
+}
+
+const char *zab_phase_name(const struct zab *zab)
+{
+    return zab_phase_text(zab->phase);
 }
 
 uint64_t zab_synced_learners(const struct zab *zab)

@@ -29,6 +29,29 @@
  * to the zxid in UP_TO_DATE. */
 enum zab_role { ZAB_LOOKING, ZAB_FOLLOWING, ZAB_LEADING, ZAB_OBSERVING };
 
+enum zab_phase {
+    ZAB_PHASE_NEW,  /* Created, but no tick has been processed yet. */
+    ZAB_PHASE_TREE, /* Loading the checkpoint into the data tree. */
+    /* Delivering the log records that are known to be committed. */
+    ZAB_PHASE_REPLAY,
+    ZAB_PHASE_ELECTION,   /* Looking for a leader. */
+    ZAB_PHASE_CONNECTING, /* Learner: connecting to the elected leader. */
+    /* Learner: negotiating the epoch, from FOLLOWER_INFO to ACK_EPOCH. */
+    ZAB_PHASE_PROMISING,
+    ZAB_PHASE_SYNCING,   /* Learner: synchronizing with the leader's history. */
+    ZAB_PHASE_FOLLOWING, /* Learner: UP_TO_DATE has been received. */
+    /* Leader: waiting for a quorum to promise a new epoch. */
+    ZAB_PHASE_DISCOVERY,
+    /* Leader: waiting for a quorum to make the new epoch current. */
+    ZAB_PHASE_SYNC,
+    ZAB_PHASE_LEADING, /* Leader: broadcasting proposals. */
+    /* Leader: finishing outstanding proposals and accepting no new ones. */
+    ZAB_PHASE_DRAINING,
+    /* Stopped after a fatal error, such as corrupt data on disk. */
+    ZAB_PHASE_DAMAGED,
+    ZAB_PHASES_COUNT,
+};
+
 #define ZAB_WAIT_UNLIMITED UINT32_MAX
 /* The number of round trips for which a working leader or quorum may be silent.
  * TCP needs more than one round trip to recover from a lost packet. */
@@ -356,9 +379,12 @@ bool zab_has_tree(const struct zab *zab);
  * restored but never committed, so the result is false until a transaction
  * follows the snapshot. */
 bool zab_tree_is_committed(const struct zab *zab);
-/* Returns the name of the protocol phase for display. Unlike the role, the
+/* Returns the protocol phase. Unlike the role, the
  * phase is also informative while the server is LOOKING. */
+enum zab_phase zab_get_phase(const struct zab *zab);
+/* These functions return the name of the current phase or of any phase. */
 const char *zab_phase_name(const struct zab *zab);
+const char *zab_phase_text(enum zab_phase phase);
 /* Reports why this server is still LOOKING. The code is WAIT_CODE_NONE if the
  * server has another role. */
 void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason);

@@ -35,29 +35,6 @@
 /* Time that the leader waits for learners to receive RESIGN. */
 #define RESIGN_TICKS 5U
 
-enum zab_phase {
-    ZAB_PHASE_NEW,  /* Created, but no tick has been processed yet. */
-    ZAB_PHASE_TREE, /* Loading the checkpoint into the data tree. */
-    /* Delivering the log records that are known to be committed. */
-    ZAB_PHASE_REPLAY,
-    ZAB_PHASE_ELECTION,   /* Looking for a leader. */
-    ZAB_PHASE_CONNECTING, /* Learner: connecting to the elected leader. */
-    /* Learner: negotiating the epoch, from FOLLOWER_INFO to ACK_EPOCH. */
-    ZAB_PHASE_PROMISING,
-    ZAB_PHASE_SYNCING,   /* Learner: synchronizing with the leader's history. */
-    ZAB_PHASE_FOLLOWING, /* Learner: UP_TO_DATE has been received. */
-    /* Leader: waiting for a quorum to promise a new epoch. */
-    ZAB_PHASE_DISCOVERY,
-    /* Leader: waiting for a quorum to make the new epoch current. */
-    ZAB_PHASE_SYNC,
-    ZAB_PHASE_LEADING, /* Leader: broadcasting proposals. */
-    /* Leader: finishing outstanding proposals and accepting no new ones. */
-    ZAB_PHASE_DRAINING,
-    /* Stopped after a fatal error, such as corrupt data on disk. */
-    ZAB_PHASE_DAMAGED,
-    ZAB_PHASES_COUNT,
-};
-
 /* A learner's synchronization progress as tracked by the leader. The values are
  * ordered, so they can be compared with < and >. */
 enum learner_stage {

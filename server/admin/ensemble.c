@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/array_size.h"
 #include "base/check.h"
 #include "proto/server_id.h"
 #include "server/admin/admin_internal.h"
@@ -151,19 +150,21 @@ bool admin_reset_observer_stats(struct admin_job *job, struct buf *out)
 /* Maps the server's ZAB phase to one of ZooKeeper's four state names. */
 static const char *zab_state(const struct inspect_server *server)
 {
-    static const struct {
-        const char *phase, *state;
-    } names[] = {{"connecting", "discovery"}, {"promising", "discovery"},
-                 {"discovery", "discovery"},  {"syncing", "synchronization"},
-                 {"sync", "synchronization"}, {"following", "broadcast"},
-                 {"leading", "broadcast"},    {"draining", "broadcast"}};
-
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        if (strcmp(names[i].phase, server->phase) == 0) {
-            return names[i].state;
-        }
+    switch (server->phase) {
+        case ZAB_PHASE_CONNECTING:
+        case ZAB_PHASE_PROMISING:
+        case ZAB_PHASE_DISCOVERY:
+            return "discovery";
+        case ZAB_PHASE_SYNCING:
+        case ZAB_PHASE_SYNC:
+            return "synchronization";
+        case ZAB_PHASE_FOLLOWING:
+        case ZAB_PHASE_LEADING:
+        case ZAB_PHASE_DRAINING:
+            return "broadcast";
+        default:
+            return "election";
     }
-    return "election";
 }
 
 static void add_address(struct json *json, const char *key, const char *host,

@@ -21,11 +21,11 @@ static void format_status(const struct inspect_server *server, const char *why,
     if (migrates) {
         (void)snprintf(text, size, "migrating from ZooKeeper: %s",
                        server->serving ? "replicating from its leader"
-                                       : server->phase);
+                                       : zab_phase_text(server->phase));
     } else if (!server->serving) {
         (void)snprintf(text, size, "%s%s",
                        server->read_only ? "read-only, waiting: " : "waiting: ",
-                       why[0] != '\0' ? why : server->phase);
+                       why[0] != '\0' ? why : zab_phase_text(server->phase));
     } else if (server->standalone) {
         (void)snprintf(text, size, "standalone");
     } else if (server->role == ZAB_LEADING) {
@@ -41,9 +41,9 @@ static void format_status(const struct inspect_server *server, const char *why,
  * loading its data or receiving a snapshot is busy, not waiting. */
 static bool is_waiting_for_peers(const struct inspect_server *server)
 {
-    return strcmp(server->phase, "election") == 0 ||
-           strcmp(server->phase, "discovery") == 0 ||
-           strcmp(server->phase, "sync") == 0;
+    return server->phase == ZAB_PHASE_ELECTION ||
+           server->phase == ZAB_PHASE_DISCOVERY ||
+           server->phase == ZAB_PHASE_SYNC;
 }
 
 /* Returns true if the server has loaded its data, but will not serve clients
@@ -56,9 +56,8 @@ static bool is_waiting_for_admission(const struct replica *replica,
     inspect_not_serving_reason(replica, &reason);
     return reason.code == WAIT_CODE_JOIN_SYNCED ||
            (reason.code == WAIT_CODE_REMOVED &&
-            strcmp(server->phase, "new") != 0 &&
-            strcmp(server->phase, "tree") != 0 &&
-            strcmp(server->phase, "replay") != 0);
+            server->phase != ZAB_PHASE_NEW && server->phase != ZAB_PHASE_TREE &&
+            server->phase != ZAB_PHASE_REPLAY);
 }
 
 void service_status_update(struct service_status *known,

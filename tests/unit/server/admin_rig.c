@@ -308,7 +308,7 @@ void admin_rig_set_up(void)
     memset(&fake, 0, sizeof(fake));
     fake.server.serving = true;
     fake.server.role = ZAB_LEADING;
-    fake.server.phase = "leading";
+    fake.server.phase = ZAB_PHASE_LEADING;
     fake.config.tick_ms = 1000;
     fake.config.data_dir = "/d";
     fake.config.log_dir = "/l";
