@@ -43,6 +43,7 @@ proto_libproto_a_SOURCES = \
 	proto/store_op.h \
 	proto/stored_value.c proto/stored_value.h \
 	proto/text.c proto/text.h \
+	proto/tick.h \
 	proto/txn.c proto/txn.h \
 	proto/wait_reason.c proto/wait_reason.h proto/wait_reasons.def \
 	proto/zxid.h

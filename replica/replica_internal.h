@@ -25,6 +25,7 @@
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
+#include "proto/tick.h"
 #include "replica/clients/confirm.h"
 #include "replica/clients/conns.h"
 #include "replica/clients/drain.h"
@@ -45,7 +46,6 @@
 #include "znode/acl.h"
 #include "znode/watch.h"
 
-#define TICK_MS 20
 /* The limit on the total size of the requests that are waiting for a result
  * from the leader. A single request may take the total over this limit. The
  * limit keeps a stalled disk or busy learners from exhausting the leader's

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "proto/members_text.h"
+#include "proto/tick.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/config/memory.h"
@@ -35,7 +36,6 @@
  * rounded to milliseconds. At 1,000 writes per second, the next proposal
  * arrives within that delay. */
 #define COMMIT_WAIT_MS 2
-#define ZAB_TICK_MS 20 /* the unit of time in the ZAB layer */
 /* The syncLimit of ZooKeeper's sample configuration. It serves as the default
  * for a standalone server, which need not set the key. */
 #define SYNC_LIMIT 5
@@ -48,7 +48,7 @@
 
 static uint32_t ms_to_zab_ticks(int64_t ms)
 {
-    int64_t ticks = (ms + ZAB_TICK_MS - 1) / ZAB_TICK_MS;
+    int64_t ticks = (ms + TICK_MS - 1) / TICK_MS;
 
     if (ticks < 1) {
         return 1;

@@ -4,9 +4,10 @@
 #ifndef CORRAL_ZAB_ZAB_INTERNAL_H
 #define CORRAL_ZAB_ZAB_INTERNAL_H
 
+#include "proto/tick.h"
 #include "zab/zab_state.h"
 
-#define ZAB_TICK_MS 20U
+#define ZAB_TICK_MS ((unsigned)TICK_MS)
 
 /* ---- state.c */
 

@@ -7,9 +7,6 @@
 
 /* The number of ticks between checks of the waiting connections. */
 #define CHECK_INTERVAL_TICKS 5
-/* The time that the leader gets to send a heartbeat after this server has been
- * paused. It must be shorter than RESUME_GRACE_MS in server/loop/loop.c. */
-#define AFTER_PAUSE_MS 160
 #define HANDSHAKE_HELD_MS 1000
 /* The number of leader timeouts for which clients wait for a new leader. */
 #define LEADERLESS_TIMEOUTS 4

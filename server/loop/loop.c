@@ -17,6 +17,7 @@
 #include "base/portable.h"
 #include "io/thread.h"
 #include "proto/server_id.h"
+#include "proto/tick.h"
 #include "replica/inspect.h"
 #include "server/admin/admin.h"
 #include "server/boot.h"
@@ -44,7 +45,6 @@
 #include "server/sasl/sasl.h"
 #include "server/web/web.h"
 
-#define TICK_MS 20
 /* Limits on the work done in one wake-up of the event loop. */
 #define FRAMES_MAX 4096
 #define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
@@ -52,11 +52,6 @@
 #define CLOCK_CHECK_INPUTS 8 /* inputs between clock readings */
 #define INLINE_FRAMES_MAX 3  /* see reads_are_frequent() */
 #define STALL_MS_MIN 5000
-/* How long to read only from other servers, and not from clients, after a
- * suspension. If the process was suspended for more than half the leader
- * timeout, another server may have become the leader. AFTER_PAUSE_MS in
- * replica/ensemble/role.c relies on this period. */
-#define RESUME_GRACE_MS 200
 
 static bool has_migrated(const struct loop *loop)
 {

@@ -9,10 +9,10 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/ring.h"
+#include "proto/tick.h"
 #include "replica/inspect.h"
 #include "tests/support/fake_disk.h"
 
-#define TICK_MS 20
 #define WALL_BASE_MS INT64_C(1700000000000)
 #define LENGTH_PREFIX 4
 #define STATES_KEPT 64

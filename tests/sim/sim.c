@@ -6,11 +6,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "proto/tick.h"
 #include "replica/inspect.h"
 #include "tests/sim/sim_internal.h"
 #include "zab/zab_internal.h"
 
-#define TICK_MS 20 /* fixed in zab */
 #define ARENA_SIZE ((size_t)64 * 1024)
 
 /* Like server/boot.c: otherwise a learner without contact would serve its

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "base/ring.h"
+#include "proto/tick.h"
 #include "replica/clients/resume.h"
 #include "replica/write/resend.h"
 #include "tests/sim/checker.h"
@@ -19,7 +20,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/sim.h"
 
-#define TICK_US (20 * SIM_MS)
+#define TICK_US (TICK_MS * SIM_MS)
 #define MILLION 1000000
 #define CLIENTS_MAX 64
 #define COUNTERS_MAX 256
