@@ -541,7 +541,7 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
         case REPLICA_DISK_SPACE:
             r->server.disk.free_bytes = input->disk.free_bytes;
             r->server.disk.reserve_bytes = input->disk.reserve_bytes;
-            r->server.disk.low = input->disk.low;
+            r->server.disk.reported_low = input->disk.low;
             update_disk_state(r);
             break;
         case REPLICA_RESIGN:

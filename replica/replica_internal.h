@@ -74,12 +74,13 @@ struct server_state {
     /* The time at which delayed COMMITs must be sent, or 0 if there are
      * none. */
     int64_t commits_due_ms;
+    /* True if the disk is low on space, or would be after a staged restore. */
     bool disk_low;
     /* The last REPLICA_DISK_SPACE input. reserve_bytes is 0 before the first
      * one, and if the server keeps no reserve. */
     struct {
         uint64_t free_bytes, reserve_bytes;
-        bool low;
+        bool reported_low;
     } disk;
     /* True if the quorum oracle (oraclePath) last allowed this server to
      * continue without the other voter. */
@@ -245,7 +246,7 @@ static inline zxid_t last_restore_zxid(const struct replica *r)
 /* Returns true if writing this many bytes would leave the disk low on space. */
 static inline bool disk_lacks_space(const struct replica *r, uint64_t bytes)
 {
-    return r->server.disk.low ||
+    return r->server.disk.reported_low ||
            (bytes > 0 && r->server.disk.reserve_bytes > 0 &&
             r->server.disk.free_bytes < r->server.disk.reserve_bytes + bytes);
 }
