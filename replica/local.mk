@@ -23,7 +23,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/containers.c \
 	replica/snapshot/builder.c replica/snapshot/builder.h \
 	replica/stats/counts.c replica/stats/counts.h \
-	replica/write/deliver.c \
+	replica/write/deliver.c replica/write/deliver.h \
 	replica/ensemble/digests.c \
 	replica/ensemble/own_digests.c \
 	replica/ensemble/dispute.c \

@@ -40,6 +40,7 @@
 #include "replica/stats/counts.h"
 #include "replica/tenants/fair_queue.h"
 #include "replica/tenants/fences.h"
+#include "replica/write/deliver.h"
 #include "replica/write/replay_buffer.h"
 #include "replica/write/resend.h"
 #include "replica/write/space.h"

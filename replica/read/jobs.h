@@ -1,6 +1,5 @@
-/* Declares the work that is queued or spans several steps: applying committed
- * transactions, running long reads and loading the tree. A read first tries to
- * complete within one step. If it is too large, it becomes a job, which the
+/* Declares the reads, and the jobs that span several steps. A read first tries
+ * to complete within one step. If it is too large, it becomes a job, which the
  * scheduler continues in later steps. */
 #ifndef CORRAL_REPLICA_READ_JOBS_H
 #define CORRAL_REPLICA_READ_JOBS_H
@@ -11,32 +10,6 @@
 #include "zab/zab.h"
 #include "znode/prep.h"
 #include "znode/tree.h"
-
-/* An effect from zab that is waiting for the scheduler (route.c). */
-struct queued_effect {
-    enum zab_effect_type type;
-    /* A zxid, a barrier number or, for ZAB_ROLE, the new enum zab_role. */
-    uint64_t value;
-    struct blob *payload;
-};
-
-/* The transaction that is being applied (deliver.c). */
-struct delivery {
-    struct arena *arena;
-    bool active, reads_done, applied, fired;
-    /* True if an earlier read of the client is long, and is waiting for the job
-     * of another connection to finish. */
-    bool waits_for_job;
-    zxid_t zxid;
-    struct blob *payload;
-    struct txn txn;
-    struct apply_result result;
-    size_t event_at, audit_at;
-    struct audit_multi audit;
-    uint64_t *conn_ids; /* The recipients of the watch event being sent. */
-    size_t conns_count, conn_at;
-    bool more; /* True if the event has another batch of recipients. */
-};
 
 /* The kinds of job, which is work that spans several steps (job.c). */
 enum job_type {
@@ -193,55 +166,6 @@ static inline enum zk_code oversized_reply_error(const struct conn *conn,
                ? ZK_CONNECTION_LOSS
                : read_limit_error(conn);
 }
-
-/* The state of loading the tree from disk (load.c). */
-struct load {
-    bool active;
-    /* True once the store has been told to install a received snapshot.
-     * Everything stored from then on belongs to the tree that will be loaded,
-     * not to the one in memory. */
-    bool tree_outdated;
-    uint64_t count;     /* The number of loads that have started. */
-    uint64_t requested; /* The number of loads, including queued loads. */
-    /* Loads up to and including this number produce a tree that a later
-     * snapshot has replaced. Only a later load clears tree_outdated. */
-    uint64_t last_outdated;
-    struct marker_record marker;
-    bool marker_seen;
-    /* The czxid of /zookeeper/config in the previous tree. A different czxid in
-     * the new tree shows that a backup was restored. */
-    zxid_t restored;
-};
-
-/* The effects that zab has produced and the replica has not processed yet
- * (route.c). */
-struct route {
-    struct zab_effects effects;
-    struct ring queue;   /* Waiting effects (struct queued_effect). */
-    size_t queued_bytes; /* the total size of the payloads in the queue */
-    /* The number of queued effects that must be processed before another long
-     * read may begin. */
-    size_t before_next_job;
-    /* The zxid of the last transaction that zab has delivered, which may not be
-     * applied yet. */
-    zxid_t zxid;
-    /* The number of queued ZAB_ROLE effects that end a role. While it is
-     * nonzero, zab has already stopped leading or following, but the replica
-     * has not yet processed that change. */
-    unsigned ends_queued;
-};
-
-/* ---- route.c */
-void route_init(struct replica *r);
-void route_deinit(struct replica *r);
-/* Removes and returns the oldest queued effect. The caller owns its payload. */
-struct queued_effect route_pop_effect(struct replica *r);
-/* Passes an input to zab and routes the resulting effects. */
-void replica_step_zab(struct replica *r, const struct zab_input *input);
-/* Drops the link to a peer that has violated the protocol, if the link is still
- * up. */
-void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
-                    const char *why);
 
 /* ---- authorize.c */
 /* Looks up a znode and checks that the client has READ permission on it. */
@@ -407,33 +331,5 @@ bool job_data_is_unchanged(const struct replica *r);
 /* Returns true if a long read may begin now. */
 bool job_may_begin(const struct replica *r);
 void job_cancel(struct replica *r);
-
-/* ---- txn_reply.c */
-/* Builds the result of r->delivery without knowing the request. See
- * resume_translate_result() for the difference from the reply. */
-void txn_result_build(const struct replica *r, struct client_reply *result);
-/* Builds the reply to the pending request that r->delivery answers. The reply
- * may refer to wait->frame, and is valid only during the current step. */
-void txn_reply_build(struct replica *r, const struct forwarded_request *wait,
-                     struct client_reply *reply);
-
-/* ---- deliver.c, load.c */
-void deliver_init(struct replica *r);
-void deliver_deinit(struct replica *r);
-/* Starts applying a committed transaction. Takes ownership of payload. */
-void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload);
-/* Continues applying the current transaction. Returns true if it has
- * finished. */
-bool deliver_continue(struct replica *r);
-void load_begin(struct replica *r);
-/* Loads one chunk of checkpoint records. Takes ownership of payload. */
-void load_chunk(struct replica *r, struct blob *payload);
-/* The following three functions are the steps of a load that a restore shares.
- * load_verify() finishes the tree, and compares its counts and digests with the
- * marker record. */
-void load_clear_tree(struct replica *r);
-void load_records(struct replica *r, struct slice list);
-void load_verify(struct replica *r, zxid_t zxid);
-void load_end(struct replica *r, zxid_t zxid);
 
 #endif

@@ -1,6 +1,6 @@
 /* Declares the operations that transfer the tree to or from the disk:
- * checkpoints, backups and restores. Each submits store operations as effects
- * and continues when their results arrive. */
+ * checkpoints, loads, backups and restores. Each submits store operations as
+ * effects and continues when their results arrive. */
 #ifndef CORRAL_REPLICA_SNAPSHOT_DISK_H
 #define CORRAL_REPLICA_SNAPSHOT_DISK_H
 
@@ -129,5 +129,37 @@ void restore_discard_staged(struct replica *r);
  * once the tree has been replaced. Must not be called while
  * checkpoint_waits_for_disk() is true. */
 bool restore_apply_continue(struct replica *r);
+
+/* ---- load.c */
+
+/* The state of loading the tree from disk (load.c). */
+struct load {
+    bool active;
+    /* True once the store has been told to install a received snapshot.
+     * Everything stored from then on belongs to the tree that will be loaded,
+     * not to the one in memory. */
+    bool tree_outdated;
+    uint64_t count;     /* The number of loads that have started. */
+    uint64_t requested; /* The number of loads, including queued loads. */
+    /* Loads up to and including this number produce a tree that a later
+     * snapshot has replaced. Only a later load clears tree_outdated. */
+    uint64_t last_outdated;
+    struct marker_record marker;
+    bool marker_seen;
+    /* The czxid of /zookeeper/config in the previous tree. A different czxid in
+     * the new tree shows that a backup was restored. */
+    zxid_t restored;
+};
+
+void load_begin(struct replica *r);
+/* Loads one chunk of checkpoint records. Takes ownership of payload. */
+void load_chunk(struct replica *r, struct blob *payload);
+/* The following three functions are the steps of a load that a restore shares.
+ * load_verify() finishes the tree, and compares its counts and digests with the
+ * marker record. */
+void load_clear_tree(struct replica *r);
+void load_records(struct replica *r, struct slice list);
+void load_verify(struct replica *r, zxid_t zxid);
+void load_end(struct replica *r, zxid_t zxid);
 
 #endif
