@@ -89,7 +89,7 @@ def default(column: str) -> str:
 
 
 def key_entry(name: str, row: Call) -> str:
-    _, _, column, initial, description = row.arguments
+    _, _, _, column, initial, description = row.arguments
     kind, arguments = unwrap(column)
     modifiers = []
     while kind in MODIFIERS:

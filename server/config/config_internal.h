@@ -62,6 +62,7 @@ struct config_key {
     const char *name;
     enum config_class class;
     enum config_type type;
+    enum config_sharing sharing;
     bool secret;          /* the value is never printed */
     bool clamped;         /* a number out of range is clamped, with a warning */
     bool stored;          /* the value is stored in struct config */
@@ -87,7 +88,6 @@ const char *config_key_suggest(const char *name);
 const struct config_key *config_keys(size_t *count);
 /* Returns the key that the alias `name` stands for, or otherwise name. */
 const char *config_key_usual_name(const char *name);
-enum config_sharing config_row_sharing(const struct config_key *key);
 
 struct config_location {
     const char *file; /* not owned by this structure */

@@ -53,8 +53,12 @@
 #define TYPE_PASSWORD TYPE_SECRET(OPTIONAL(TEXT))
 
 /* Converts the rows of config_keys.def into elements of keys[]. */
-#define KEY(text, member, kind, value, description) \
-    {.name = (text), member, TYPE_##kind, .initial = (value)},
+#define KEY(text, shared, member, kind, value, description) \
+    {.name = (text),                                        \
+     .sharing = CONFIG_##shared,                            \
+     member,                                                \
+     TYPE_##kind,                                           \
+     .initial = (value)},
 #define UNSET(text) NULL
 #define MEMBER(field)                                         \
     .stored = true, .offset = offsetof(struct config, field), \

@@ -11,8 +11,8 @@ Test(server_config_sharing, every_supported_key_is_classified)
 
     for (size_t i = 0; i < count; i++) {
         cr_expect(keys[i].class != CONFIG_WORKS ||
-                      config_row_sharing(&keys[i]) != CONFIG_UNCLASSIFIED,
-                  "add %s to server/config/sharing.c", keys[i].name);
+                      keys[i].sharing != CONFIG_UNCLASSIFIED,
+                  "%s", keys[i].name);
     }
 }
 
