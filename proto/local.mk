@@ -30,6 +30,7 @@ proto_libproto_a_SOURCES = \
 	proto/peer_bodies.def proto/peer_body.c proto/peer_body.h \
 	proto/redaction.c proto/redaction.h \
 	proto/recovery.c proto/recovery.h \
+	proto/quorum.c proto/quorum.h \
 	proto/quota_limits.c proto/quota_limits.h \
 	proto/record.c proto/record.h \
 	proto/server_id.h \
@@ -42,6 +43,7 @@ proto_libproto_a_SOURCES = \
 	proto/store_op.h \
 	proto/stored_value.c proto/stored_value.h \
 	proto/text.c proto/text.h \
+	proto/tick.h \
 	proto/txn.c proto/txn.h \
 	proto/wait_reason.c proto/wait_reason.h proto/wait_reasons.def \
 	proto/zxid.h

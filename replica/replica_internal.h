@@ -25,6 +25,7 @@
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
+#include "proto/tick.h"
 #include "replica/clients/confirm.h"
 #include "replica/clients/conns.h"
 #include "replica/clients/drain.h"
@@ -39,13 +40,13 @@
 #include "replica/stats/counts.h"
 #include "replica/tenants/fair_queue.h"
 #include "replica/tenants/fences.h"
+#include "replica/write/deliver.h"
 #include "replica/write/replay_buffer.h"
 #include "replica/write/resend.h"
 #include "replica/write/space.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 
-#define TICK_MS 20
 /* The limit on the total size of the requests that are waiting for a result
  * from the leader. A single request may take the total over this limit. The
  * limit keeps a stalled disk or busy learners from exhausting the leader's
@@ -74,12 +75,13 @@ struct server_state {
     /* The time at which delayed COMMITs must be sent, or 0 if there are
      * none. */
     int64_t commits_due_ms;
+    /* True if the disk is low on space, or would be after a staged restore. */
     bool disk_low;
     /* The last REPLICA_DISK_SPACE input. reserve_bytes is 0 before the first
      * one, and if the server keeps no reserve. */
     struct {
         uint64_t free_bytes, reserve_bytes;
-        bool low;
+        bool reported_low;
     } disk;
     /* True if the quorum oracle (oraclePath) last allowed this server to
      * continue without the other voter. */
@@ -245,7 +247,7 @@ static inline zxid_t last_restore_zxid(const struct replica *r)
 /* Returns true if writing this many bytes would leave the disk low on space. */
 static inline bool disk_lacks_space(const struct replica *r, uint64_t bytes)
 {
-    return r->server.disk.low ||
+    return r->server.disk.reported_low ||
            (bytes > 0 && r->server.disk.reserve_bytes > 0 &&
             r->server.disk.free_bytes < r->server.disk.reserve_bytes + bytes);
 }

@@ -1,10 +1,14 @@
 include $(srcdir)/server/admin/local.mk
 include $(srcdir)/server/clients/local.mk
 include $(srcdir)/server/config/local.mk
+include $(srcdir)/server/disk/local.mk
 include $(srcdir)/server/join/local.mk
+include $(srcdir)/server/loop/local.mk
+include $(srcdir)/server/membership/local.mk
 include $(srcdir)/server/migrate/local.mk
 include $(srcdir)/server/peers/local.mk
 include $(srcdir)/server/sasl/local.mk
+include $(srcdir)/server/web/local.mk
 
 if SERVER
 program_libraries += server/libserver.a
@@ -14,34 +18,24 @@ server_libserver_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(GSASL_CFLAGS) \
 server_libserver_a_SOURCES = \
 	$(server_admin_sources) $(server_clients_sources) \
 	$(server_config_sources) $(server_migrate_sources) \
+	$(server_loop_sources) \
+	$(server_disk_sources) \
+	$(server_web_sources) \
+	$(server_membership_sources) \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
-	server/archive.c server/archive.h \
 	server/log/audit.c server/log/audit.h \
 	server/boot.c server/boot.h \
 	server/process/bus_error.c server/process/bus_error.h \
 	server/certificates.c server/certificates.h \
 	server/process/crash_record.c server/process/crash_record.h \
-	server/disk.c server/disk.h server/disk_inline.c \
-	server/disk_internal.h server/loop_effects.c \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
-	server/deferred_timer.c server/deferred_timer.h \
-	server/deleter.c server/deleter.h \
 	server/process/ephemeral.c server/process/ephemeral.h \
 	server/log/event_log.c server/log/event_log.h \
-	server/history_thread.c server/history_thread.h \
 	server/log/journal.c server/log/journal.h \
 	server/log/line_writer.c server/log/line_writer.h \
 	server/log/log_writer.c server/log/log_writer.h \
-	server/loop.c server/loop.h server/loop_input.h \
-	server/loop_internal.h server/loop_status.c \
-	server/heap.c server/heap.h \
-	server/loop_memory.c \
-	server/memory_monitor.c server/memory_monitor.h \
-	server/members.c server/members.h \
-	server/members_file.c \
-	server/members_trust.c server/members_trust.h \
-	server/relocation.c server/relocation.h \
+	server/loop_input.h \
 	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \
 	server/maintenance/new_ensemble_plan.c \
 	server/maintenance/new_ensemble_plan.h \
@@ -56,15 +50,11 @@ server_libserver_a_SOURCES = \
 	server/recent_stats.c server/recent_stats.h \
 	server/process/service_status.c server/process/service_status.h \
 	server/replace_file.c server/replace_file.h \
-	server/shutdown.c server/shutdown.h \
 	server/process/signals.c server/process/signals.h \
 	server/log/slow_steps.c server/log/slow_steps.h \
 	server/view.h \
 	server/process/waiting.c server/process/waiting.h \
 	server/process/watchdog.c server/process/watchdog.h \
-	server/api_access.c server/api_access.h \
-	server/web.c server/web.h \
-	server/web_connect.c server/web_connect.h \
 	server/maintenance/import_first.c server/maintenance/import_first.h \
 	server/maintenance/zookeeper_data.c server/maintenance/zookeeper_data.h
 # The build time comes from SOURCE_DATE_EPOCH if that is set, so that builds

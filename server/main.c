@@ -19,28 +19,28 @@
 #include "io/thread.h"
 #include "io/tls/tls.h"
 #include "proto/server_id.h"
-#include "server/archive.h"
 #include "server/boot.h"
 #include "server/config/config.h"
 #include "server/config/descriptors.h"
-#include "server/deleter.h"
-#include "server/heap.h"
+#include "server/disk/archive.h"
+#include "server/disk/deleter.h"
 #include "server/import/import.h"
 #include "server/join/join.h"
 #include "server/log/audit.h"
 #include "server/log/journal.h"
 #include "server/log/log_writer.h"
-#include "server/loop.h"
+#include "server/loop/heap.h"
+#include "server/loop/loop.h"
 #include "server/maintenance/downgrade.h"
 #include "server/maintenance/import_first.h"
 #include "server/maintenance/new_ensemble.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
+#include "server/membership/membership.h"
 #include "server/options.h"
 #include "server/process/ephemeral.h"
 #include "server/process/notify.h"
 #include "server/process/signals.h"
-#include "server/relocation.h"
 #include "server/sasl/ticket.h"
 
 /* Opens /dev/null as standard input, output or error if any of them is closed.
@@ -234,11 +234,13 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
 }
 
 /* Without forceSync, the log has no syncs that a deletion could delay. */
-static void start_deleter(const struct config *config)
+static void start_deleter(const struct config *config,
+                          const struct membership *membership)
 {
     if (config->force_sync) {
-        (void)deleter_start(config->data_dir, config->log_dir,
-                            descriptors_get_limits(config).deleted_files);
+        (void)deleter_start(
+            config->data_dir, config->log_dir,
+            descriptors_get_limits(config, membership->ensemble).deleted_files);
     }
 }
 
@@ -247,18 +249,20 @@ static void start_deleter(const struct config *config)
 static int run_server(struct service *service)
 {
     struct restart_state restart_state = {0};
+    struct membership membership;
     struct loop *loop;
     int err = start_audit_log(&service->config);
     bool again = err == 0;
 
+    membership_init(&membership, &service->config);
     while (again) {
         archive_start(&service->config);
-        err = loop_create(&service->config, &restart_state, &loop);
+        err = loop_create(&service->config, &membership, &restart_state, &loop);
         audit_write_server_event("serverStart",
                                  err == 0 ? "success" : "failure");
         again = err == 0;
         if (err == 0) {
-            start_deleter(&service->config);
+            start_deleter(&service->config, &membership);
             err = loop_run(loop, announce_ready, service);
             again = loop_should_restart(loop);
             loop_destroy(loop);
@@ -267,6 +271,7 @@ static int run_server(struct service *service)
         }
         archive_stop();
     }
+    membership_deinit(&membership);
     audit_flush();
     if (err == 0) {
         log_event(LOG_INFO, "stopped", "reason=signal");
@@ -310,8 +315,7 @@ static int load_config(const struct options *options, struct config *config)
         return EXIT_FAILURE;
     }
     /* A running server would make the test of the stored address fail. */
-    if (options->check_file == NULL &&
-        relocation_affects_members_file(config) &&
+    if (options->check_file == NULL && membership_file_is_relocated(config) &&
         config_read_without_members_file(config, file, options->data_dir) !=
             0) {
         return EXIT_FAILURE;

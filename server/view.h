@@ -5,14 +5,15 @@
 #define CORRAL_SERVER_VIEW_H
 
 #include "proto/peer.h"
-#include "server/archive.h" /* archive_get_counts() */
+#include "server/disk/archive.h" /* archive_get_counts() */
 #include "server/history/status.h"
-#include "server/memory_monitor.h"
+#include "server/loop/memory_monitor.h"
 #include "server/process/waiting.h"
 #include "store/store.h"
 
 struct loop;
 struct config;
+struct membership;
 struct replica;
 
 /* The memory held for clients and its limit, in bytes, and the number of
@@ -82,6 +83,7 @@ struct migrate_view {
 
 struct loop_view {
     const struct config *config;
+    const struct membership *membership;
     struct replica *replica; /* only for the functions in replica/inspect.h */
     uint16_t client_port;
     size_t clients;    /* number of client connections */

@@ -17,6 +17,7 @@
 #include "base/text_file.h"
 #include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
+#include "proto/quorum.h"
 #include "proto/record.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
@@ -25,8 +26,7 @@
 #include "server/import/import.h"
 #include "server/maintenance/new_ensemble_plan.h"
 #include "server/maintenance/other_server.h"
-#include "server/maintenance/own_data.h"
-#include "server/relocation.h"
+#include "server/membership/membership.h"
 #include "store/store.h"
 
 struct recovery_run {
@@ -40,7 +40,8 @@ struct recovery_run {
     struct new_ensemble_result result;
     /* What the queries of the other servers have found. */
     bool has_quorum, may_be_serving, newer_data_exists, is_unnecessary;
-    size_t running_voters; /* only those with complete data */
+    /* The running voters with complete data, by index in plan.members. */
+    uint64_t running_voters;
 };
 
 static int report_failure(const char *why)
@@ -48,6 +49,18 @@ static int report_failure(const char *why)
     (void)fflush(stdout);
     (void)fprintf(stderr, "corrald: cannot create a new ensemble: %s\n", why);
     return ERR_INVALID;
+}
+
+static int report_refusal(const struct recovery_run *recovery,
+                          enum start_refusal refusal)
+{
+    struct buf why = {0};
+    int err;
+
+    start_format_refusal(refusal, store_server_id(recovery->store), &why);
+    err = report_failure(buf_text(&why));
+    buf_deinit(&why);
+    return err;
 }
 
 /* ---- reading the existing data ---- */
@@ -111,9 +124,10 @@ static int open_existing_store(struct recovery_run *recovery)
     if (err != 0) {
         return err;
     }
-    return own_data_has_other_identity(config, recovery->store, error,
-                                       sizeof(error))
-               ? report_failure(error)
+    return start_has_other_identity(config->my_id,
+                                    store_server_id(recovery->store),
+                                    store_durable_state(recovery->store))
+               ? report_refusal(recovery, START_MEMBER_DATA)
                : 0;
 }
 
@@ -136,16 +150,16 @@ static int prepare_plan(struct recovery_run *recovery)
                     sizeof(plan->placeholder_password),
                     0) == sizeof(plan->placeholder_password));
     plan->min_zxid = recovery->options->min_zxid;
-    plan->relocated =
-        relocation_detect(recovery->config, &plan->durable) != RELOCATION_NONE;
+    plan->relocated = membership_detect_relocation(
+                          recovery->config, &plan->durable) != RELOCATION_NONE;
     if (plan->relocated && recovery->config->configured_count == 0) {
-        return report_failure(RELOCATION_NEEDS_OWN_LINE);
+        return report_refusal(recovery, START_NEEDS_OWN_LINE);
     }
     if (plan->ensemble || plan->relocated) {
         struct buf text = {0};
 
         if (plan->relocated) {
-            relocation_format_configured(recovery->config, &text);
+            membership_format_configured(recovery->config, &text);
         } else {
             config_format_members(recovery->config, &text);
         }
@@ -186,6 +200,12 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
 
 /* ---- informing the operator ---- */
 
+static uint64_t member_bit(const struct recovery_run *recovery,
+                           const struct member *member)
+{
+    return UINT64_C(1) << (member - recovery->plan.members.items);
+}
+
 /* Describes a server that is running without a quorum. */
 static void print_waiting_server(struct recovery_run *recovery,
                                  const struct member *member,
@@ -207,7 +227,8 @@ static void print_waiting_server(struct recovery_run *recovery,
         (void)printf(": running without a quorum, %szxid 0x%" PRIx64,
                      newer ? "has NEWER DATA, " : "", data->zxid);
         recovery->newer_data_exists |= newer;
-        recovery->running_voters += member->weight > 0 ? 1 : 0;
+        recovery->running_voters |=
+            member->weight > 0 ? member_bit(recovery, member) : 0;
     }
 }
 
@@ -252,11 +273,9 @@ static void print_other_servers(struct recovery_run *recovery)
 {
     const struct member_list *members = &recovery->plan.members;
     const struct member *self = members_find(members, recovery->config->my_id);
-    size_t voters = 0;
 
     (void)printf("The other servers are:\n");
     for (size_t i = 0; i < members->count; i++) {
-        voters += members->items[i].weight > 0 ? 1 : 0;
         if (members->items[i].id != recovery->config->my_id) {
             print_member(recovery, &members->items[i]);
         }
@@ -265,7 +284,7 @@ static void print_other_servers(struct recovery_run *recovery)
         "They will quarantine their data and resynchronize from this "
         "server. Make sure\nthat the unreachable servers stay stopped until "
         "this server is running.\n\n");
-    if (2 * recovery->running_voters > voters) {
+    if (quorum_reached_in_list(members, recovery->running_voters)) {
         (void)printf("WARNING: A majority of the voters is STILL RUNNING with "
                      "data, and will form a\nquorum as soon as those voters "
                      "can reach each other.\n\n");
@@ -275,10 +294,11 @@ static void print_other_servers(struct recovery_run *recovery)
                      "If you continue, both\nensembles can accept writes and "
                      "grant the same locks.\n\n");
     }
-    recovery->is_unnecessary = recovery->running_voters > 0 && self != NULL &&
-                               self->weight > 0 &&
-                               !store_log_is_outdated(recovery->store) &&
-                               2 * (recovery->running_voters + 1) > voters;
+    recovery->is_unnecessary =
+        recovery->running_voters != 0 && self != NULL && self->weight > 0 &&
+        !store_log_is_outdated(recovery->store) &&
+        quorum_reached_in_list(members, recovery->running_voters |
+                                            member_bit(recovery, self));
     if (recovery->is_unnecessary) {
         (void)printf("WARNING: Starting this server as usual would restore the "
                      "quorum without losing\nany writes.\n\n");

@@ -75,26 +75,32 @@ size_t peer_table_find(const struct net_peer *net, uint64_t id)
     return SIZE_MAX;
 }
 
+bool peer_uses_observer_master(const struct net_peer *net)
+{
+    return net->config->observer_port != 0 &&
+           membership_is_observer(net->membership);
+}
+
 void peer_table_init(struct net_peer *net)
 {
-    const struct config *config = net->config;
+    const struct membership *membership = net->membership;
 
     net->members = MEM_ARRAY(struct peer_member, PEER_MEMBERS_MAX);
-    for (size_t i = 0; i < config->servers_count; i++) {
-        size_t entry = allocate_entry(net, config->servers[i].id);
+    for (size_t i = 0; i < membership->servers_count; i++) {
+        size_t entry = allocate_entry(net, membership->servers[i].id);
 
         CHECK(entry == i);
         net->members[i].slot = i;
         net->members[i].named = true;
-        set_server_line(&net->members[i], &config->servers[i]);
+        set_server_line(&net->members[i], &membership->servers[i]);
     }
-    net->self = peer_table_find(net, config->my_id);
+    net->self = peer_table_find(net, membership->my_id);
     /* This server was removed from the ensemble, but may be added again. */
     if (net->self == SIZE_MAX) {
-        net->self = allocate_entry(net, config->my_id);
+        net->self = allocate_entry(net, membership->my_id);
         CHECK(net->self != SIZE_MAX);
-        if (config->own.host != NULL) {
-            set_server_line(&net->members[net->self], &config->own);
+        if (membership->former_own.host != NULL) {
+            set_server_line(&net->members[net->self], &membership->former_own);
         }
     }
     update_own_address(net);
@@ -293,19 +299,14 @@ void peer_table_save_announced(struct peer_member *member, struct slice address,
     }
 }
 
-static bool has_announced(const struct peer_member *member,
-                          const struct server_line *line)
+const struct server_line *net_peer_announced(const struct net_peer *net,
+                                             uint64_t id)
 {
-    return member->id == line->id && member->announced.host != NULL &&
-           server_line_same_peer_address(&member->announced, line);
-}
+    size_t entry = net != NULL ? peer_table_find(net, id) : SIZE_MAX;
 
-bool net_peer_has_announced(const struct net_peer *net,
-                            const struct server_line *line)
-{
-    size_t entry = net != NULL ? peer_table_find(net, line->id) : SIZE_MAX;
-
-    return entry != SIZE_MAX && has_announced(&net->members[entry], line);
+    return entry != SIZE_MAX && net->members[entry].announced.host != NULL
+               ? &net->members[entry].announced
+               : NULL;
 }
 
 struct slice net_peer_called_host(const struct net_peer *net)
@@ -313,29 +314,18 @@ struct slice net_peer_called_host(const struct net_peer *net)
     return net != NULL ? buf_bytes(&net->called) : SLICE_LITERAL("");
 }
 
-/* Returns true if the member's announced address may be used. A server with
- * data accepts only a configured address, because the announcement could come
- * from a copy of the member. */
-static bool may_use_announced(const struct net_peer *net,
-                              const struct peer_member *member)
-{
-    for (size_t i = 0; i < net->config->configured_count; i++) {
-        if (has_announced(member, &net->config->configured[i])) {
-            return true;
-        }
-    }
-    return member->provisional && member->announced.host != NULL;
-}
-
 /* Alternates the addresses, because only the listed address works with NAT. */
 void peer_table_try_other_address(struct net_peer *net, size_t entry)
 {
     struct peer_member *member = &net->members[entry];
+    const struct server_line *configured = server_lines_find(
+        net->config->configured, net->config->configured_count, member->id);
 
     if (member->replaced.host != NULL) {
         update_member_address(net, entry, &member->replaced);
         server_line_deinit(&member->replaced);
-    } else if (may_use_announced(net, member)) {
+    } else if (addresses_may_use_announced(net_peer_announced(net, member->id),
+                                           configured, member->provisional)) {
         member->replaced = server_line_copy(&member->line);
         update_member_address(net, entry, &member->announced);
     }

@@ -51,8 +51,6 @@ check() { # DIRECTORY "ALLOWED LAYERS" "ALLOWED SYSTEM HEADERS"
                 esac
                 echo "$file: includes \"$inc\": only hello.c, members.c, peer*.c, txn.c, record.c, pb*.c may"
                 failed=1
-            elif [ "$file $inc" = 'server/maintenance/quorum_check.c zab/quorum.h' ]; then
-                : # An offline command must count votes exactly as the server does.
             elif ! allowed "$dir" "$ours"; then
                 echo "$file: includes \"$inc\": $folder/ may not see $dir/"
                 failed=1
@@ -105,8 +103,8 @@ check server/history 'base proto znode store server/history' '*'
 for topic in '' /clients /ensemble /read /snapshot /stats /tenants /write; do
     check replica$topic 'base proto proto/apache zab znode session replica' "$pure"
 done
-for part in '' /admin /clients /config /log /maintenance /migrate /peers \
-    /process /sasl; do
+for part in '' /admin /clients /config /disk /log /loop \
+    /maintenance /membership /migrate /peers /process /sasl /web; do
     check server$part 'base io io/tls proto proto/apache replica store
 server/history server/import server/import/files http client-lib/admin server' '*'
 done
@@ -171,8 +169,9 @@ if grep -rn --include='*.[ch]' '#include "store/old/' store server tools |
     failed=1
 fi
 # These parts of server/ do not include one another. They share only
-# server/loop_input.h (input), server/view.h (output) and server/admin_job.h with
-# the process. The tools do not include one another either.
+# server/loop_input.h (input), server/view.h (output), server/admin_job.h and
+# server/membership/membership.h with the process. The tools do not include one
+# another either.
 for part in server/admin server/clients server/config server/migrate \
     server/peers server/sasl tools/bench tools/corral tools/dump; do
     case $part in
@@ -185,6 +184,10 @@ for part in server/admin server/clients server/config server/migrate \
             shared="$shared|config/tls_load|import/[a-z_/]+" ;;
         *) shared='config/[a-z]+|loop_input|certificates|view|admin_job' ;;
     esac
+    case $part in
+        server/config | tools/*) ;;
+        *) shared="$shared|membership/membership" ;;
+    esac
     if grep -rsnE --include='*.[ch]' '#include "(server|tools)/' $part |
         grep -vE "\"($part/[a-z_/]+|${part%%/*}/($shared))\.(h|def)\""; then
         echo "$part/: only its own headers; of ${part%%/*}/: $shared"
@@ -193,8 +196,15 @@ for part in server/admin server/clients server/config server/migrate \
 done
 if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
     server/log/*.[ch] server/maintenance/*.[ch] server/process/*.[ch] \
+    server/disk/*.[ch] server/loop/*.[ch] server/membership/*.[ch] \
+    server/web/*.[ch] \
     2>/dev/null | grep -vE '^(server/[a-z]+/)[^:]*:[0-9]+:#include "\1'; then
     echo 'server/: an _internal.h is private to its subdirectory'
+    failed=1
+fi
+if grep -rn --include='*.[ch]' '#include "server/membership/' server |
+    grep -v -e '^server/membership/' -e '"server/membership/membership.h"'; then
+    echo 'server/: of membership/, only membership.h'
     failed=1
 fi
 # Recipes are built on the public API, plus the few internal headers listed

@@ -14,6 +14,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
 
     *view = (struct loop_view){
         .config = &fake.config,
+        .membership = &fake.membership,
         .replica = (struct replica *)(void *)loop, /* never dereferenced */
         .client_port = 2181,
         .clients = fake.conns,
@@ -68,6 +69,11 @@ void inspect_differing_voters(const struct replica *replica, struct buf *out)
 {
     (void)replica;
     (void)out;
+}
+uint64_t inspect_competing_leader(const struct replica *replica)
+{
+    (void)replica;
+    return 0;
 }
 uint64_t inspect_lock_wait(const struct replica *replica, int64_t *left_ms)
 {
@@ -302,7 +308,7 @@ void admin_rig_set_up(void)
     memset(&fake, 0, sizeof(fake));
     fake.server.serving = true;
     fake.server.role = ZAB_LEADING;
-    fake.server.phase = "leading";
+    fake.server.phase = ZAB_PHASE_LEADING;
     fake.config.tick_ms = 1000;
     fake.config.data_dir = "/d";
     fake.config.log_dir = "/l";

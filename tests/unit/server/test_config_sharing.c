@@ -11,8 +11,8 @@ Test(server_config_sharing, every_supported_key_is_classified)
 
     for (size_t i = 0; i < count; i++) {
         cr_expect(keys[i].class != CONFIG_WORKS ||
-                      config_row_sharing(&keys[i]) != CONFIG_UNCLASSIFIED,
-                  "add %s to server/config/sharing.c", keys[i].name);
+                      keys[i].sharing != CONFIG_UNCLASSIFIED,
+                  "%s", keys[i].name);
     }
 }
 
@@ -29,7 +29,9 @@ Test(server_config_sharing, passwords_and_machine_keys_are_not_sent)
                                   &said),
                  0);
     buf_deinit(&said);
-    config_format_shared(&config, &text);
+    config_format_shared(
+        &config, !config.ensemble ? config_own_server_line(&config) : NULL,
+        &text);
     cr_expect_str_eq(buf_text(&text),
                      "myid=1\nclientPort=2181\ntickTime=3000\ninitLimit=10\n"
                      "syncLimit=5\nmaxCnxns=2\nssl.keyStore.password=\n"

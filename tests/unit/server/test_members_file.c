@@ -15,7 +15,7 @@
 #include "proto/server_id.h"
 #include "replica/inspect.h"
 #include "server/config/config.h"
-#include "server/members.h"
+#include "server/membership/membership_internal.h"
 
 #define ONE "server.1=a:1:2:participant;0.0.0.0:2181\n"
 #define TWO "server.2=b:1:2:participant;0.0.0.0:2181\n"
@@ -127,22 +127,50 @@ TestSuite(server_members_file, .init = begin, .fini = end, .timeout = 120);
 static void start(const char *name)
 {
     struct config config;
+    struct membership membership;
     struct members_file *file;
 
     config_init(&config);
     cr_assert_eq(config_read(&config, path(name), NULL), 0);
-    file = members_file_open(&config);
-    members_file_write(file, NULL, &config);
+    membership_init(&membership, &config);
+    file = members_file_open(membership.version);
+    members_file_write(file, NULL, &config, &membership);
     members_file_close(file);
+    membership_deinit(&membership);
     config_deinit(&config);
 }
 
-/* Applies a membership change. As in server/members.c, a removed server keeps
- * its own line. */
+/* Checks that the text of conf and hlth has the weights and groups of the list.
+ */
+static void expect_same_votes(const struct membership *membership,
+                              const struct member_list *list)
+{
+    struct arena *arena = arena_create(4096);
+    struct member_list shown;
+    struct buf text = {0};
+
+    membership_format(membership, &text);
+    cr_assert_null(members_text_parse(buf_bytes(&text), arena, &shown), "%s",
+                   buf_text(&text));
+    for (size_t i = 0; membership->ensemble && i < list->count; i++) {
+        const struct member *found = members_find(&shown, list->items[i].id);
+
+        cr_assert_not_null(found, "%s", buf_text(&text));
+        cr_expect_eq(found->weight, list->items[i].weight, "%s",
+                     buf_text(&text));
+        cr_expect_eq(found->group, list->items[i].group, "%s", buf_text(&text));
+    }
+    buf_deinit(&text);
+    arena_destroy(arena);
+}
+
+/* Applies a membership change. As in server/membership/links.c, a removed
+ * server keeps its own line. */
 static void change(const struct member_list *list)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, list->count + 1);
     struct members_file *file;
+    struct membership membership;
     struct config config;
     size_t count = 0;
 
@@ -156,10 +184,13 @@ static void change(const struct member_list *list)
             server_line_parse(list->items[i].address, &lines[count]));
         lines[count++].id = list->items[i].id;
     }
-    file = members_file_open(&config);
-    config_members_set(&config, lines, count, 0x10000002f);
-    members_file_write(file, NULL, &config);
+    membership_init(&membership, &config);
+    file = members_file_open(membership.version);
+    membership_set(&membership, &config, lines, count, list, 0x10000002f);
+    expect_same_votes(&membership, list);
+    members_file_write(file, NULL, &config, &membership);
     members_file_close(file);
+    membership_deinit(&membership);
     config_deinit(&config);
 }
 
