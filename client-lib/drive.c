@@ -73,7 +73,9 @@ void drive_get_poll_events(struct corral *client, struct drive_interest *wants)
     wants->timeout_ms = min_timeout(conn_wait_ms(client, now_ms),
                                     client_ms_until_next_post(client, now_ms));
     wants->timeout_ms = min_timeout(
-        wants->timeout_ms, ms_until(early_move_due_ms(client), now_ms));
+        wants->timeout_ms,
+        ms_until(earlier(silence_due_ms(client), early_move_due_ms(client)),
+                 now_ms));
     if (client->closing) {
         wants->timeout_ms = min_timeout(
             wants->timeout_ms, ms_until(client->close_until_ms, now_ms));
@@ -99,6 +101,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
         input_complete_withheld(client);
         client_run_posted_functions(client, now_ms);
         conn_tick(client, now_ms);
+        silence_tick(client, now_ms);
         early_move_tick(client, now_ms);
         conn_continue_close(client, now_ms);
         if (client->closing && conn_close_can_complete(client, now_ms)) {

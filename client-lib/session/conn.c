@@ -634,6 +634,12 @@ void conn_disconnect(struct corral *client, const char *reason)
     conn_on_failure(client, (struct failure){FAILURE_OTHER, reason});
 }
 
+void conn_leave_silent_server(struct corral *client, const char *reason)
+{
+    client->conn.search.silent_count = 1;
+    conn_on_failure(client, (struct failure){FAILURE_TIMEOUT, reason});
+}
+
 void conn_terminate(struct corral *client, int state, int code)
 {
     struct conn *conn = &client->conn;

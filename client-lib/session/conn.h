@@ -295,6 +295,9 @@ struct failure conn_last_error(struct conn *conn);
 void conn_on_failure(struct corral *client, struct failure failure);
 /* Calls conn_on_failure() with the cause FAILURE_OTHER. */
 void conn_disconnect(struct corral *client, const char *reason);
+/* Calls conn_on_failure() with the cause FAILURE_TIMEOUT, and prepares the
+ * search for the possibility of further silent servers. */
+void conn_leave_silent_server(struct corral *client, const char *reason);
 /* Handles a failed connection attempt. With the fail_fast option, fails the
  * requests that are waiting for a connection. */
 void conn_attempt_failed(struct corral *client);
@@ -368,10 +371,10 @@ struct monitor_servers early_move_servers(const struct conn *conn);
 
 /* ---- silence.c ----------------------------------------------------------- */
 
-/* Returns true if the established connection has been silent for so long that
- * the caller must close it. Sends probes if necessary. */
-bool silence_has_expired(struct corral *client, int64_t now_ms);
-/* Returns when silence_has_expired() must be called, or INT64_MAX. */
+/* Sends probes while an established connection is silent, and closes the
+ * connection when its time is up. */
+void silence_tick(struct corral *client, int64_t now_ms);
+/* Returns when silence_tick() must be called, or INT64_MAX. */
 int64_t silence_due_ms(const struct corral *client);
 
 /* ---- handshake.c --------------------------------------------------------- */

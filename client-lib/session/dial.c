@@ -391,12 +391,6 @@ static void try_next_address(struct corral *client, int64_t now_ms)
     }
 }
 
-static void leave_silent_server(struct corral *client, const char *reason)
-{
-    client->conn.search.silent_count = 1;
-    conn_on_failure(client, (struct failure){FAILURE_TIMEOUT, reason});
-}
-
 /* Reports the LOST state if no reply has confirmed the session for two thirds
  * of its timeout, and reports CONNECTED again once a reply does. */
 static void check_session_lost(struct corral *client, int64_t now_ms)
@@ -425,10 +419,11 @@ static void check_session_lost(struct corral *client, int64_t now_ms)
      * show that the session is alive. */
     if (state == CORRAL_STATE_CONNECTED &&
         !conn_has_unread_input(&client->conn)) {
-        leave_silent_server(client, client->conn.link.silence.probing_ms != 0
-                                        ? "the server stopped responding"
-                                        : "the session was not confirmed for "
-                                          "two thirds of its timeout");
+        conn_leave_silent_server(client,
+                                 client->conn.link.silence.probing_ms != 0
+                                     ? "the server stopped responding"
+                                     : "the session was not confirmed for "
+                                       "two thirds of its timeout");
     }
     client_log(client, CORRAL_LOG_WARN,
                "the session is presumed lost: it was not confirmed for two "
@@ -503,10 +498,6 @@ static void check_connection_timers(struct corral *client, int64_t now_ms)
     const struct link *link = &conn->link;
     int timeout_ms = corral_timeout_ms(client);
 
-    if (silence_has_expired(client, now_ms)) {
-        leave_silent_server(client, "the server stopped responding");
-        return;
-    }
     if (conn_may_ping(conn) &&
         now_ms >= deadline_ping_ms(link->sent_ms, timeout_ms)) {
         conn_queue_ping(conn, now_ms);
@@ -665,7 +656,6 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
             if (conn_oldest_is_withheld(conn)) {
                 return 0;
             }
-            shorten_wait(&wait_ms, silence_due_ms(client), now_ms);
             if (!link->blocked) {
                 shorten_wait(&wait_ms, conn_confirmation_due_ms(client),
                              now_ms);

@@ -92,7 +92,7 @@ static int64_t probe(struct corral *client, int64_t alive_ms, int64_t now_ms)
                                          timeout_ms);
 }
 
-bool silence_has_expired(struct corral *client, int64_t now_ms)
+static bool has_expired(struct corral *client, int64_t now_ms)
 {
     struct link *link = &client->conn.link;
     const struct reply_wait wait = describe_wait(client);
@@ -118,11 +118,18 @@ bool silence_has_expired(struct corral *client, int64_t now_ms)
     return now_ms >= leave_ms;
 }
 
+void silence_tick(struct corral *client, int64_t now_ms)
+{
+    if (client->conn.phase == CONN_UP && has_expired(client, now_ms)) {
+        conn_leave_silent_server(client, "the server stopped responding");
+    }
+}
+
 int64_t silence_due_ms(const struct corral *client)
 {
     const struct reply_wait wait = describe_wait(client);
 
-    return wait.oldest_ms == 0
+    return client->conn.phase != CONN_UP || wait.oldest_ms == 0
                ? INT64_MAX
                : later(deadline_probe_ms(&wait, corral_timeout_ms(client)),
                        client->conn.link.silence.due_ms);
