@@ -13,6 +13,7 @@ Requires Debian's clickhouse-server, patroni and postgresql. The exit status is
 import contextlib
 import glob
 import json
+import logging
 import os
 import shutil
 import signal
@@ -25,9 +26,11 @@ from typing import Any, Iterator, List
 from harness import named_tests
 from harness.certificates import Authority
 from harness.checks import equal, wait_for
+from harness.clickhouse_server import CLICKHOUSE_USERS
 from harness.fenced import SHOP, Team
 from harness.processes import capture
-from test_stale_ephemerals import CLICKHOUSE_USERS
+
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 DEADLINE = 180
 CLICKHOUSE_CONFIG = """<yandex>

@@ -13,11 +13,11 @@ import re
 import sys
 from typing import Any, Callable, Iterator, List
 
-import test_dropin
-import test_suites
 from harness import apache_server, dropin, named_tests
 from harness.checks import equal
+from harness.client_suites import KAZOO, OURS, with_path
 from harness.corral_server import CorralServer
+from harness.dropin_programs import EVERY, cli_session, load_gen, need_debians
 from harness.guard_support import CorralProxy
 from harness.processes import capture
 
@@ -30,7 +30,7 @@ EXCLUDED = {
 
 
 def test_kazoo_recipe_tests_pass() -> None:
-    env = test_suites.with_path(test_suites.OURS)
+    env = with_path(OURS)
     env.update(ZOOKEEPER_VERSION='3.8.0',
                ZOOKEEPER_CLASSPATH=apache_server.class_path(),
                # test_suites.py may be using the default ports.
@@ -39,7 +39,7 @@ def test_kazoo_recipe_tests_pass() -> None:
     output = capture([
         sys.executable, '-m', 'pytest', '-q', '-p', 'no:cacheprovider', '-p',
         'kazoo_proxy_plugin', '--pyargs',
-        *('kazoo.tests.test_' + name for name in test_suites.KAZOO)],
+        *('kazoo.tests.test_' + name for name in KAZOO)],
         0, env=env, timeout=3600).stdout
     print(output.splitlines()[-1])
 
@@ -68,7 +68,7 @@ def test_every_function_of_the_threaded_c_client() -> None:
     with open(os.path.join(dropin.CLIENT, 'every_function.c')) as source:
         parts = set(re.findall(r'\{"(\w+)", every_\w+,', source.read()))
     assert parts > set(EXCLUDED), parts
-    compare_program(test_dropin.EVERY, 'mt', sorted(parts - set(EXCLUDED)))
+    compare_program(EVERY, 'mt', sorted(parts - set(EXCLUDED)))
 
 
 def test_every_function_of_the_single_threaded_c_client() -> None:
@@ -76,13 +76,13 @@ def test_every_function_of_the_single_threaded_c_client() -> None:
 
 
 def test_cli_mt() -> None:
-    test_dropin.need_debians('cli_mt')
-    compare(lambda server: test_dropin.cli_session('apache', server))
+    need_debians('cli_mt')
+    compare(lambda server: cli_session('apache', server))
 
 
 def test_load_gen() -> None:
-    test_dropin.need_debians('load_gen')
-    lines = compare(lambda server: test_dropin.load_gen(
+    need_debians('load_gen')
+    lines = compare(lambda server: load_gen(
         'apache', server, '/load', '100', cycles=3))
     assert len(lines) > 12, lines
 

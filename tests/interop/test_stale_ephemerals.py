@@ -8,6 +8,7 @@ Under the guard they do not, even if the guard is killed with them.
 Downloads Kafka as test_kafka.py does, and requires Debian 12's
 clickhouse-server in PATH. The exit status is 77 without LONG."""
 
+import logging
 import os
 import shutil
 import signal
@@ -17,13 +18,15 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Iterator, List, Optional
 
-from harness import named_tests
+from harness import kafka, named_tests
 from harness.checks import equal, wait_for
+from harness.clickhouse_server import CLICKHOUSE_USERS
 from harness.ensemble import Ensemble, Ports
 from harness.guard_support import process_ids
 from harness.kazoo_client import Kazoo
 from harness.programs import CORRAL
-import test_kafka as kafka
+
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 DEADLINE = 180
 RESTARTS = 3  # of each kind
@@ -41,15 +44,6 @@ CLICKHOUSE_CONFIG = """<yandex>
     <node><host>127.0.0.1</host><port>%(servers)d</port></node>
     <session_timeout_ms>120000</session_timeout_ms>
   </zookeeper>
-</yandex>
-"""
-CLICKHOUSE_USERS = """<yandex>
-  <profiles><default/></profiles>
-  <quotas><default/></quotas>
-  <users><default>
-    <password/><profile>default</profile><quota>default</quota>
-    <networks><ip>127.0.0.1</ip></networks>
-  </default></users>
 </yandex>
 """
 

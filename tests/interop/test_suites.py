@@ -24,13 +24,10 @@ from xml.etree import ElementTree
 HERE = os.path.dirname(os.path.abspath(__file__))
 from harness import apache_server, maven, named_tests  # noqa: E402
 from harness.checks import wait_for  # noqa: E402
+from harness.client_suites import KAZOO, OURS, with_path  # noqa: E402
 from harness.kazoo_client import Kazoo  # noqa: E402
 from harness.processes import capture, next_line  # noqa: E402
-from harness.programs import BUILD  # noqa: E402
 
-OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')
-KAZOO = ('barrier', 'counter', 'election', 'lease', 'lock', 'partitioner',
-         'party', 'queue', 'watchers')
 CURATOR_JARS = ('org.apache.curator:curator-recipes:5.9.0',
                 'org.apache.curator:curator-recipes:5.9.0:tests',
                 'org.apache.curator:curator-framework:5.9.0:tests',
@@ -61,11 +58,6 @@ PROGRAMS = {
            'import events from "events";\n%s\n'
            'console.log(hosts); process.stdin.resume();'),
 }
-
-
-def with_path(*directories: str) -> Dict[str, str]:
-    return dict(os.environ, PATH=':'.join(
-        (*directories, BUILD, os.environ['PATH'])))
 
 
 def cpu_s() -> float:

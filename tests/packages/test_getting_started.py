@@ -21,7 +21,7 @@ from harness import SOURCE, named_tests
 from harness.checks import wait_for
 from harness.processes import capture, next_line
 from harness.programs import BUILD, CORRALD
-from test_quickstart import QUICKSTART, free_base
+from quickstart_support import QUICKSTART, free_base
 
 GUIDE = 'docs/getting-started.md'
 EXAMPLE = re.compile(r'^    \$ (.*)\n((?:    [^$].*\n)*)', re.M)

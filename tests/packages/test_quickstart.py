@@ -3,7 +3,6 @@ foreground, until Ctrl-C."""
 
 import contextlib
 import os
-import random
 import re
 import shlex
 import shutil
@@ -18,30 +17,10 @@ from kazoo.client import KazooClient
 
 from harness import named_tests
 from harness.checks import wait_for
-from harness.ensemble import PORT_FIRST, PORT_LAST
 from harness.programs import CORRALD
+from quickstart_support import QUICKSTART, free_base
 
-QUICKSTART = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                          '..', '..', 'quickstart')
 COMMON = os.path.join(os.path.dirname(QUICKSTART), 'scripts', 'common.sh')
-STEPS = (0, 707, 1707)  # from a client port to the others
-
-
-def is_free(port):
-    try:
-        with socket.socket() as s:
-            s.bind(('127.0.0.1', port))
-            return True
-    except OSError:
-        return False
-
-
-def free_base(count):
-    while True:
-        base = random.SystemRandom().randint(PORT_FIRST, PORT_LAST - 2000)
-        if all(is_free(base + step + i) for step in STEPS
-               for i in range(count)):
-            return base
 
 
 class Run:

@@ -17,6 +17,8 @@ EXTRA_DIST += \
 	tests/real/namespaces.sh \
 	tests/real/real_system.py \
 	tests/real/systemd-machine.sh \
+	tests/real/systemd_server.py \
+	tests/real/systemd_service.py \
 	tests/real/test_docker.py \
 	tests/real/test_dockerfile.py \
 	tests/real/test_systemd_backup.py \

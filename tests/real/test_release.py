@@ -16,8 +16,8 @@ from typing import Iterator
 
 import real_system  # This import makes the modules below available.
 import debian
+import debian_packages
 import release_keys
-import test_packages
 from harness import named_tests, releases
 from harness.notify_socket import Manager
 from real_system import SOURCE, attempt, run
@@ -107,9 +107,9 @@ def check_unattended_upgrade(version: str, previous: str) -> None:
 
 
 def test_an_unattended_upgrade_keeps_the_data_and_zoo_cfg() -> None:
-    builder = test_packages.new_builder('12')
+    builder = debian_packages.new_builder('12')
     for version in PREVIOUS_VERSIONS:
-        check_unattended_upgrade(version, test_packages.built(
+        check_unattended_upgrade(version, debian_packages.built(
             builder, releases.COMMITS[version]))
 
 
@@ -129,10 +129,10 @@ def test_the_static_tarball_becomes_a_service_as_documented() -> None:
 
 def test_the_debian_packages_also_serve_on_debian_13() -> None:
     tree = debian.Debian('13', 'release')
-    test_packages.install(tree, str(RELEASE.directory), *(
+    debian_packages.install(tree, str(RELEASE.directory), *(
         path.name.split('_')[0] for path in RELEASE.debs()))
-    with test_packages.Network() as network, Manager() as manager, \
-            test_packages.Service(tree, network, manager) as service:
+    with debian_packages.Network() as network, Manager() as manager, \
+            debian_packages.Service(tree, network, manager) as service:
         assert run(*network.chroot(tree.root, 'corral', 'lock', '/lock', '--',
                                    'echo', 'held')) == 'held\n'
         service.stop()

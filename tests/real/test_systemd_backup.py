@@ -9,13 +9,13 @@ import shlex
 import textwrap
 from pathlib import Path
 
-import test_systemd  # This import makes the modules below available.
+import systemd_service  # This import makes the modules below available.
 from harness import named_tests
 from harness.checks import equal, wait_for
 from real_system import SOURCE
-from test_systemd import extra_config, run, try_run
+from systemd_service import extra_config, run, try_run
 
-script_fixture = test_systemd.script_fixture
+script_fixture = systemd_service.script_fixture
 
 
 def documented(text: str) -> str:

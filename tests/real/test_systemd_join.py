@@ -3,10 +3,10 @@
 
 Run as root: tests/real/test_systemd_join.py [TEST...]"""
 
-import test_systemd  # This import makes the modules below available.
+import systemd_service  # This import makes the modules below available.
 from harness import named_tests
 from harness.checks import wait_for
-from test_systemd import put, run, show, try_run
+from systemd_service import put, run, show, try_run
 
 MEMBER = b'''dataDir=/srv/member/data
 clientPort=3181
@@ -22,7 +22,7 @@ ADMIN = '--tls-dir /root/certs/clients/admin'
 JOIN = 'corrald --join 127.0.0.1:3181 --advertise 127.0.0.1:4888:4889 ' + ADMIN
 SERVERS = 'corral -s 127.0.0.1:3181 %s config' % ADMIN
 
-script_fixture = test_systemd.script_fixture
+script_fixture = systemd_service.script_fixture
 
 
 def join_fails(text: str) -> None:

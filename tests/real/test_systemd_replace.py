@@ -19,7 +19,7 @@ from harness.applications import Applications
 from harness.checks import equal, wait_for
 from harness.programs import BUILD
 from replaced_servers import DEADLINE_S, SERVERS, Servers
-from test_systemd_secure import IMAGE, PACKAGES, SCRIPT, SystemdServer
+from systemd_server import IMAGE, PACKAGES, SCRIPT, SystemdServer
 
 HOSTS = 'zk1', 'zk2', 'zk3'
 ZOOKEEPER, CORRAL = '/opt/zookeeper/bin', '/usr/libexec/corral/zookeeper/bin'

@@ -16,9 +16,9 @@ from harness import SOURCE, named_tests
 from harness.apache_server import ApacheServer, available
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower, Terminal, corral
+from harness.export_checks import closed_parents, copies, sequences
 from harness.processes import next_line
 from harness.programs import CORRAL, CORRALD
-from test_export_import import closed_parents, copies, sequences
 
 
 # ---- nodes ----------------------------------------------------------------

@@ -8,13 +8,14 @@ import threading
 from concurrent.futures import Future
 from typing import Any, Callable, Iterator, List, Tuple
 
-from harness import named_tests, zkwire
+from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import each_server, each_server_if_long
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.libcorral import (CONNECTION_LOSS, LOST, OK, TIMEOUT, Client,
                                CodeFn, Handle, call, check)
+from harness.libcorral_sessions import expire, take_over
 from harness.processes import end_hard
 from harness.proxy import DELETES, MULTIS, Interrupter
 from harness.recipe_servers import children
@@ -75,17 +76,6 @@ def clients(s: Any, **options: Any
     with contextlib.closing(Interrupter(s.address)) as proxy, \
             Client(proxy.hosts, **options) as client, Client(s.hosts) as other:
         yield client, other, proxy
-
-
-def take_over(s: Any, client: Client) -> Any:
-    session = call('session', client.handle)
-    return zkwire.open_session(s.address, session=session.id,
-                               password=bytes(session.password))
-
-
-def expire(s: Any, client: Client) -> None:
-    with take_over(s, client) as conn:
-        conn.must('closeSession')
 
 
 def lose_contact(s: Any, client: Client) -> None:

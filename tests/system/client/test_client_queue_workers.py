@@ -23,15 +23,15 @@ from harness import claim_servers, libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Server, each_server, each_server_if_long
 from harness.corral_cli import Cli
+from harness.example_programs import Program
 from harness.kazoo_client import Kazoo
 from harness.proxy import Proxy
+from harness.queue_consumers import consumer, fill
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, TIMEOUT_MS,
                                     Address, Arm, agent, check, children,
                                     cut_everywhere, on_each, proxied)
-from test_client_long_queues import consumer, fill
-from test_examples import Program
-from test_recipe_errors import new_world
+from harness.recipe_world import new_world
 
 LOST, CONNECTION_LOSS = 'CORRAL_LOST', 'CORRAL_CONNECTION_LOSS'
 # The limit for a delay of at most a second. It is far below the session

@@ -14,9 +14,9 @@ from harness.claim_servers import each_server, each_server_if_long
 from harness.corral_cli import Cli, Follower
 from harness.libcorral import (BAD_ARGUMENTS, LOST, NO_AUTH, OK, TIMEOUT,
                                Client, Handle, call, check)
+from harness.libcorral_queues import Queue, proxied, start
+from harness.libcorral_sessions import expire
 from harness.recipe_servers import children
-from test_barrier_outages import expire
-from test_queue_recovery import Queue, proxied, start
 
 HOUR_MS = 3600000
 PRIVATE = [make_digest_acl('a', 'b', all=True)]

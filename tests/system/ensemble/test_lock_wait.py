@@ -3,15 +3,13 @@
 holder that cannot reach any server may still be running."""
 
 import contextlib
-import fcntl
-import json
 import os
 import re
 import shutil
 import signal
 import subprocess
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Callable, Iterator
 
 from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
@@ -20,47 +18,11 @@ from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
+from harness.lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
+                               recover)
 from harness.processes import capture
-from harness.programs import CORRAL, CORRALD, CORRAL_DUMP
-from harness.server_process import ServerProcess
+from harness.programs import CORRAL, CORRAL_DUMP
 from kazoo.exceptions import OperationTimeoutError
-
-TIMED_OUT = 121  # the exit status of corral lock
-
-
-def recover(server: ServerProcess, *words: str) -> str:
-    return str(capture([CORRALD, '--new-ensemble', '--yes', *words,
-                        os.path.join(server.directory, 'zoo.cfg')],
-                       status=0).stdout)
-
-
-def lock_wait(server: ServerProcess) -> Any:
-    done = capture([CORRAL, '-s', server.hosts, '--json', 'status'])
-    return json.loads(done.stdout)['lock_wait']
-
-
-def is_in_use(resource: str) -> bool:
-    with open(resource, 'a') as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-    return False
-
-
-@contextlib.contextmanager
-def lock_holder(server: ServerProcess, timeout: str,
-                resource: str) -> Iterator[None]:
-    """Runs a command that uses the resource until corral lock ends it."""
-    with subprocess.Popen(
-            [CORRAL, '-s', server.hosts, '--timeout', timeout, 'lock',
-             '/lock', '--', 'flock', '--no-fork', resource, 'sleep', '600'],
-            stderr=subprocess.DEVNULL) as holder:
-        try:
-            wait_for(lambda: is_in_use(resource), 'the first holder')
-            yield
-        finally:
-            holder.kill()
 
 
 def holders_overlap(timeout_ms: int, *words: str) -> bool:

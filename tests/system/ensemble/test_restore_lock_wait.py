@@ -10,10 +10,10 @@ from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.keep_going import keep_going
+from harness.lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
+                               recover)
 from harness.processes import capture
 from harness.server_process import ServerProcess
-from test_lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
-                            recover)
 
 LONG_WAIT = 'maxSessionTimeout=600000\n'
 EPHEMERAL, CONTAINER = 1, 4
