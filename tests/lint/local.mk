@@ -4,6 +4,7 @@ dist_noinst_SCRIPTS = \
 	tests/lint/format.sh \
 	tests/lint/headers.py \
 	tests/lint/house.py \
+	tests/lint/imports.py \
 	tests/lint/javascript.sh \
 	tests/lint/layers.sh \
 	tests/lint/links.py \
@@ -31,6 +32,7 @@ lint-basic:
 	$(srcdir)/tests/lint/purity.sh $(builddir)
 lint-sources: lint-basic
 	$(srcdir)/tests/lint/links.py $(srcdir)
+	$(srcdir)/tests/lint/imports.py $(srcdir)
 	$(srcdir)/tests/lint/log_events.py $(srcdir)
 	$(srcdir)/tests/lint/openapi.py $(srcdir)
 	$(srcdir)/tests/lint/headers.py $(srcdir)
