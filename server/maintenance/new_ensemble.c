@@ -17,7 +17,6 @@
 #include "base/text_file.h"
 #include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
-#include "proto/quorum.h"
 #include "proto/record.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
@@ -40,8 +39,9 @@ struct recovery_run {
     struct new_ensemble_result result;
     /* What the queries of the other servers have found. */
     bool has_quorum, may_be_serving, newer_data_exists, is_unnecessary;
-    /* The running voters with complete data, by index in plan.members. */
-    uint64_t running_voters;
+    bool voter_is_running;
+    /* The running members with complete data, by index in plan.members. */
+    uint64_t running;
 };
 
 static int report_failure(const char *why)
@@ -227,8 +227,8 @@ static void print_waiting_server(struct recovery_run *recovery,
         (void)printf(": running without a quorum, %szxid 0x%" PRIx64,
                      newer ? "has NEWER DATA, " : "", data->zxid);
         recovery->newer_data_exists |= newer;
-        recovery->running_voters |=
-            member->weight > 0 ? member_bit(recovery, member) : 0;
+        recovery->running |= member_bit(recovery, member);
+        recovery->voter_is_running |= member->weight > 0;
     }
 }
 
@@ -284,8 +284,9 @@ static void print_other_servers(struct recovery_run *recovery)
         "They will quarantine their data and resynchronize from this "
         "server. Make sure\nthat the unreachable servers stay stopped until "
         "this server is running.\n\n");
-    if (quorum_reached_in_list(members, recovery->running_voters)) {
-        (void)printf("WARNING: A majority of the voters is STILL RUNNING with "
+    if (new_ensemble_plan_has_quorum(&recovery->plan, recovery->running,
+                                     true)) {
+        (void)printf("WARNING: A quorum of the voters is STILL RUNNING with "
                      "data, and will form a\nquorum as soon as those voters "
                      "can reach each other.\n\n");
         recovery->may_be_serving = true;
@@ -295,10 +296,11 @@ static void print_other_servers(struct recovery_run *recovery)
                      "grant the same locks.\n\n");
     }
     recovery->is_unnecessary =
-        recovery->running_voters != 0 && self != NULL && self->weight > 0 &&
+        recovery->voter_is_running && self != NULL && self->weight > 0 &&
         !store_log_is_outdated(recovery->store) &&
-        quorum_reached_in_list(members, recovery->running_voters |
-                                            member_bit(recovery, self));
+        new_ensemble_plan_has_quorum(
+            &recovery->plan, recovery->running | member_bit(recovery, self),
+            false);
     if (recovery->is_unnecessary) {
         (void)printf("WARNING: Starting this server as usual would restore the "
                      "quorum without losing\nany writes.\n\n");

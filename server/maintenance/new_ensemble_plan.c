@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "proto/cluster_id.h"
 #include "proto/members_text.h"
+#include "proto/quorum.h"
 #include "proto/recovery.h"
 #include "proto/txn.h"
 #include "server/membership/membership.h"
@@ -55,8 +56,11 @@ static const char *find_members(struct new_ensemble_plan *plan)
     struct members found;
 
     if (!durable_has_dynamic_members(durable) || plan->relocated) {
-        return members_text_parse(plan->configured_members, plan->arena,
-                                  &plan->members);
+        const char *wrong = members_text_parse(plan->configured_members,
+                                               plan->arena, &plan->members);
+
+        plan->rules[0] = plan->members;
+        return wrong;
     }
     if (members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
@@ -64,6 +68,8 @@ static const char *find_members(struct new_ensemble_plan *plan)
         return "the list of ensemble members stored in dataDir is corrupt; "
                "run this command on another server";
     }
+    plan->rules[0] = found.now;
+    plan->rules[1] = found.old;
     plan->members = addresses_for_recovery(&found, plan->arena);
     return members_find(&plan->members, plan->self_id) != NULL
                ? NULL
@@ -86,6 +92,31 @@ const char *new_ensemble_plan_prepare(struct new_ensemble_plan *plan)
         !plan->ensemble || !durable->alone || plan->min_zxid != 0;
     plan->closes_sessions = plan->may_lose_writes && !plan->keep_sessions;
     return plan->writes_members ? find_members(plan) : NULL;
+}
+
+static bool has_quorum_in(const struct new_ensemble_plan *plan,
+                          const struct member_list *list, uint64_t voters)
+{
+    uint64_t listed = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member *member =
+            members_find(&plan->members, list->items[i].id);
+
+        listed |= (voters >> (member - plan->members.items) & 1) << i;
+    }
+    return list->count > 0 && quorum_reached_in_list(list, listed);
+}
+
+bool new_ensemble_plan_has_quorum(const struct new_ensemble_plan *plan,
+                                  uint64_t voters, bool any)
+{
+    bool now = has_quorum_in(plan, &plan->rules[0], voters);
+    bool old = plan->rules[1].count == 0
+                   ? now
+                   : has_quorum_in(plan, &plan->rules[1], voters);
+
+    return any ? now || old : now && old;
 }
 
 static int run_store_op(const struct store_runner *store,

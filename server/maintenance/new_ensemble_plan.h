@@ -26,8 +26,11 @@ struct new_ensemble_plan {
 
     /* new_ensemble_plan_prepare() sets these fields. */
     struct member_list members; /* the members before the recovery */
-    zxid_t last;                /* the last zxid before the recovery */
-    bool writes_members;        /* false for a standalone server */
+    /* The lists whose quorums commit writes: both lists during an unfinished
+     * membership change, and otherwise only the first. */
+    struct member_list rules[2];
+    zxid_t last;         /* the last zxid before the recovery */
+    bool writes_members; /* false for a standalone server */
     /* False if a standalone server is merely being converted to an ensemble. */
     bool may_lose_writes;
     bool closes_sessions;
@@ -42,6 +45,12 @@ struct new_ensemble_result {
 /* Completes the plan. Returns NULL, or a static message that explains why this
  * server cannot form a new ensemble. */
 const char *new_ensemble_plan_prepare(struct new_ensemble_plan *plan);
+
+/* Returns true if the voters, given by index in plan->members, are a quorum of
+ * every list in plan->rules, or of any list if `any` is set. A server that has
+ * not logged an unfinished change needs only a quorum of the old list. */
+bool new_ensemble_plan_has_quorum(const struct new_ensemble_plan *plan,
+                                  uint64_t voters, bool any);
 
 /* Writes the changes. `random` must be a random number, from which the new
  * cluster ID is derived. Returns 0 or an ERR_* value. After a failure or a

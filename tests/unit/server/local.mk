@@ -70,6 +70,7 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/membership_rig.c tests/unit/server/membership_rig.h \
 	tests/unit/server/test_membership_addresses.c \
 	tests/unit/server/test_membership_start.c \
+	tests/unit/server/test_new_ensemble_plan.c \
 	tests/unit/server/test_notify.c \
 	tests/unit/server/test_secrets.c \
 	tests/unit/server/test_sasl_exchange.c \
