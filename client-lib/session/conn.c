@@ -33,6 +33,7 @@
 /* The limit while the servers could discard what the client has missed. */
 #define URGENT_PAUSE_DOUBLINGS 3
 #define RESOLVE_WAIT_MAX_MS 1000
+#define WATCHES_BYTES_MIN 1024
 #define REFRESH_INTERVAL_MS 3000
 #define CLOSE_MS 1000
 /* Limits the wait for the server's identity to a fraction of CLOSE_MS. */
@@ -600,6 +601,17 @@ static void record_failed_attempt(struct corral *client, struct failure failure)
     }
 }
 
+/* Halves the size of later setWatches frames, because a server closes the
+ * connection if a frame exceeds its jute.maxbuffer. */
+static void reduce_set_watches_size(struct conn *conn)
+{
+    size_t half = conn->link.set_watches.unanswered.len / 2;
+
+    if (half >= WATCHES_BYTES_MIN) {
+        conn->session.watches_bytes_max = half;
+    }
+}
+
 void conn_on_failure(struct corral *client, struct failure failure)
 {
     struct conn *conn = &client->conn;
@@ -616,6 +628,9 @@ void conn_on_failure(struct corral *client, struct failure failure)
                               failure.text);
         search->reason = failure;
         client_set_failure(client, "connection lost", failure.text);
+        if (failure.cause == FAILURE_CLOSED) {
+            reduce_set_watches_size(conn);
+        }
         handle_connection_loss(client);
         return;
     }

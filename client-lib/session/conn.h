@@ -208,6 +208,8 @@ struct session {
     /* The zxid after which the watches report changes when they are restored.
      */
     uint64_t watches_zxid;
+    /* The limit for the paths in a setWatches frame, or 0 for the default. */
+    size_t watches_bytes_max;
     /* True from a refusal of watches until all watches have been restored. */
     bool watches_refused;
     struct list auths;
@@ -363,9 +365,6 @@ void dial_continue_tls(struct corral *client);
 void early_move_tick(struct corral *client, int64_t now_ms);
 /* Returns when early_move_tick() must be called, or INT64_MAX. */
 int64_t early_move_due_ms(const struct corral *client);
-/* Returns true if a move with a replay would fail no request and lose no event
- * or lock. */
-bool early_move_is_harmless(const struct corral *client, int64_t now_ms);
 /* Describes the servers to the monitor. The result refers to conn. */
 struct monitor_servers early_move_servers(const struct conn *conn);
 

@@ -44,7 +44,8 @@ static struct failover_view describe_connection(const struct conn *conn)
     return view;
 }
 
-bool early_move_is_harmless(const struct corral *client, int64_t now_ms)
+/* Returns true if a move would fail no request and lose no event or lock. */
+static bool move_is_harmless(const struct corral *client, int64_t now_ms)
 {
     const struct conn *conn = &client->conn;
     bool transfers =
@@ -77,7 +78,7 @@ static void leave_server(struct corral *client, int64_t now_ms)
         search->idle_until_ms = 0;
         search->succeeded = true;
         search->abandoned++;
-    } else if (early_move_is_harmless(client, now_ms)) {
+    } else if (move_is_harmless(client, now_ms)) {
         rotation_begin_round(search->rotation, search->addresses,
                              search->addresses_count);
         search->silent_count = 1;

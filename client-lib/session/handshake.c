@@ -194,6 +194,9 @@ static void restore_watches(struct corral *client)
     struct link *link = &client->conn.link;
     size_t max = client->options.request_size_max / 2;
 
+    if (session->watches_bytes_max != 0) {
+        max = min_size(max, session->watches_bytes_max);
+    }
     if (client->options.no_watch_reset) {
         watches_drop_all(session->watches);
         return;

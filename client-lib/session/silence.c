@@ -1,9 +1,9 @@
 /* Decides when to give up a connection on which the server is silent.
  *
- * A session that can move without harm leaves at the ordinary deadline. Any
- * other session would fail requests or miss events, so it leaves only if a new
- * connection works better. It sends probes shortly before the deadline, so that
- * a necessary move starts no later than it would without probes. */
+ * Leaving can fail requests, and takes longer than staying if the server is
+ * only paused. The client therefore leaves only if a new connection works
+ * better. It sends probes shortly before the ordinary deadline, so that a
+ * necessary move starts no later than it would without probes. */
 #include "client-lib/auth/secure.h"
 #include "client-lib/client.h"
 #include "client-lib/net/monitor.h"
@@ -54,13 +54,10 @@ static struct reply_wait describe_wait(const struct corral *client)
 
 /* Returns true if the client must not leave before a probe is answered. Only in
  * the CONNECTED state does the LOST state end that wait. */
-static bool needs_probe(const struct corral *client, int64_t now_ms)
+static bool needs_probe(const struct corral *client)
 {
     return corral_state(client) == CORRAL_STATE_CONNECTED &&
-           client->hooks.connect == NULL &&
-           !(client->conn.resumption.support == REPLAY_SUPPORTED &&
-             failover_session_can_move((uint64_t)client->session.id) &&
-             early_move_is_harmless(client, now_ms));
+           client->hooks.connect == NULL;
 }
 
 /* Sends further probes until one is answered, and returns the time from which
@@ -103,7 +100,7 @@ static bool has_expired(struct corral *client, int64_t now_ms)
         link->silence = (struct silence){0};
         return false;
     }
-    if (needs_probe(client, now_ms)) {
+    if (needs_probe(client)) {
         leave_ms = later(leave_ms, probe(client, wait.alive_ms, now_ms));
     }
     if (now_ms >= leave_ms && conn_has_unread_input(&client->conn)) {

@@ -27,7 +27,7 @@ SESSION_S = 6
 # This margin is shorter than the session timeout, so that it detects a call
 # that waits for a queued request to expire.
 MARGIN_S = 4
-STATE_LOST = 3
+STATE_CONNECTED, STATE_LOST = 1, 3
 INVALID_STATE = -9
 OUT = object()
 IGNORE = libcorral.ChangeFn(lambda *_: None)
@@ -313,7 +313,9 @@ def pause_failures(server: Any) -> List[str]:
         server.pause()
         calls = [Running(*item) for item in prepared.items()]
         wait_for_time_left(0.9)
+        state = call('state', client.handle)
         server.resume()
+        equal(state, STATE_CONNECTED)
         for running in calls:
             running.join(30)
         assert call('claim_held', lock), server

@@ -210,6 +210,23 @@ def test_checks_use_the_current_address_of_a_name(net: Network) -> None:
             assert path in shell.line()
 
 
+def test_watches_are_restored_on_a_server_with_a_small_limit(_: Any) -> None:
+    events: 'queue.Queue[None]' = queue.Queue()
+    watch = Watch(EventFn(lambda *_: events.put(None)))
+    paths = ['/%060d' % i for i in range(500)]
+    with CorralServer('jute.maxbuffer=8192\nforceSync=no\n') as server, \
+            contextlib.closing(Proxy(server.address)) as proxy, \
+            Client(proxy.hosts) as client, \
+            zkwire.open_session(server.address) as conn:
+        for path in paths:
+            call('exists_wait', client.handle, path, ctypes.byref(watch), None)
+        proxy.cut()
+        for path in paths:
+            conn.must('create', path=path)
+        for _ in paths:
+            events.get(timeout=DEADLINE_S)
+
+
 def test_a_child_process_monitors_its_servers(net: Network) -> None:
     """The parent forks while a check of the first server is running."""
     with net.watcher():

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Tests that a session that cannot move without harm leaves a silent
-connection if, and only if, a server answers on a new connection."""
+"""Tests that a client leaves a silent connection if, and only if, a server
+answers on a new connection."""
 
 import contextlib
 import os

@@ -290,6 +290,15 @@ static void skip_time(struct fake *fake, int ms)
     fake_drive(fake, 20);
 }
 
+/* Advances the clock as if a server had answered a probe in the meantime. The
+ * fake server cannot do so, because it has only one connection at a time. */
+static void skip_probes(struct fake *fake, int ms)
+{
+    test_clock_advance(ms);
+    fake->client->conn.link.silence =
+        (struct silence){.probing_ms = 1, .answered_ms = 1};
+}
+
 Test(client_timing, an_event_does_not_postpone_leaving_a_silent_server)
 {
     struct fake fake;
@@ -302,7 +311,7 @@ Test(client_timing, an_event_does_not_postpone_leaving_a_silent_server)
     fake_event(&fake, ZK_EVENT_CREATED, "/a");
     fake_drive(&fake, 20);
     skip_time(&fake, 10000);
-    test_clock_advance(100000);
+    skip_probes(&fake, 100000);
     cr_assert_eq(fake_accept(&fake).request.session_id, FAKE_SESSION);
     fake_welcome(&fake, 600000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
@@ -324,9 +333,10 @@ Test(client_timing, a_busy_client_waits_longer_for_a_confirming_sync)
                           .asked_ms = fake.client->alive_since_ms + 150000};
     fake_event(&fake, ZK_EVENT_CREATED, "/a");
     fake_drive(&fake, 20);
-    skip_time(&fake, 160000);
+    skip_probes(&fake, 160000);
+    fake_drive(&fake, 20);
     cr_assert_eq(fake.client->conn.phase, CONN_UP);
-    test_clock_advance(40000);
+    skip_probes(&fake, 40000);
     (void)fake_accept(&fake);
     fake_welcome(&fake, 600000);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
@@ -344,7 +354,7 @@ Test(client_timing, a_watcher_that_would_miss_events_waits_longer)
     fake_event(&fake, ZK_EVENT_CREATED, "/a");
     fake_drive(&fake, 20);
     skip_time(&fake, 10000);
-    test_clock_advance(100000);
+    skip_probes(&fake, 100000);
     fake_drive(&fake, 20);
     cr_assert_eq(corral_state(fake.client), CORRAL_STATE_CONNECTED);
     fake_finish(&fake);
@@ -356,10 +366,8 @@ Test(client_timing, attempts_are_shortened_only_until_the_session_is_lost)
 
     fake_start(&fake, 600000);
     fake_negotiate(&fake);
-    fake_drive(&fake, 20);
-    fake.client->conn.resumption.support = REPLAY_SUPPORTED;
     skip_time(&fake, 200000);
-    test_clock_advance(100000);
+    skip_probes(&fake, 100000);
     (void)fake_accept(&fake);
     test_clock_advance(50000);
     (void)fake_accept(&fake);
