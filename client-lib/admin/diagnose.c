@@ -15,12 +15,12 @@
 
 static bool is_leader(const struct server_state *state)
 {
-    return strcmp(state->role, "leader") == 0;
+    return state->role == SERVER_ROLE_LEADER;
 }
 
 bool diagnose_serves_as_voter(const struct server_state *state)
 {
-    return is_leader(state) || strcmp(state->role, "follower") == 0;
+    return is_leader(state) || state->role == SERVER_ROLE_FOLLOWER;
 }
 
 const struct server_state *
@@ -46,20 +46,20 @@ bool diagnose_are_writes_refused(const struct server_state *states,
     int64_t full = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const char *role = states[i].role;
+        enum server_role role = states[i].role;
 
         if (states[i].memory_low &&
-            (&states[i] == leader || strcmp(role, "follower") == 0 ||
-             strcmp(role, "standalone") == 0)) {
+            (&states[i] == leader || role == SERVER_ROLE_FOLLOWER ||
+             role == SERVER_ROLE_STANDALONE)) {
             return true;
         }
         if (states[i].disk_low <= 0) {
             continue;
         }
-        if (&states[i] == leader || strcmp(role, "standalone") == 0) {
+        if (&states[i] == leader || role == SERVER_ROLE_STANDALONE) {
             return true;
         }
-        full += strcmp(role, "follower") == 0;
+        full += role == SERVER_ROLE_FOLLOWER;
     }
     return leader != NULL && full > 0 && leader->voters > 0 &&
            leader->voters - full < leader->voters / 2 + 1;
@@ -180,13 +180,14 @@ static void diagnose_problem(struct server_state *state,
     if (state->disk_hangs) {
         /* This is also the reason why such a server does not serve. */
         set_problem(state,
-                    state == leader || strcmp(state->role, "standalone") == 0
+                    state == leader || state->role == SERVER_ROLE_STANDALONE
                         ? "the disk is not responding: writes are blocked"
                         : "the disk is not responding",
                     "check the disk's load and health (iostat -x, smartctl)");
     } else if (state->lagging && state->wait_code == WAIT_CODE_SYNCING) {
         diagnose_report_lag(state, false);
-    } else if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
+    } else if (state->role == SERVER_ROLE_NONE ||
+               state->role == SERVER_ROLE_LOOKING) {
         set_problem(state,
                     state->wait_message[0] != '\0' ? state->wait_message
                                                    : "not serving clients",
@@ -205,7 +206,7 @@ static void diagnose_problem(struct server_state *state,
                            "ignored, and the voters are still %s",
                            state->voters_differ);
         }
-    } else if (strcmp(state->role, "read-only") == 0) {
+    } else if (state->role == SERVER_ROLE_READ_ONLY) {
         set_problem(state, "read-only: not connected to a leader",
                     advice_for_wait(state));
     } else if (state->competing_leader) {
@@ -252,8 +253,9 @@ static void diagnose_problem(struct server_state *state,
 
 static bool is_serving(const struct server_state *state)
 {
-    return state->role[0] != '\0' && strcmp(state->role, "looking") != 0 &&
-           strcmp(state->role, "read-only") != 0;
+    return state->role != SERVER_ROLE_NONE &&
+           state->role != SERVER_ROLE_LOOKING &&
+           state->role != SERVER_ROLE_READ_ONLY;
 }
 
 /* Records a problem for the leader if too few followers are synced. Servers
@@ -284,7 +286,7 @@ static void check_missing_followers(struct server_state *leader,
 bool diagnose_all_members_connected(const struct server_state *state)
 {
     return state->members_absent == 0 && (diagnose_serves_as_voter(state) ||
-                                          strcmp(state->role, "observer") == 0);
+                                          state->role == SERVER_ROLE_OBSERVER);
 }
 
 void diagnose_absent_members(struct server_state *states, size_t count)
@@ -494,7 +496,7 @@ static void correct_data_loss_diagnosis(struct server_state *states,
 bool diagnose_is_in_quorum(const struct server_state *state)
 {
     return diagnose_serves_as_voter(state) ||
-           strcmp(state->role, "observer") == 0 ||
+           state->role == SERVER_ROLE_OBSERVER ||
            state->wait_code == WAIT_CODE_ELECTING ||
            state->wait_code == WAIT_CODE_ELECTED ||
            state->wait_code == WAIT_CODE_SYNCING ||
@@ -647,7 +649,7 @@ static bool is_stray_standalone(const struct server_state *state,
     for (size_t i = 0; i < count; i++) {
         members |= is_ensemble_member(&states[i]);
     }
-    return members && strcmp(state->role, "standalone") == 0;
+    return members && state->role == SERVER_ROLE_STANDALONE;
 }
 
 bool diagnose_ensemble(struct server_state *states, size_t count)

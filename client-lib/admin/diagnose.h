@@ -65,13 +65,25 @@ struct server_data {
     uint64_t zxid; /* the last zxid in the transaction log */
 };
 
+/* The "Mode" in a reply to srvr. */
+enum server_role {
+    SERVER_ROLE_NONE,    /* The server has not replied, or is not serving. */
+    SERVER_ROLE_UNKNOWN, /* The server is serving in a role not listed here. */
+    SERVER_ROLE_LOOKING,
+    SERVER_ROLE_READ_ONLY,
+    SERVER_ROLE_STANDALONE,
+    SERVER_ROLE_LEADER,
+    SERVER_ROLE_FOLLOWER,
+    SERVER_ROLE_OBSERVER,
+};
+
 struct server_state {
     /* True if the server replied to the srvr command, from which the following
      * fields are parsed. */
     bool answered;
-    /* "leader", "follower", etc.; empty if the server is not serving */
-    char role[16];
-    char version[64]; /* the release, without ZooKeeper's commit hash */
+    enum server_role role;
+    char role_name[16]; /* the role as reported, for output only */
+    char version[64];   /* the release, without ZooKeeper's commit hash */
     uint64_t zxid;
     int64_t connections, outstanding;
     /* packets received since startup, and the number of znodes */

@@ -83,9 +83,8 @@ static void report_mismatch(struct server_state *state,
     }
     (void)snprintf(state->problem, sizeof(state->problem),
                    "%s: the handshake with server%s %s is refused because %s",
-                   strcmp(state->role, "read-only") == 0
-                       ? "read-only"
-                       : "not serving clients",
+                   state->role == SERVER_ROLE_READ_ONLY ? "read-only"
+                                                        : "not serving clients",
                    peers->count == 1 ? "" : "s", buf_text(&list),
                    mismatches[mismatch].cause);
     state->advice = mismatches[mismatch].advice;

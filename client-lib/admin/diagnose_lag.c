@@ -23,7 +23,7 @@ void diagnose_measure_lag(struct server_state *state,
                           const struct server_state *leader,
                           const struct server_state *states, size_t count)
 {
-    if (leader != NULL && state->answered && state->role[0] != '\0') {
+    if (leader != NULL && state->answered && state->role != SERVER_ROLE_NONE) {
         state->lag = count_transactions(state->zxid, leader->zxid);
     }
     state->lag_ms = STATE_UNKNOWN;

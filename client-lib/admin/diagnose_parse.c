@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/bytes.h"
 
 /* Finds the first line of text that starts with key, and returns a pointer to
@@ -51,6 +52,26 @@ static void strip_commit_hash(char *version)
     if (dash != NULL && strspn(dash + 1, "0123456789abcdef") >= 40) {
         *dash = '\0';
     }
+}
+
+static enum server_role parse_role(const char *name)
+{
+    static const char *const names[] = {
+        [SERVER_ROLE_NONE] = "",
+        [SERVER_ROLE_LOOKING] = "looking",
+        [SERVER_ROLE_READ_ONLY] = "read-only",
+        [SERVER_ROLE_STANDALONE] = "standalone",
+        [SERVER_ROLE_LEADER] = "leader",
+        [SERVER_ROLE_FOLLOWER] = "follower",
+        [SERVER_ROLE_OBSERVER] = "observer",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (names[i] != NULL && strcmp(names[i], name) == 0) {
+            return (enum server_role)i;
+        }
+    }
+    return SERVER_ROLE_UNKNOWN;
 }
 
 static void parse_history_fields(struct server_history *history,
@@ -256,8 +277,9 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr,
     *state =
         (struct server_state){.lag = STATE_UNKNOWN, .lag_ms = STATE_UNKNOWN};
     state->answered = true;
-    copy_token(find_value(srvr, "Mode: "), " \r\n", state->role,
-               sizeof(state->role));
+    copy_token(find_value(srvr, "Mode: "), " \r\n", state->role_name,
+               sizeof(state->role_name));
+    state->role = parse_role(state->role_name);
     copy_token(find_value(srvr, "Zookeeper version: "), ", \r\n",
                state->version, sizeof(state->version));
     strip_commit_hash(state->version);

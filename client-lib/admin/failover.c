@@ -246,7 +246,7 @@ struct failover failover_assess(struct server_state *states, size_t count,
     for (size_t i = 0; i < count; i++) {
         struct server_state *state = &states[i];
 
-        if (strcmp(state->role, "standalone") != 0) {
+        if (state->role != SERVER_ROLE_STANDALONE) {
             check_certificate(state);
         }
         if (diagnose_serves_as_voter(state) &&

@@ -205,7 +205,7 @@ static const struct server_state *find_lock_wait(const struct servers *servers)
         const struct server_state *state = &servers->items[i].state;
 
         if (state->lock_wait_session != 0 && state->lock_wait_ms >= 0 &&
-            (found == NULL || strcmp(state->role, "leader") == 0)) {
+            (found == NULL || state->role == SERVER_ROLE_LEADER)) {
             found = state;
         }
     }

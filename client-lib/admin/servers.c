@@ -154,7 +154,7 @@ static void *query_server_status(void *arg)
                                more ? (char *)mntr.data : NULL,
                                health ? (char *)hlth.data : NULL);
         server->mntr_refused =
-            !more && !health && server->state.role[0] != '\0';
+            !more && !health && server->state.role != SERVER_ROLE_NONE;
         server->members = health ? copy_members((char *)hlth.data) : NULL;
     }
     buf_deinit(&srvr);
@@ -266,8 +266,8 @@ static size_t count_unqueried_members(const struct servers *servers,
     for (size_t i = 0; i < servers->count; i++) {
         const struct server_state *state = &servers->items[i].state;
 
-        leads |= strcmp(state->role, "leader") == 0 ||
-                 strcmp(state->role, "standalone") == 0;
+        leads |= state->role == SERVER_ROLE_LEADER ||
+                 state->role == SERVER_ROLE_STANDALONE;
         if (state->voters > (int64_t)members) {
             members = (size_t)state->voters;
         }
@@ -300,7 +300,7 @@ static bool serves_as_member(const struct server *server, uint64_t number,
 {
     return number != 0 && server->state.number == number &&
            (diagnose_serves_as_voter(&server->state) ||
-            strcmp(server->state.role, "observer") == 0) &&
+            server->state.role == SERVER_ROLE_OBSERVER) &&
            (server->members == NULL ||
             members_share_server(server->members, members));
 }
@@ -353,7 +353,7 @@ static size_t append_non_members(struct servers *named, struct servers *servers)
         if (state->number == 0 || has_server(servers, server)) {
             continue;
         }
-        if (state->role[0] != '\0') {
+        if (state->role != SERVER_ROLE_NONE) {
             (void)snprintf(
                 state->problem, sizeof(state->problem),
                 "this address is not in the ensemble's configuration");
@@ -504,12 +504,12 @@ static bool config_znode_may_have_members(const struct servers *servers)
     bool serves = false;
 
     for (size_t i = 0; i < servers->count; i++) {
-        const char *role = servers->items[i].state.role;
+        enum server_role role = servers->items[i].state.role;
 
-        if (strcmp(role, "standalone") == 0) {
+        if (role == SERVER_ROLE_STANDALONE) {
             return false;
         }
-        serves |= role[0] != '\0' && strcmp(role, "looking") != 0;
+        serves |= role != SERVER_ROLE_NONE && role != SERVER_ROLE_LOOKING;
     }
     return serves;
 }
@@ -729,7 +729,7 @@ static void write_server_status(struct json *json, const struct server *server)
     const struct server_state *state = &server->state;
     char zxid[24] = "";
 
-    if (state->role[0] != '\0') {
+    if (state->role != SERVER_ROLE_NONE) {
         (void)snprintf(zxid, sizeof(zxid), "0x%llx",
                        (unsigned long long)state->zxid);
     }
@@ -739,7 +739,7 @@ static void write_server_status(struct json *json, const struct server *server)
                          state->number == 0 ? STATE_UNKNOWN
                                             : (int64_t)state->number);
     json_bool(json, "reachable", state->answered);
-    write_text_or_null(json, "role", state->role);
+    write_text_or_null(json, "role", state->role_name);
     write_text_or_null(json, "problem", state->problem);
     write_text_or_null(json, "warning", state->warning);
     json_text(json, "advice", state->advice);

@@ -240,7 +240,7 @@ static void run_status(char *text)
         size_t roles = 0;
 
         for (size_t i = 0; i < count; i++) {
-            roles += states[i].role[0] != '\0';
+            roles += states[i].role != SERVER_ROLE_NONE;
         }
         CHECK(roles > 0);
     }

@@ -19,7 +19,7 @@ Test(server_diagnosis, apache_srvr_and_mntr_replies_are_parsed)
                            "zk_synced_followers\t1.0\n",
                            NULL);
     cr_expect(state.answered);
-    cr_expect_str_eq(state.role, "leader");
+    cr_expect_eq(state.role, SERVER_ROLE_LEADER);
     cr_expect_str_eq(state.version, "3.9.3");
     cr_expect_eq(state.zxid, 0x200000010);
     cr_expect_eq(state.connections, 3);
@@ -27,6 +27,17 @@ Test(server_diagnosis, apache_srvr_and_mntr_replies_are_parsed)
     cr_expect_eq(state.disk_free_bytes, STATE_UNKNOWN);
     cr_expect(diagnose_ensemble(&state, 1));
     cr_expect_str_eq(state.problem, "1 of 2 followers are synced");
+}
+
+Test(server_diagnosis, an_unknown_role_keeps_its_name_and_counts_as_serving)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(&state, "Mode: witness\n", NULL, NULL);
+    cr_expect_eq(state.role, SERVER_ROLE_UNKNOWN);
+    cr_expect_str_eq(state.role_name, "witness");
+    cr_expect(diagnose_ensemble(&state, 1));
+    cr_expect_str_eq(state.problem, "");
 }
 
 Test(server_diagnosis, leader_is_not_blamed_for_a_follower_known_to_be_down)

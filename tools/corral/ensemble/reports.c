@@ -91,7 +91,7 @@ bool cli_server_is_leader(struct cli *cli, const char *id)
         const struct server_state *state = &servers.items[i].state;
 
         leads |= state->number == (uint64_t)number &&
-                 strcmp(state->role, "leader") == 0;
+                 state->role == SERVER_ROLE_LEADER;
     }
     servers_deinit(&servers);
     return leads;

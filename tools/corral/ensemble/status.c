@@ -135,15 +135,15 @@ static void print_server_table(const struct cli *cli,
         char zxid[32] = "-", lag[32], clients[32], disk[32];
 
         (void)format_server_name(&servers->items[i], name, sizeof(name));
-        if (state->role[0] != '\0') {
+        if (state->role != SERVER_ROLE_NONE) {
             (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, state->zxid);
         }
         format_lag(state, lag);
         format_number(state->connections, clients);
         format_free_disk_space(state, disk);
         (void)snprintf(line, sizeof(line), ROW_FORMAT, width, name,
-                       state->role[0] != '\0' ? state->role : "-", zxid, lag,
-                       clients, disk, display_version(state));
+                       state->role != SERVER_ROLE_NONE ? state->role_name : "-",
+                       zxid, lag, clients, disk, display_version(state));
         cli_print(cli, CLI_PLAIN, line);
         print_health(cli, state, strlen(line));
     }
