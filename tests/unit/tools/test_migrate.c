@@ -288,10 +288,9 @@ void migration_poll_servers(struct migration *move)
         if (!server->answered) {
             continue;
         }
-        (void)snprintf(server->stage, sizeof(server->stage),
-                       joined  ? "moved"
-                       : leads ? "following"
-                               : "complete");
+        server->stage = joined  ? STAGE_MOVED
+                        : leads ? STAGE_FOLLOWING
+                                : STAGE_COMPLETE;
         for (size_t k = 0; k < PEER_CLUSTER_ID_SIZE; k++) {
             (void)snprintf(server->cluster + 2 * k, 3, "%02x", world.ids[i][k]);
         }

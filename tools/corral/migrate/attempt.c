@@ -40,7 +40,7 @@ bool migration_has_joined(const struct migration_server *server,
                           uint64_t wanted)
 {
     (void)wanted;
-    return server->answered && strcmp(server->stage, "moved") == 0;
+    return server->answered && server->stage == STAGE_MOVED;
 }
 
 bool migration_is_following(const struct migration_server *server,
@@ -48,8 +48,7 @@ bool migration_is_following(const struct migration_server *server,
 {
     (void)wanted;
     return server->answered && !migration_has_joined(server, 0) &&
-           strcmp(server->stage, "other") != 0 &&
-           strcmp(server->stage, "none") != 0;
+           server->stage != STAGE_OTHER && server->stage != STAGE_NONE;
 }
 
 bool migration_is_in_attempt(const struct migration_server *server,
@@ -244,7 +243,7 @@ bool migration_begin_attempt(struct migration *migration)
                 "Could not notify %s (%s). It cannot serve clients on its own; "
                 "run this command again when it is reachable.",
                 server->address,
-                server->why[0] != '\0' ? server->why : server->stage);
+                server->why[0] != '\0' ? server->why : server->stage_name);
         }
     }
     return true;

@@ -33,7 +33,7 @@
 static bool has_all_transactions(const struct migration_server *server,
                                  uint64_t zxid)
 {
-    return strcmp(server->stage, "complete") == 0 &&
+    return server->stage == STAGE_COMPLETE &&
            (server->zxid == zxid ||
             (server->zxid > zxid && zxid_counter(server->zxid) == 0));
 }
@@ -41,7 +41,7 @@ static bool has_all_transactions(const struct migration_server *server,
 static bool is_serving(const struct migration_server *server, uint64_t zxid)
 {
     (void)zxid;
-    return strcmp(server->stage, "moved") == 0 && server->serving;
+    return server->stage == STAGE_MOVED && server->serving;
 }
 
 static bool has_leader(const struct migration_server *server, uint64_t zxid)
@@ -329,7 +329,7 @@ static int print_migration_result(const struct migration *migration, int status)
                 "%s has not joined (%s). Keep its migrateFrom lines, and run "
                 "'corral migrate finish' again when it is reachable.",
                 server->address,
-                server->why[0] != '\0' ? server->why : server->stage);
+                server->why[0] != '\0' ? server->why : server->stage_name);
         }
     }
     for (size_t i = 0; i < migration->hosts_count; i++) {
@@ -451,8 +451,7 @@ static bool was_finish_interrupted(struct migration *migration)
 static bool is_ready(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
-    return strcmp(server->stage, "following") == 0 ||
-           strcmp(server->stage, "complete") == 0;
+    return server->stage == STAGE_FOLLOWING || server->stage == STAGE_COMPLETE;
 }
 
 /* Abandons a partially completed command by starting a new attempt. */

@@ -16,6 +16,17 @@
 
 struct secure;
 
+enum migration_stage {
+    STAGE_UNKNOWN, /* The server has not replied, or has another release. */
+    STAGE_NONE,    /* The server has no migrateFrom lines. */
+    STAGE_OTHER,   /* The server has data that is not from ZooKeeper. */
+    STAGE_LOOKING,
+    STAGE_COPYING,
+    STAGE_FOLLOWING,
+    STAGE_COMPLETE, /* The copy is complete, and ZooKeeper has no leader. */
+    STAGE_MOVED,    /* The server has joined the new ensemble. */
+};
+
 /* The state of a Corral server, as reported by /commands/migrate. */
 struct migration_server {
     const struct host_name *name;
@@ -25,7 +36,8 @@ struct migration_server {
     bool accepted;       /* The server accepted the last command. */
     struct cJSON *state; /* the parsed reply, valid only during
                             migration_poll_servers() */
-    char stage[16];
+    enum migration_stage stage;
+    char stage_name[16]; /* the stage as reported, for output only */
     char cluster[33];
     /* the ZooKeeper server that this server follows, or the reason why it
      * follows none */

@@ -8,6 +8,7 @@
 
 #include <cJSON.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -196,10 +197,29 @@ migration_find_local_host(const struct migration *migration)
     return others ? hidden : NULL;
 }
 
+static enum migration_stage parse_stage(const char *name)
+{
+    static const char *const names[] = {
+        [STAGE_NONE] = "none",           [STAGE_OTHER] = "other",
+        [STAGE_LOOKING] = "looking",     [STAGE_COPYING] = "copying",
+        [STAGE_FOLLOWING] = "following", [STAGE_COMPLETE] = "complete",
+        [STAGE_MOVED] = "moved",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (names[i] != NULL && strcmp(names[i], name) == 0) {
+            return (enum migration_stage)i;
+        }
+    }
+    return STAGE_UNKNOWN;
+}
+
 static void parse_server_state(struct migration_server *server,
                                const cJSON *state)
 {
-    copy_json_text(state, "stage", server->stage, sizeof(server->stage));
+    copy_json_text(state, "stage", server->stage_name,
+                   sizeof(server->stage_name));
+    server->stage = parse_stage(server->stage_name);
     copy_json_text(state, "cluster", server->cluster, sizeof(server->cluster));
     copy_json_text(state, "address", server->source, sizeof(server->source));
     copy_json_text(state, "reason", server->reason, sizeof(server->reason));
@@ -215,7 +235,7 @@ static void parse_server_state(struct migration_server *server,
     server->serving = cJSON_IsTrue(cJSON_GetObjectItem(state, "serving"));
     server->differs = cJSON_IsTrue(cJSON_GetObjectItem(state, "differs"));
     server->too_large = cJSON_IsTrue(cJSON_GetObjectItem(state, "too_large"));
-    server->answered = server->stage[0] != '\0';
+    server->answered = server->stage_name[0] != '\0';
     if (!server->answered) {
         const char *message =
             cJSON_GetStringValue(cJSON_GetObjectItem(state, "message"));
@@ -273,8 +293,7 @@ void migration_poll_servers(struct migration *migration)
             if (config != NULL) {
                 migration_add_config(migration, slice_from_text(config),
                                      migration->run != NULL ||
-                                         strcmp(server->stage, "following") ==
-                                             0);
+                                         server->stage == STAGE_FOLLOWING);
             }
         }
         cJSON_Delete(server->state);

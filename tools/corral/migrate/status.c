@@ -1,7 +1,6 @@
 /* Prints the output of "corral migrate status" as a table or as JSON. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
@@ -11,8 +10,7 @@ static void print_server_row(const struct migration *migration,
 {
     char zxid[32] = "-", checked[32] = "-", line[1024];
     bool bad = !server->answered || server->differs || server->too_large ||
-               strcmp(server->stage, "looking") == 0 ||
-               strcmp(server->stage, "other") == 0;
+               server->stage == STAGE_LOOKING || server->stage == STAGE_OTHER;
 
     if (server->answered) {
         (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server->zxid);
@@ -25,7 +23,7 @@ static void print_server_row(const struct migration *migration,
     }
     (void)snprintf(
         line, sizeof(line), "%-24s %-10s %-14s %-14s %s%s", server->address,
-        server->answered ? server->stage : "-", zxid, checked,
+        server->answered ? server->stage_name : "-", zxid, checked,
         !server->answered   ? server->why
         : server->reason[0] ? server->reason
         : server->source[0] ? "from "
@@ -44,7 +42,7 @@ static void print_status_json(const struct migration *migration)
 
         json_open(&json, NULL, '{');
         json_text(&json, "server", server->address);
-        json_text(&json, "stage", server->stage);
+        json_text(&json, "stage", server->stage_name);
         json_hex(&json, "zxid", (int64_t)server->zxid);
         json_hex(&json, "checked", (int64_t)server->zxid_checked);
         json_bool(&json, "differs", server->differs);
@@ -67,14 +65,14 @@ static void print_status_table(const struct migration *migration)
 }
 
 static size_t count_servers_in_stage(const struct migration *migration,
-                                     const char *stage)
+                                     enum migration_stage stage)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
-        count += server->answered && strcmp(server->stage, stage) == 0 ? 1 : 0;
+        count += server->answered && server->stage == stage ? 1 : 0;
     }
     return count;
 }
@@ -82,7 +80,7 @@ static size_t count_servers_in_stage(const struct migration *migration,
 static bool is_following(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
-    return strcmp(server->stage, "following") == 0;
+    return server->stage == STAGE_FOLLOWING;
 }
 
 const struct migration_server *
@@ -113,7 +111,7 @@ int migration_print_status(struct migration *migration)
     if (migration_has_taken_over(migration)) {
         migration_print(
             migration, CLI_PLAIN, "%s",
-            count_servers_in_stage(migration, "moved") ==
+            count_servers_in_stage(migration, STAGE_MOVED) ==
                     migration->servers_count
                 ? "All Corral servers have taken over from ZooKeeper. Next: "
                   "remove the migrateFrom lines from their zoo.cfg."
