@@ -37,12 +37,26 @@ diagnose_find_leader(const struct server_state *states, size_t count)
     return leader;
 }
 
+/* Returns true if the voters without a full disk are too few for a quorum.
+ * `full` is the number of followers with a full disk, and full_bits contains
+ * their bits in leader->votes. */
+static bool full_disks_block_quorum(const struct server_state *leader,
+                                    int64_t full, uint64_t full_bits)
+{
+    if (leader->votes.count > 0) {
+        return !quorum_reached(&leader->votes.quorum, ~full_bits);
+    }
+    /* The leader has reported only the number of voters. */
+    return leader->voters > 0 && leader->voters - full < leader->voters / 2 + 1;
+}
+
 /* Writes are refused unless the leader and a quorum of voters all have free
  * disk space, and no voter has reached its memory limit. */
 bool diagnose_are_writes_refused(const struct server_state *states,
                                  size_t count)
 {
     const struct server_state *leader = diagnose_find_leader(states, count);
+    uint64_t full_bits = 0;
     int64_t full = 0;
 
     for (size_t i = 0; i < count; i++) {
@@ -59,10 +73,13 @@ bool diagnose_are_writes_refused(const struct server_state *states,
         if (&states[i] == leader || role == SERVER_ROLE_STANDALONE) {
             return true;
         }
-        full += role == SERVER_ROLE_FOLLOWER;
+        if (leader != NULL && role == SERVER_ROLE_FOLLOWER) {
+            full++;
+            full_bits |= members_vote_bit(&leader->votes, states[i].number);
+        }
     }
-    return leader != NULL && full > 0 && leader->voters > 0 &&
-           leader->voters - full < leader->voters / 2 + 1;
+    return leader != NULL && full > 0 &&
+           full_disks_block_quorum(leader, full, full_bits);
 }
 
 /* Returns true if the server lacks a quorum of the stored voters and zoo.cfg

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client-lib/admin/members.h"
 #include "proto/cluster_id.h"
 #include "proto/wait_reason.h"
 
@@ -150,6 +151,8 @@ struct server_state {
      * omit the sets. Release 0.4.0 also omits the leader's two counts. */
     struct server_ids connected_voters, synced_voters;
     int64_t voters_up, tolerated_failures;
+    /* Servers that require authentication do not report their members. */
+    struct members_votes votes;
     struct learner_lags learner_lags;
     /* the ensemble's voters, if this server's zoo.cfg lists other voters */
     char voters_differ[80];

@@ -159,6 +159,11 @@ static void parse_lags(struct learner_lags *lags, const char *hlth)
 
 static void parse_voter_fields(struct server_state *state, const char *hlth)
 {
+    const char *first = find_value(hlth, "server.");
+
+    /* The members are the last lines of the reply. */
+    members_parse_votes(first != NULL ? first - strlen("server.") : NULL,
+                        &state->votes);
     parse_server_ids(find_value(hlth, "connected_voters\t"),
                      &state->connected_voters);
     parse_server_ids(find_value(hlth, "synced_voters\t"),

@@ -32,6 +32,6 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/session_list.c client-lib/admin/session_list.h
 client_lib_admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
-admin_libs = client-lib/admin/libadmin.a $(client_libs) proto/libproto.a \
-	$(base_libs) $(CJSON_LIBS)
+admin_libs = client-lib/admin/libadmin.a $(client_libs) $(proto_libs) \
+	$(CJSON_LIBS)
 EXTRA_DIST += client-lib/admin/README

@@ -12,6 +12,7 @@
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
 #include "proto/members_text.h"
+#include "proto/server_id.h"
 
 /* Returns the length of the line's prefix "server.", "group." or "weight.", or
  * 0 if the line has none of these prefixes. */
@@ -348,4 +349,31 @@ size_t members_count_voters(const char *text)
         voters += !member.observer;
     }
     return voters;
+}
+
+void members_parse_votes(const char *text, struct members_votes *votes)
+{
+    struct arena *arena = arena_create(4096);
+    struct member_list list;
+
+    *votes = (struct members_votes){0};
+    if (text != NULL &&
+        members_text_parse(slice_from_text(text), arena, &list) == NULL) {
+        for (size_t i = 0; i < list.count; i++) {
+            votes->numbers[votes->count++] = server_number(list.items[i].id);
+            quorum_add(&votes->quorum.now, i, list.items[i].weight,
+                       quorum_group_number(&list, i));
+        }
+    }
+    arena_destroy(arena);
+}
+
+uint64_t members_vote_bit(const struct members_votes *votes, uint64_t number)
+{
+    for (size_t i = 0; i < votes->count; i++) {
+        if (votes->numbers[i] == number) {
+            return UINT64_C(1) << i;
+        }
+    }
+    return 0;
 }

@@ -4,6 +4,14 @@
 #define CORRAL_CLIENT_LIB_ADMIN_MEMBERS_H
 
 #include "base/buf.h"
+#include "proto/quorum.h"
+
+/* The quorum rules of a membership. */
+struct members_votes {
+    struct quorum quorum;
+    uint64_t numbers[MEMBERS_MAX]; /* the server ID of each member index */
+    size_t count;                  /* 0 if the membership is unknown */
+};
 
 /* Converts the text of a zoo.cfg, in place, to a comma-separated list of its
  * server, group and weight lines. Returns NULL on success. If a line looks like
@@ -28,6 +36,11 @@ uint64_t members_find_server_id(const char *text, const char *address);
 /* Returns the number of voters. Returns 0 if the number is unknown, or if
  * groups and weights define the quorum. */
 size_t members_count_voters(const char *text);
+/* Reads the quorum rules from the membership text, which may be NULL. If the
+ * text is missing or invalid, votes->count is 0. */
+void members_parse_votes(const char *text, struct members_votes *votes);
+/* Returns the server's bit for quorum_reached(), or 0 if it is not a member. */
+uint64_t members_vote_bit(const struct members_votes *votes, uint64_t number);
 /* Returns true if the two membership texts have an identical "server." line,
  * which indicates that they describe the same ensemble. The texts need not be
  * equal, because a server may list its own host as 0.0.0.0. */

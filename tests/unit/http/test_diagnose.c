@@ -1,5 +1,7 @@
 /* Tests how corral status diagnoses servers from their replies. */
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/array_size.h"
 #include "client-lib/admin/diagnose.h"
@@ -131,6 +133,34 @@ Test(server_diagnosis, writes_need_disk_space_on_the_leader_and_on_a_quorum)
     cr_expect_not(refuses_writes(leader, full, room));
     cr_expect(refuses_writes(leader, full, full));
     cr_expect(refuses_writes(full, room, room));
+}
+
+/* Returns true if writes are refused while the disks of the listed servers are
+ * full. Server 1 leads, and server 2 has three of the six votes. */
+static bool refuses_weighted_writes(const char *full)
+{
+    struct server_state states[4];
+
+    for (int i = 0; i < 4; i++) {
+        char hlth[256];
+
+        (void)snprintf(hlth, sizeof(hlth),
+                       "server\t%d\ndisk_free_bytes\t9\ndisk_low\t%d\n"
+                       "voters\t4\nserver.1=a:1:2\nserver.2=b:1:2\n"
+                       "server.3=c:1:2\nserver.4=d:1:2\ngroup.1=1:2:3:4\n"
+                       "weight.2=3\nversion=0\n",
+                       i + 1, strchr(full, '1' + i) != NULL);
+        diagnose_parse_replies(&states[i],
+                               i == 0 ? "Mode: leader\n" : "Mode: follower\n",
+                               NULL, hlth);
+    }
+    return diagnose_are_writes_refused(states, 4);
+}
+
+Test(server_diagnosis, weights_decide_whether_full_disks_block_writes)
+{
+    cr_expect(refuses_weighted_writes("2"));
+    cr_expect_not(refuses_weighted_writes("34"));
 }
 
 Test(server_diagnosis, lagging_follower_is_reported_as_a_problem)
