@@ -39,6 +39,16 @@ static int64_t count_voters(const struct membership *membership)
     return voters;
 }
 
+/* Adds the members, whose groups and weights define the quorum. */
+static void add_members(const struct membership *membership, struct json *json)
+{
+    struct buf text = {0};
+
+    membership_format(membership, &text);
+    json_slice(json, "members", buf_bytes(&text));
+    buf_deinit(&text);
+}
+
 static void add_zookeeper_servers(const struct config *config,
                                   struct json *json)
 {
@@ -108,6 +118,7 @@ bool admin_migrate(struct admin_job *job, struct buf *out)
     json_int(json, "voters",
              job->view.membership->ensemble ? count_voters(job->view.membership)
                                             : 1);
+    add_members(job->view.membership, json);
     add_hex_field(json, "zxid", server.zxid);
     add_hex_field(json, "zxid_logged", server.zxid_logged);
     json_int(json, "epoch", server.epoch);

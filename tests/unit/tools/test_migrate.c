@@ -41,6 +41,7 @@ static struct {
     bool zk_elects; /* Corral does not know ZooKeeper's leader yet. */
     bool logs_fail; /* ZooKeeper's logs cannot be read. */
     bool old;       /* The Corral servers run release 0.2.0. */
+    bool weighted;  /* The first of three servers is a quorum by itself. */
     bool dead;      /* The running command has died. */
     int orders, event_at;
     enum event event;
@@ -76,10 +77,21 @@ static size_t count_joined(size_t server, bool up)
     return count;
 }
 
+/* Returns true if the ensemble that `server` has joined has a quorum. */
+static bool has_quorum(size_t server, bool up)
+{
+    if (world.weighted) {
+        return cluster_has_joined(world.ids[0]) && (!up || world.up[0]) &&
+               memcmp(world.ids[0], world.ids[server], sizeof(world.ids[0])) ==
+                   0;
+    }
+    return count_joined(server, up) * 2 > world.count;
+}
+
 static bool has_taken_over(void)
 {
     for (size_t i = 0; i < world.count; i++) {
-        if (count_joined(i, false) * 2 > world.count) {
+        if (has_quorum(i, false)) {
             return true;
         }
     }
@@ -188,8 +200,7 @@ static bool take(size_t server, const char *order)
     } else if (sscanf(order, "leave %" SCNx32 " %63s", &attempt, cluster) ==
                2) {
         (void)read_id(cluster, id);
-        if (memcmp(own, id, sizeof(id)) != 0 ||
-            count_joined(server, true) * 2 > world.count) {
+        if (memcmp(own, id, sizeof(id)) != 0 || has_quorum(server, true)) {
             return false;
         }
         cluster_make_following_id(attempt, own);
@@ -296,9 +307,15 @@ void migration_poll_servers(struct migration *move)
         }
         server->why[0] = '\0';
         server->attempt = cluster_attempt(world.ids[i]);
-        server->serving = joined && count_joined(i, true) * 2 > world.count;
+        server->serving = joined && has_quorum(i, true);
         server->leader = !joined && leads;
         server->voters = (int64_t)world.count;
+        server->id = (int64_t)i + 1;
+        if (world.weighted) {
+            members_parse_votes("server.1=a:1:2\nserver.2=b:1:2\n"
+                                "server.3=c:1:2\ngroup.1=1:2:3\nweight.1=3",
+                                &server->votes);
+        }
         server->zxid = LAST_ZXID;
         server->epoch = 1;
     }
@@ -439,7 +456,7 @@ Test(migrate, interrupted_commands_never_let_both_ensembles_serve)
 
             for (int at = 1; fired; at++) {
                 fired = false;
-                for (int rest = 0; rest < 2 * 4 * 2 * 2; rest++) {
+                for (int rest = 0; rest < 2 * 4 * 2 * 2 * 2; rest++) {
                     int second = rest % 2, off = rest / 2 % 4;
 
                     (void)snprintf(what, sizeof(what),
@@ -451,7 +468,8 @@ Test(migrate, interrupted_commands_never_let_both_ensembles_serve)
                     world.event = (enum event)event;
                     world.event_at = at;
                     world.logs_fail = rest / 8 % 2 == 1;
-                    world.zk_elects = rest / 16 == 1;
+                    world.zk_elects = rest / 16 % 2 == 1;
+                    world.weighted = rest / 32 == 1;
                     (void)command(names[first]);
                     fired |= world.orders >= at;
                     recover(off < 3 ? (size_t)off : SERVERS_MAX);

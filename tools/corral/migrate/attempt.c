@@ -57,32 +57,85 @@ bool migration_is_in_attempt(const struct migration_server *server,
     return migration_is_following(server, 0) && server->attempt == attempt;
 }
 
-size_t migration_count_voters(const struct migration *migration,
-                              bool accepted_only,
-                              server_predicate_fn *predicate, uint64_t wanted)
+/* A set of Corral voters. */
+struct tally {
+    const struct members_votes
+        *votes;     /* NULL if no server reports its members */
+    int64_t voters; /* the number of voters in the ensemble */
+    size_t count;
+    uint64_t bits;
+};
+
+static struct tally tally_begin(const struct migration *migration)
 {
-    size_t count = 0;
+    struct tally tally = {0};
 
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
-        count += !server->observer && (!accepted_only || server->accepted) &&
-                 (predicate == NULL ||
-                  (server->answered && predicate(server, wanted)));
-    }
-    return count;
-}
-
-bool migration_count_is_quorum(const struct migration *migration, size_t count)
-{
-    int64_t voters = 0;
-
-    for (size_t i = 0; i < migration->servers_count; i++) {
-        if (migration->servers[i].answered) {
-            voters = migration->servers[i].voters;
+        if (server->answered) {
+            tally.voters = server->voters;
+            tally.votes =
+                server->votes.count > 0 ? &server->votes : tally.votes;
         }
     }
-    return voters > 0 && (int64_t)count * 2 > voters;
+    return tally;
+}
+
+static void tally_add(struct tally *tally,
+                      const struct migration_server *server)
+{
+    if (server->observer) {
+        return;
+    }
+    tally->count++;
+    if (tally->votes != NULL) {
+        tally->bits |= members_vote_bit(tally->votes, (uint64_t)server->id);
+    }
+}
+
+static bool tally_is_quorum(const struct tally *tally)
+{
+    if (tally->votes != NULL) {
+        return quorum_reached(&tally->votes->quorum, tally->bits);
+    }
+    /* A standalone server and releases up to 0.6.0 report only a number. */
+    return tally->voters > 0 && (int64_t)tally->count * 2 > tally->voters;
+}
+
+static struct tally tally_voters(const struct migration *migration,
+                                 bool accepted_only,
+                                 server_predicate_fn *predicate,
+                                 uint64_t wanted)
+{
+    struct tally tally = tally_begin(migration);
+
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
+
+        if ((!accepted_only || server->accepted) &&
+            (predicate == NULL ||
+             (server->answered && predicate(server, wanted)))) {
+            tally_add(&tally, server);
+        }
+    }
+    return tally;
+}
+
+size_t migration_count_voters(const struct migration *migration,
+                              bool accepted_only,
+                              server_predicate_fn *predicate, uint64_t wanted)
+{
+    return tally_voters(migration, accepted_only, predicate, wanted).count;
+}
+
+bool migration_has_quorum(const struct migration *migration, bool accepted_only,
+                          server_predicate_fn *predicate, uint64_t wanted)
+{
+    struct tally tally =
+        tally_voters(migration, accepted_only, predicate, wanted);
+
+    return tally_is_quorum(&tally);
 }
 
 bool migration_wait_for_quorum(struct migration *migration,
@@ -97,7 +150,7 @@ bool migration_wait_for_quorum(struct migration *migration,
         migration_poll_servers(migration);
         now_ms = migration_sleep(0);
         count = migration_count_voters(migration, true, predicate, wanted);
-        if (migration_count_is_quorum(migration, count)) {
+        if (migration_has_quorum(migration, true, predicate, wanted)) {
             quorum_ms = quorum_ms == 0 ? now_ms : quorum_ms;
             if (count == migration_count_voters(migration, true, NULL, 0) ||
                 now_ms - quorum_ms > STRAGGLER_WAIT_MS) {
@@ -112,18 +165,37 @@ bool migration_wait_for_quorum(struct migration *migration,
 
 /* ---- The ensemble that replaces ZooKeeper ---- */
 
-static size_t count_voters_in_cluster(const struct migration *migration,
-                                      const char *cluster)
+static struct tally tally_cluster(const struct migration *migration,
+                                  const char *cluster)
 {
-    size_t count = 0;
+    struct tally tally = tally_begin(migration);
 
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
-        count += migration_has_joined(server, 0) && !server->observer &&
-                 strcmp(server->cluster, cluster) == 0;
+        if (migration_has_joined(server, 0) &&
+            strcmp(server->cluster, cluster) == 0) {
+            tally_add(&tally, server);
+        }
     }
-    return count;
+    return tally;
+}
+
+/* Returns true if the ensemble of server a is closer to serving than b's. */
+static bool is_ahead(const struct migration *migration,
+                     const struct migration_server *a,
+                     const struct migration_server *b)
+{
+    struct tally first = tally_cluster(migration, a->cluster);
+    struct tally second = tally_cluster(migration, b->cluster);
+
+    if (a->serving != b->serving) {
+        return a->serving;
+    }
+    if (tally_is_quorum(&first) != tally_is_quorum(&second)) {
+        return tally_is_quorum(&first);
+    }
+    return first.count > second.count;
 }
 
 const struct migration_server *
@@ -135,10 +207,7 @@ migration_find_joined_server(const struct migration *migration)
         const struct migration_server *server = &migration->servers[i];
 
         if (migration_has_joined(server, 0) &&
-            (best == NULL || (server->serving && !best->serving) ||
-             (server->serving == best->serving &&
-              count_voters_in_cluster(migration, server->cluster) >
-                  count_voters_in_cluster(migration, best->cluster)))) {
+            (best == NULL || is_ahead(migration, server, best))) {
             best = server;
         }
     }
@@ -149,11 +218,13 @@ bool migration_has_taken_over(const struct migration *migration)
 {
     const struct migration_server *joined =
         migration_find_joined_server(migration);
+    struct tally tally;
 
-    return joined != NULL &&
-           (joined->serving || migration_count_is_quorum(
-                                   migration, count_voters_in_cluster(
-                                                  migration, joined->cluster)));
+    if (joined == NULL) {
+        return false;
+    }
+    tally = tally_cluster(migration, joined->cluster);
+    return joined->serving || tally_is_quorum(&tally);
 }
 
 /* ---- Starting a new attempt ---- */
@@ -208,9 +279,7 @@ bool migration_begin_attempt(struct migration *migration)
 
     migration_poll_servers(migration);
     if (migration_has_taken_over(migration) ||
-        !migration_count_is_quorum(
-            migration, migration_count_voters(migration, false,
-                                              migration_is_following, 0))) {
+        !migration_has_quorum(migration, false, migration_is_following, 0)) {
         return false;
     }
     CHECK(getrandom(&attempt, sizeof(attempt), 0) == sizeof(attempt));
@@ -220,13 +289,12 @@ bool migration_begin_attempt(struct migration *migration)
     if (all_lack_abort_support(migration)) {
         return true;
     }
-    if (!migration_count_is_quorum(
-            migration, migration_count_voters(migration, true, NULL, 0)) ||
+    if (!migration_has_quorum(migration, true, NULL, 0) ||
         !migration_wait_for_quorum(migration, migration_is_in_attempt,
                                    attempt)) {
         return false;
     }
-    /* A majority is now in the new migration attempt, so a Corral ensemble from
+    /* A quorum is now in the new migration attempt, so a Corral ensemble from
      * an earlier attempt can never reach a quorum. Tell any servers that joined
      * such an ensemble to leave it. */
     if (migration_find_joined_server(migration) != NULL) {

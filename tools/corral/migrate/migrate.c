@@ -401,10 +401,8 @@ static bool find_quorum_attempt(struct migration *migration)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         migration->attempt = migration->servers[i].attempt;
-        if (migration_count_is_quorum(
-                migration, migration_count_voters(migration, false,
-                                                  migration_is_in_attempt,
-                                                  migration->attempt))) {
+        if (migration_has_quorum(migration, false, migration_is_in_attempt,
+                                 migration->attempt)) {
             return true;
         }
     }
@@ -429,20 +427,20 @@ static bool can_resume_switchover(const struct migration *migration,
     return true;
 }
 
+static bool has_synced(const struct migration_server *server, uint64_t wanted)
+{
+    (void)wanted;
+    return server->epoch > 0;
+}
+
 /* Returns true if an earlier "finish" stopped ZooKeeper and was then
  * interrupted. Without --run, the state of ZooKeeper is checked later. */
 static bool was_finish_interrupted(struct migration *migration)
 {
-    size_t synced = 0;
-
-    for (size_t i = 0; i < migration->servers_count; i++) {
-        synced +=
-            migration->servers[i].answered && migration->servers[i].epoch > 0;
-    }
     if (migration->run != NULL) {
         migration_check_hosts(migration);
     }
-    return migration_count_is_quorum(migration, synced) &&
+    return migration_has_quorum(migration, false, has_synced, 0) &&
            (migration->run == NULL ||
             migration_is_host_quorum(migration, DISABLED));
 }
@@ -466,17 +464,15 @@ static int restart_attempt(struct migration *migration)
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
-            "cannot start a new migration attempt on a majority of the Corral "
+            "cannot start a new migration attempt on a quorum of the Corral "
             "servers; start the missing servers and run this command again "
             "(the ZooKeeper servers were not changed)");
     }
     do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
         now_ms = migration_sleep(READY_EVERY_MS);
         migration_poll_servers(migration);
-    } while (
-        !migration_count_is_quorum(
-            migration, migration_count_voters(migration, false, is_ready, 0)) &&
-        !was_finish_interrupted(migration) && now_ms < until_ms);
+    } while (!migration_has_quorum(migration, false, is_ready, 0) &&
+             !was_finish_interrupted(migration) && now_ms < until_ms);
     return CLI_OK;
 }
 
@@ -514,9 +510,7 @@ static int finish_migration(struct migration *migration)
                                       resume_migration(migration, joined));
     }
     if (joined != NULL ||
-        (migration_count_is_quorum(
-             migration, migration_count_voters(migration, false,
-                                               migration_is_following, 0)) &&
+        (migration_has_quorum(migration, false, migration_is_following, 0) &&
          !find_quorum_attempt(migration))) {
         status = restart_attempt(migration);
     }
@@ -524,16 +518,14 @@ static int finish_migration(struct migration *migration)
         return status;
     }
     if (!find_quorum_attempt(migration) ||
-        (!migration_count_is_quorum(
-             migration,
-             migration_count_voters(migration, false, is_ready, 0)) &&
+        (!migration_has_quorum(migration, false, is_ready, 0) &&
          !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
             "the Corral servers are not ready to take over; nothing was "
             "changed (run this command again when 'corral migrate status' "
-            "shows a majority of the voters in the stage 'following')");
+            "shows a quorum of the voters in the stage 'following')");
     }
     status = check_copied_data(migration);
     if (status != CLI_OK) {

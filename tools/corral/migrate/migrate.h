@@ -9,6 +9,7 @@
 #define CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 
 #include "base/buf.h"
+#include "client-lib/admin/members.h"
 #include "client-lib/net/hosts.h"
 #include "proto/zxid.h"
 #include "tools/corral/cli.h"
@@ -43,6 +44,7 @@ struct migration_server {
      * follows none */
     char source[300], reason[192];
     int64_t id, voters, epoch, leader;
+    struct members_votes votes; /* not reported by releases up to 0.6.0 */
     /* the server's migration attempt (see server/migrate/cluster.h) */
     uint32_t attempt;
     zxid_t zxid, zxid_checked;
@@ -145,25 +147,27 @@ bool migration_is_in_attempt(const struct migration_server *server,
 size_t migration_count_voters(const struct migration *migration,
                               bool accepted_only,
                               server_predicate_fn *predicate, uint64_t wanted);
-/* Returns true if count is a majority of the Corral voters, whose number the
- * servers report. */
-bool migration_count_is_quorum(const struct migration *migration, size_t count);
+/* Returns true if the voters that migration_count_voters() counts form a quorum
+ * of the Corral ensemble. */
+bool migration_has_quorum(const struct migration *migration, bool accepted_only,
+                          server_predicate_fn *predicate, uint64_t wanted);
 /* Waits until a quorum of Corral servers satisfies the predicate, and then
  * briefly for the remaining servers that accepted the last command. Returns
  * false on a timeout. */
 bool migration_wait_for_quorum(struct migration *migration,
                                server_predicate_fn *predicate, uint64_t wanted);
 
-/* Returns a server of the Corral ensemble that is serving or that the most
- * servers have joined. Returns NULL if no server has joined an ensemble. */
+/* Returns a server of the Corral ensemble that is serving, or else that a
+ * quorum or the most servers have joined. Returns NULL if no server has joined
+ * an ensemble. */
 const struct migration_server *
 migration_find_joined_server(const struct migration *migration);
-/* Returns true if a majority has joined the new ensemble, after which the
+/* Returns true if a quorum has joined the new ensemble, after which the
  * migration cannot be aborted. */
 bool migration_has_taken_over(const struct migration *migration);
 /* Starts a new migration attempt, so that no Corral ensemble from an earlier
- * attempt can reach a majority. Servers that joined such an ensemble follow
- * ZooKeeper again. Returns false if no majority of Corral servers is reachable,
+ * attempt can reach a quorum. Servers that joined such an ensemble follow
+ * ZooKeeper again. Returns false if no quorum of Corral servers is reachable,
  * or if an ensemble has already taken over. */
 bool migration_begin_attempt(struct migration *migration);
 

@@ -225,6 +225,9 @@ static void parse_server_state(struct migration_server *server,
     copy_json_text(state, "reason", server->reason, sizeof(server->reason));
     server->id = get_json_number(state, "id");
     server->voters = get_json_number(state, "voters");
+    members_parse_votes(
+        cJSON_GetStringValue(cJSON_GetObjectItem(state, "members")),
+        &server->votes);
     server->epoch = get_json_number(state, "epoch");
     server->leader = get_json_number(state, "leader");
     server->attempt = (uint32_t)get_json_number(state, "attempt");

@@ -122,15 +122,13 @@ int migration_print_status(struct migration *migration)
     if (joined != NULL) {
         migration_print(
             migration, CLI_PLAIN,
-            "%s was told to take over, but a majority has not confirmed the "
+            "%s was told to take over, but a quorum has not confirmed the "
             "switchover. Next: run 'corral migrate finish' to resume, or "
             "'corral migrate abort' to return to ZooKeeper.",
             joined->address);
         return CLI_FAILED;
     }
-    if (migration_count_is_quorum(
-            migration,
-            migration_count_voters(migration, false, is_following, 0))) {
+    if (migration_has_quorum(migration, false, is_following, 0)) {
         migration_print(
             migration, CLI_PLAIN,
             "The Corral servers are following ZooKeeper, which still serves "
