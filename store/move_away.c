@@ -115,3 +115,27 @@ bool store_was_moved_aside(const char *dir)
     }
     return found;
 }
+
+static bool is_member_data(const char *dir, const char *name)
+{
+    struct store_fs fs = {.read_only = true};
+    struct state_found found;
+    struct state state;
+
+    store_fs_join_path(fs.data_dir, dir, name);
+    return state_load(&fs, &state, &found) == 0 && state.server_id != 0 &&
+           (state.flags & STATE_STANDALONE) == 0;
+}
+
+bool store_has_moved_member_data(const char *dir)
+{
+    DIR *listing = opendir(dir);
+    const char *name;
+    bool found = false;
+
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        found = found || (strncmp(name, LEFT, strlen(LEFT)) == 0 &&
+                          is_member_data(dir, name));
+    }
+    return found;
+}

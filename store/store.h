@@ -85,6 +85,9 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
 /* Returns true if dir contains a subdirectory "left.NUMBER", even if that
  * subdirectory is empty. */
 bool store_was_moved_aside(const char *dir);
+/* Returns true if the state files in such a subdirectory show that an ensemble
+ * member has used the data. */
+bool store_has_moved_member_data(const char *dir);
 
 /* Returns the import_stamp of struct durable_state and stores the accepted
  * epoch, without opening or locking the store. Returns 0 if the state files

@@ -118,6 +118,7 @@ enum start_refusal {
     START_MEMBER_DATA,
     START_MEMBER_DATA_MAY_LEAVE, /* likewise, but --new-ensemble would work */
     START_UNCONFIRMED_MEMBERS_FILE,
+    START_QUARANTINED_MEMBER,
     START_NEEDS_OWN_LINE,
     START_REVERTED,
 };

@@ -159,6 +159,8 @@ static bool run_probe(const struct start_probe *probe,
             return has_initialize_file(config);
         case FACT_WAS_QUARANTINED:
             return store_was_moved_aside(config->data_dir);
+        case FACT_QUARANTINED_AS_MEMBER:
+            return store_has_moved_member_data(config->data_dir);
     }
     CHECK(false);
     return false;

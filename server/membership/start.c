@@ -217,6 +217,22 @@ static enum start_refusal check_role(struct decision *decision,
                                        : check_standalone(decision, plan);
 }
 
+/* Returns true if a member would serve an empty tree after corrald
+ * --quarantine. That command requires other servers, so zoo.cfg has lost its
+ * lines since then. A server that has served in the meantime keeps starting. */
+static bool is_quarantined_member_alone(struct decision *decision)
+{
+    const struct start_facts *facts = decision->facts;
+    const struct config *config = facts->config;
+
+    return facts->durable->epoch_current == 0 &&
+           facts->durable->zxid_last == 0 &&
+           facts->durable->zxid_checkpoint == 0 &&
+           !membership_has_other_servers(facts->membership) && !config->joins &&
+           !config->bootstrap && config->sources_count == 0 &&
+           ask(decision, FACT_QUARANTINED_AS_MEMBER);
+}
+
 /* Refuses to start if the stored addresses may belong to other servers, and
  * zoo.cfg cannot replace them. May change plan->relocation. */
 static enum start_refusal check_location(struct decision *decision,
@@ -229,6 +245,9 @@ static enum start_refusal check_location(struct decision *decision,
         facts->durable->members_count == 0 &&
         !start_has_other_voters(facts->membership) && !facts->config->joins) {
         return START_UNCONFIRMED_MEMBERS_FILE;
+    }
+    if (is_quarantined_member_alone(decision)) {
+        return START_QUARANTINED_MEMBER;
     }
     if (plan->relocation == RELOCATION_NONE ||
         membership_own_line(facts->membership) != NULL) {
@@ -282,6 +301,13 @@ void start_format_refusal(enum start_refusal refusal, uint64_t stored_id,
                      " lists an ensemble that zoo.cfg does not confirm; copy "
                      "the server.N lines of that file to zoo.cfg to rejoin the "
                      "ensemble, or delete the file to run alone");
+            break;
+        case START_QUARANTINED_MEMBER:
+            buf_append_text(
+                out, "the data of an ensemble member was quarantined, but "
+                     "zoo.cfg lists no other servers to resynchronize from; "
+                     "restore the server.N lines, or move the left.N "
+                     "directories out of dataDir to run alone without data");
             break;
         case START_NEEDS_OWN_LINE:
             buf_append_text(

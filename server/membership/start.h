@@ -23,7 +23,8 @@ enum start_fact {
     FACT_OTHERS_TOOK_OVER,
     FACT_CONFIG_IS_REPLACEABLE, /* zoo.cfg can be rewritten */
     FACT_HAS_INITIALIZE_FILE,
-    FACT_WAS_QUARANTINED, /* dataDir contains quarantined data */
+    FACT_WAS_QUARANTINED,       /* dataDir contains quarantined data */
+    FACT_QUARANTINED_AS_MEMBER, /* That data is an ensemble member's. */
 };
 
 struct start_probe {

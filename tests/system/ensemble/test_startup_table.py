@@ -41,6 +41,7 @@ REASONS = {
                    'lines"',
     'member-data-may-leave': 'to leave the ensemble permanently',
     'unconfirmed-members-file': 'lists an ensemble that zoo.cfg does not',
+    'quarantined-member': 'no other servers to resynchronize from',
     'needs-own-line': 'cannot listen on the address that is stored',
     'server': 'if this server has moved',
     'ensemble': 'list and start a quorum of the voters',
@@ -283,10 +284,45 @@ def check_cells(cells: List[Cell]) -> None:
     assert not differences, '\n' + '\n'.join(differences)
 
 
+def serve_alone(member: Member) -> None:
+    member.start()
+    member.wait_serving()
+    equal(member.mode(), 'standalone')
+    member.corral('create', '--sequential', '/write')
+    equal(member.stop(), 0)
+
+
 def test_one_cell_of_each_outcome() -> None:
     """Omits server 1, which needs a second to contact the other servers."""
     check_cells(list({outcome: cell for cell, outcome in read_table().items()
                       if cell[0] != 'none-as-1'}.values()))
+
+
+def test_a_refused_member_can_be_made_to_run_alone() -> None:
+    site = seeded_site()
+    member = prepare_server(site, ('none', 'quarantined', 'absent', 'absent'))
+    for _ in range(2):  # The first refusal creates an empty store.
+        member.start()
+        equal(member.wait_exit(), 1)
+    left = Path(member.data_dir, 'left.1')
+    kept = Path(member.directory, 'kept')
+    left.rename(kept)
+    serve_alone(member)
+    kept.rename(left)  # A server with its own data ignores the directory.
+    serve_alone(member)
+
+
+def test_quarantined_standalone_data_does_not_prevent_a_start() -> None:
+    site = seeded_site()
+    member = prepare_server(site,
+                            ('recorded', 'standalone', 'absent', 'absent'))
+    member.start()
+    member.wait_log('event=own_data ')
+    equal(member.stop(), 0)
+    capture([CORRALD, '--quarantine', member.config_path], status=0)
+    site.lines = ''
+    member.write_files()
+    serve_alone(member)
 
 
 def test_all_cells() -> None:

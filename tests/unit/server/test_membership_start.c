@@ -155,6 +155,32 @@ Test(membership_start, an_emptied_member_does_not_run_alone)
     cr_expect_eq(decide(0).refusal, START_ALLOWED);
 }
 
+Test(membership_start, a_quarantined_member_does_not_run_alone)
+{
+    const unsigned member = FACT(WAS_QUARANTINED) | FACT(QUARANTINED_AS_MEMBER);
+    bool *const intents[] = {&w.config.joins, &w.config.bootstrap};
+    zxid_t *const zxids[] = {&w.durable.zxid_last, &w.durable.zxid_checkpoint};
+
+    begin("a1 a3");
+    cr_expect_eq(decide(member).refusal, START_ALLOWED);
+    begin("a3");
+    cr_expect_eq(decide(FACT(WAS_QUARANTINED)).refusal, START_ALLOWED);
+    for (size_t i = 0; i < 2; i++) {
+        cr_expect_eq(decide(member).refusal, START_QUARANTINED_MEMBER);
+        *intents[i] = true;
+        cr_expect_eq(decide(member).refusal, START_ALLOWED);
+        *intents[i] = false;
+        *zxids[i] = 1;
+        cr_expect_eq(decide(member).refusal, START_ALLOWED);
+        *zxids[i] = 0;
+    }
+    w.config.sources_count = 1;
+    cr_expect_eq(decide(member).refusal, START_ALLOWED);
+    w.config.sources_count = 0;
+    w.durable.epoch_current = 1;
+    cr_expect_eq(decide(member).refusal, START_ALLOWED);
+}
+
 Test(membership_start, the_cluster_id_decides_about_a_migration)
 {
     begin("a1 a2 a3");
