@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client-lib/admin/members.h"
 #include "proto/cluster_id.h"
 #include "proto/wait_reason.h"
 
@@ -65,13 +66,25 @@ struct server_data {
     uint64_t zxid; /* the last zxid in the transaction log */
 };
 
+/* The "Mode" in a reply to srvr. */
+enum server_role {
+    SERVER_ROLE_NONE,    /* The server has not replied, or is not serving. */
+    SERVER_ROLE_UNKNOWN, /* The server is serving in a role not listed here. */
+    SERVER_ROLE_LOOKING,
+    SERVER_ROLE_READ_ONLY,
+    SERVER_ROLE_STANDALONE,
+    SERVER_ROLE_LEADER,
+    SERVER_ROLE_FOLLOWER,
+    SERVER_ROLE_OBSERVER,
+};
+
 struct server_state {
     /* True if the server replied to the srvr command, from which the following
      * fields are parsed. */
     bool answered;
-    /* "leader", "follower", etc.; empty if the server is not serving */
-    char role[16];
-    char version[64]; /* the release, without ZooKeeper's commit hash */
+    enum server_role role;
+    char role_name[16]; /* the role as reported, for output only */
+    char version[64];   /* the release, without ZooKeeper's commit hash */
     uint64_t zxid;
     int64_t connections, outstanding;
     /* packets received since startup, and the number of znodes */
@@ -138,6 +151,8 @@ struct server_state {
      * omit the sets. Release 0.4.0 also omits the leader's two counts. */
     struct server_ids connected_voters, synced_voters;
     int64_t voters_up, tolerated_failures;
+    /* Servers that require authentication do not report their members. */
+    struct members_votes votes;
     struct learner_lags learner_lags;
     /* the ensemble's voters, if this server's zoo.cfg lists other voters */
     char voters_differ[80];

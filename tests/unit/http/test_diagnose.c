@@ -1,5 +1,7 @@
 /* Tests how corral status diagnoses servers from their replies. */
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/array_size.h"
 #include "client-lib/admin/diagnose.h"
@@ -19,7 +21,7 @@ Test(server_diagnosis, apache_srvr_and_mntr_replies_are_parsed)
                            "zk_synced_followers\t1.0\n",
                            NULL);
     cr_expect(state.answered);
-    cr_expect_str_eq(state.role, "leader");
+    cr_expect_eq(state.role, SERVER_ROLE_LEADER);
     cr_expect_str_eq(state.version, "3.9.3");
     cr_expect_eq(state.zxid, 0x200000010);
     cr_expect_eq(state.connections, 3);
@@ -27,6 +29,17 @@ Test(server_diagnosis, apache_srvr_and_mntr_replies_are_parsed)
     cr_expect_eq(state.disk_free_bytes, STATE_UNKNOWN);
     cr_expect(diagnose_ensemble(&state, 1));
     cr_expect_str_eq(state.problem, "1 of 2 followers are synced");
+}
+
+Test(server_diagnosis, an_unknown_role_keeps_its_name_and_counts_as_serving)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(&state, "Mode: witness\n", NULL, NULL);
+    cr_expect_eq(state.role, SERVER_ROLE_UNKNOWN);
+    cr_expect_str_eq(state.role_name, "witness");
+    cr_expect(diagnose_ensemble(&state, 1));
+    cr_expect_str_eq(state.problem, "");
 }
 
 Test(server_diagnosis, leader_is_not_blamed_for_a_follower_known_to_be_down)
@@ -120,6 +133,34 @@ Test(server_diagnosis, writes_need_disk_space_on_the_leader_and_on_a_quorum)
     cr_expect_not(refuses_writes(leader, full, room));
     cr_expect(refuses_writes(leader, full, full));
     cr_expect(refuses_writes(full, room, room));
+}
+
+/* Returns true if writes are refused while the disks of the listed servers are
+ * full. Server 1 leads, and server 2 has three of the six votes. */
+static bool refuses_weighted_writes(const char *full)
+{
+    struct server_state states[4];
+
+    for (int i = 0; i < 4; i++) {
+        char hlth[256];
+
+        (void)snprintf(hlth, sizeof(hlth),
+                       "server\t%d\ndisk_free_bytes\t9\ndisk_low\t%d\n"
+                       "voters\t4\nserver.1=a:1:2\nserver.2=b:1:2\n"
+                       "server.3=c:1:2\nserver.4=d:1:2\ngroup.1=1:2:3:4\n"
+                       "weight.2=3\nversion=0\n",
+                       i + 1, strchr(full, '1' + i) != NULL);
+        diagnose_parse_replies(&states[i],
+                               i == 0 ? "Mode: leader\n" : "Mode: follower\n",
+                               NULL, hlth);
+    }
+    return diagnose_are_writes_refused(states, 4);
+}
+
+Test(server_diagnosis, weights_decide_whether_full_disks_block_writes)
+{
+    cr_expect(refuses_weighted_writes("2"));
+    cr_expect_not(refuses_weighted_writes("34"));
 }
 
 Test(server_diagnosis, lagging_follower_is_reported_as_a_problem)

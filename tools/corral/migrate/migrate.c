@@ -33,7 +33,7 @@
 static bool has_all_transactions(const struct migration_server *server,
                                  uint64_t zxid)
 {
-    return strcmp(server->stage, "complete") == 0 &&
+    return server->stage == STAGE_COMPLETE &&
            (server->zxid == zxid ||
             (server->zxid > zxid && zxid_counter(server->zxid) == 0));
 }
@@ -41,7 +41,7 @@ static bool has_all_transactions(const struct migration_server *server,
 static bool is_serving(const struct migration_server *server, uint64_t zxid)
 {
     (void)zxid;
-    return strcmp(server->stage, "moved") == 0 && server->serving;
+    return server->stage == STAGE_MOVED && server->serving;
 }
 
 static bool has_leader(const struct migration_server *server, uint64_t zxid)
@@ -329,7 +329,7 @@ static int print_migration_result(const struct migration *migration, int status)
                 "%s has not joined (%s). Keep its migrateFrom lines, and run "
                 "'corral migrate finish' again when it is reachable.",
                 server->address,
-                server->why[0] != '\0' ? server->why : server->stage);
+                server->why[0] != '\0' ? server->why : server->stage_name);
         }
     }
     for (size_t i = 0; i < migration->hosts_count; i++) {
@@ -401,10 +401,8 @@ static bool find_quorum_attempt(struct migration *migration)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         migration->attempt = migration->servers[i].attempt;
-        if (migration_count_is_quorum(
-                migration, migration_count_voters(migration, false,
-                                                  migration_is_in_attempt,
-                                                  migration->attempt))) {
+        if (migration_has_quorum(migration, false, migration_is_in_attempt,
+                                 migration->attempt)) {
             return true;
         }
     }
@@ -429,20 +427,20 @@ static bool can_resume_switchover(const struct migration *migration,
     return true;
 }
 
+static bool has_synced(const struct migration_server *server, uint64_t wanted)
+{
+    (void)wanted;
+    return server->epoch > 0;
+}
+
 /* Returns true if an earlier "finish" stopped ZooKeeper and was then
  * interrupted. Without --run, the state of ZooKeeper is checked later. */
 static bool was_finish_interrupted(struct migration *migration)
 {
-    size_t synced = 0;
-
-    for (size_t i = 0; i < migration->servers_count; i++) {
-        synced +=
-            migration->servers[i].answered && migration->servers[i].epoch > 0;
-    }
     if (migration->run != NULL) {
         migration_check_hosts(migration);
     }
-    return migration_count_is_quorum(migration, synced) &&
+    return migration_has_quorum(migration, false, has_synced, 0) &&
            (migration->run == NULL ||
             migration_is_host_quorum(migration, DISABLED));
 }
@@ -451,8 +449,7 @@ static bool was_finish_interrupted(struct migration *migration)
 static bool is_ready(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
-    return strcmp(server->stage, "following") == 0 ||
-           strcmp(server->stage, "complete") == 0;
+    return server->stage == STAGE_FOLLOWING || server->stage == STAGE_COMPLETE;
 }
 
 /* Abandons a partially completed command by starting a new attempt. */
@@ -467,17 +464,15 @@ static int restart_attempt(struct migration *migration)
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
-            "cannot start a new migration attempt on a majority of the Corral "
+            "cannot start a new migration attempt on a quorum of the Corral "
             "servers; start the missing servers and run this command again "
             "(the ZooKeeper servers were not changed)");
     }
     do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
         now_ms = migration_sleep(READY_EVERY_MS);
         migration_poll_servers(migration);
-    } while (
-        !migration_count_is_quorum(
-            migration, migration_count_voters(migration, false, is_ready, 0)) &&
-        !was_finish_interrupted(migration) && now_ms < until_ms);
+    } while (!migration_has_quorum(migration, false, is_ready, 0) &&
+             !was_finish_interrupted(migration) && now_ms < until_ms);
     return CLI_OK;
 }
 
@@ -515,9 +510,7 @@ static int finish_migration(struct migration *migration)
                                       resume_migration(migration, joined));
     }
     if (joined != NULL ||
-        (migration_count_is_quorum(
-             migration, migration_count_voters(migration, false,
-                                               migration_is_following, 0)) &&
+        (migration_has_quorum(migration, false, migration_is_following, 0) &&
          !find_quorum_attempt(migration))) {
         status = restart_attempt(migration);
     }
@@ -525,16 +518,14 @@ static int finish_migration(struct migration *migration)
         return status;
     }
     if (!find_quorum_attempt(migration) ||
-        (!migration_count_is_quorum(
-             migration,
-             migration_count_voters(migration, false, is_ready, 0)) &&
+        (!migration_has_quorum(migration, false, is_ready, 0) &&
          !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
             "the Corral servers are not ready to take over; nothing was "
             "changed (run this command again when 'corral migrate status' "
-            "shows a majority of the voters in the stage 'following')");
+            "shows a quorum of the voters in the stage 'following')");
     }
     status = check_copied_data(migration);
     if (status != CLI_OK) {
