@@ -1,6 +1,9 @@
 /* Shares the state of failover.h within a process, and performs its checks. */
 #include "client-lib/net/monitor.h"
 
+#include <errno.h>
+#include <unistd.h>
+
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/list.h"
@@ -162,12 +165,6 @@ bool monitor_avoids(const struct host_address *address)
 
 /* ---- Checks ---- */
 
-static bool is_unreachable(struct failure why)
-{
-    return why.cause == FAILURE_TIMEOUT || why.cause == FAILURE_REFUSED ||
-           why.cause == FAILURE_UNREACHABLE;
-}
-
 static enum health query_health(const struct check_job *job)
 {
     const struct four_letter_server target = {&job->address, job->secure,
@@ -190,7 +187,8 @@ static enum health query_health(const struct check_job *job)
     }
     if (err == 0) {
         result = failover_parse_health(buf_bytes(&answer));
-    } else if (is_unreachable(why)) {
+    } else if (why.cause == FAILURE_TIMEOUT || why.cause == FAILURE_REFUSED ||
+               why.cause == FAILURE_UNREACHABLE) {
         result = HEALTH_DOWN;
     }
     buf_deinit(&answer);
@@ -204,10 +202,20 @@ static void free_check_job(struct check_job *job)
     mem_free(job);
 }
 
+static bool lacks_descriptors(void)
+{
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (fd < 0) {
+        return errno == EMFILE || errno == ENFILE;
+    }
+    (void)close(fd);
+    return false;
+}
+
 /* Returns true if a server responds. Every kind of server answers this command,
- * even without a quorum, whereas a load balancer without a server does not. TLS
- * errors and local errors also return true, because a reconnection reloads the
- * certificates and frees a file descriptor. */
+ * even without a quorum, whereas a load balancer without a server does not.
+ * Also returns true without a file descriptor, which only leaving can free. */
 static bool answers_probe(const struct check_job *job)
 {
     const struct four_letter_server target = {&job->address, job->secure,
@@ -216,10 +224,8 @@ static bool answers_probe(const struct check_job *job)
     struct failure why;
     bool answered;
 
-    answered = (four_letter_send(&target, "srvr", job->probe_limit_ms, &answer,
-                                 &why) != 0 &&
-                !is_unreachable(why) && why.cause != FAILURE_CLOSED) ||
-               answer.len > 0;
+    (void)four_letter_send(&target, "srvr", job->probe_limit_ms, &answer, &why);
+    answered = answer.len > 0 || lacks_descriptors();
     buf_deinit(&answer);
     return answered;
 }

@@ -70,7 +70,6 @@ static int64_t probe(struct corral *client, int64_t alive_ms, int64_t now_ms)
 
     if (silence->probing_ms == 0) {
         silence->probing_ms = now_ms;
-        conn_refresh_addresses(client, now_ms);
         if (conn->secure != NULL) {
             /* The next connection reports a failure. */
             (void)secure_reload_if_changed(&conn->secure);
@@ -79,6 +78,7 @@ static int64_t probe(struct corral *client, int64_t alive_ms, int64_t now_ms)
     if (silence->answered_ms < silence->probing_ms) {
         const struct monitor_servers servers = early_move_servers(conn);
 
+        conn_refresh_addresses(client, now_ms);
         silence->answered_ms =
             monitor_probe(&servers, silence->probing_ms, timeout_ms, now_ms);
     }

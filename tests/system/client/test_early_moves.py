@@ -210,6 +210,23 @@ def test_checks_use_the_current_address_of_a_name(net: Network) -> None:
             assert path in shell.line()
 
 
+def test_probes_follow_a_name_that_changes_late(net: Network) -> None:
+    """The only name gets its new address after the first probe."""
+    port = net.first.address[1]
+    with PrivateHosts('127.0.0.1 zk.test') as hosts, \
+            contextlib.closing(Proxy(net.first.target,
+                                     ('127.0.0.2', port))), \
+            Program(*hosts.prefix, CORRAL, '--timeout', '18s', '-s',
+                    'zk.test:%d' % port) as shell:
+        shell.tell('create -e /first')
+        assert '/first' in shell.line()
+        net.first.running.clear()
+        shell.tell('create /moved')
+        wait_for(lambda: net.first.received.count(b'srvr') > 1, 'probes')
+        hosts.publish('127.0.0.2 zk.test')
+        assert '/moved' in shell.line()
+
+
 def test_watches_are_restored_on_a_server_with_a_small_limit(_: Any) -> None:
     events: 'queue.Queue[None]' = queue.Queue()
     watch = Watch(EventFn(lambda *_: events.put(None)))
