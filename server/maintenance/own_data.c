@@ -127,8 +127,8 @@ int own_data_quarantine(const struct config *config, bool assume_yes)
     (void)printf("Moved the data to %s/left.%" PRIu64
                  ".\nStart corrald as usual. It will resynchronize from the "
                  "other servers, which must\nhave a quorum without it. If the "
-                 "disk cannot hold both copies, first delete the contents\nof "
-                 "left.%" PRIu64 ", but keep the directory.\n",
+                 "disk cannot hold both copies, first delete everything\nin "
+                 "left.%" PRIu64 " except state.0 and state.1.\n",
                  config->data_dir, number, number);
     return EXIT_SUCCESS;
 }
