@@ -184,12 +184,18 @@ static void expect_in_archive(struct store_oracle *oracle, zxid_t zxid)
     }
 }
 
+/* Flushes the model if the store has flushed. A cleanup repeats the zxid of the
+ * durable checkpoint, and may delete unused ACL records. Only an empty buffer
+ * in a running store shows that such a checkpoint is durable. */
 static const char *follow_checkpoint(struct store_oracle *oracle,
-                                     const struct store *store)
+                                     const struct store *store, bool restarted)
 {
     zxid_t zxid = checkpoint_durable_zxid(&store->checkpoint);
 
-    disk_model_flush_if_at(oracle->model, zxid);
+    if (zxid != disk_model_checkpoint(oracle->model) ||
+        (!restarted && store->checkpoint.changes.list.len == 0)) {
+        disk_model_flush_if_at(oracle->model, zxid);
+    }
     return zxid == disk_model_checkpoint(oracle->model)
                ? NULL
                : "the checkpoint is neither the last durable one nor the "
@@ -303,7 +309,7 @@ const char *store_oracle_check_batch(struct store_oracle *oracle,
         wrong = check_result(oracle, &ops[i], &results[i]);
     }
     oracle->generation = store->state.generation;
-    return wrong != NULL ? wrong : follow_checkpoint(oracle, store);
+    return wrong != NULL ? wrong : follow_checkpoint(oracle, store, false);
 }
 
 /* ---- Recovery */
@@ -397,7 +403,7 @@ static const char *follow_recovery(struct store_oracle *oracle,
                              &(struct store_op){.type = STORE_TRUNCATE,
                                                 .zxid = store->log.last});
     }
-    wrong = follow_checkpoint(oracle, store);
+    wrong = follow_checkpoint(oracle, store, true);
     return wrong != NULL ? wrong
                          : follow_purge(oracle, store->log.floor,
                                         purging ? purge_limit(oracle, ops) : 0);
