@@ -208,11 +208,11 @@ Test(gaps, refused_watches_are_sent_again_in_smaller_frames)
     request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
     cr_assert_eq(request.set_watches.recursive_count, 1);
     fake_code(&fake, request.xid, ZK_BAD_ARGUMENTS);
-    for (int refusals = 1; refusals >= 0; refusals--) {
+    for (size_t frame = 0; frame < 2; frame++) {
         request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
-        cr_assert_eq(request.set_watches.persistent_count, refusals);
-        cr_assert_eq(request.set_watches.recursive_count, 1 - refusals);
-        fake_code(&fake, request.xid, refusals > 0 ? ZK_SYSTEM_ERROR : ZK_OK);
+        cr_assert_eq(request.set_watches.persistent_count, 1 - frame);
+        cr_assert_eq(request.set_watches.recursive_count, frame);
+        fake_code(&fake, request.xid, frame == 0 ? ZK_SYSTEM_ERROR : ZK_OK);
     }
     request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
     cr_assert(slice_equal(request.set_watches.persistent[0],
