@@ -81,6 +81,8 @@ bool zab_throttles_writes(const struct zab *zab)
     if (bytes >= INFLIGHT_BYTES) {
         return true;
     }
+    /* Apply the lower limit while a voter catches up and makes progress. During
+     * a snapshot transfer, the lower limit applies to all proposals. */
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct learner_sync *sync = &zab->peers[i].sync;
 

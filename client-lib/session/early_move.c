@@ -114,6 +114,7 @@ void early_move_tick(struct corral *client, int64_t now_ms)
     }
     view = describe_connection(conn);
     action = monitor_poll(conn->monitor, &servers, &view, now_ms);
+    /* If all servers fail their checks, their addresses may have changed. */
     if (conn->phase == CONN_UP && monitor_is_stranded(conn->monitor)) {
         conn_refresh_addresses(client, now_ms);
     }
