@@ -385,7 +385,7 @@ static void diagnose_warning(struct server_state *state)
          state->certificate_days < CERTIFICATE_DAYS)) {
         warn_certificate_expiry(state);
         advice = "renew the certificate (the server reloads it automatically); "
-                 "see docs/operate/security.md, \"Renewing a certificate\"";
+                 "see docs/operate/tls.md, \"Renewing a certificate\"";
     } else if (state->voters_differ[0] != '\0') {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "zoo.cfg does not match the ensemble, whose voters are "

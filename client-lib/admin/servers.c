@@ -89,10 +89,10 @@ static const char *advice_for_no_reply(const struct status_query *query,
         return advice_for_stopped_server;
     }
     return cause == FAILURE_CERTIFICATE_EXPIRED
-               ? "renew the certificate; see docs/operate/security.md, "
+               ? "renew the certificate; see docs/operate/tls.md, "
                  "\"Renewing a certificate\""
                : "check the client and server certificates; see "
-                 "docs/operate/security.md, \"TLS for clients\"";
+                 "docs/operate/tls.md, \"TLS for clients\"";
 }
 
 /* Returns a copy of the membership lines in a reply to hlth, which have the

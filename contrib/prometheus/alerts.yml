@@ -90,7 +90,7 @@ groups:
             the last hour
       - alert: CorralCertificateEnds
         # Advice: A certificate expires within 14 days.
-        # [Renew it](../operate/security.md#renewing-a-certificate).
+        # [Renew it](../operate/tls.md#renewing-a-certificate).
         expr: corral_certificate_days_left < 14
         labels: {severity: warning}
         annotations:

@@ -428,8 +428,8 @@ def test_addresses_that_are_down_do_not_hide_a_tls_error() -> None:
 
 
 def test_mutual_tls_example_in_the_manual_works() -> None:
-    """Runs the mutual TLS example of the security page on a free port."""
-    page = os.path.join(SOURCE, 'docs', 'operate/security.md')
+    """Runs the mutual TLS example of the TLS page on a free port."""
+    page = os.path.join(SOURCE, 'docs', 'operate/tls.md')
     text = Path(page).read_text().split('\n## TLS for clients\n')[1]
     block = text[text.index('\n    '):]
     block = block[:block.index('\n\n', 1)].replace('2281', str(free_port()))
