@@ -29,7 +29,7 @@ EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	contrib/test-suites/TestingServer.java \
 	scripts/README scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/c_docs.py scripts/c_source.py scripts/server_docs.py \
-	scripts/cli_docs.py scripts/generated_files.py \
+	scripts/cli_docs.py scripts/http_docs.py scripts/generated_files.py \
 	scripts/apt_install.sh scripts/release \
 	scripts/screenshots.py \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \

@@ -7,7 +7,7 @@
 #include "client-lib/admin/reports.h"
 
 /* Writes the merged report as a JSON object in the format that
- * docs/reference/http-api.md describes. Client identities and paths are
+ * docs/reference/http-routes.md describes. Client identities and paths are
  * included only if the second argument is true. */
 void load_merge(const struct reports *reports, bool show_clients,
                 struct json *json);

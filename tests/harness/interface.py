@@ -389,7 +389,7 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
         ['GET %s/%s' % (top, word) for word in words
          for top in ('', '/commands')])
     parameters = set(re.findall(r'[a-z_]+', ' '.join(re.findall(
-        '`[^`]*`', read(source, 'docs/reference/http-api.md')))))
+        '`[^`]*`', read(source, 'docs/reference/http-*.md')))))
     keys = literals(read(source, 'server/**/*.c', 'server/config/*.def',
                          'proto/config_keys.def'), r'[A-Za-z0-9][\w.]+')
     # Some metrics and most wait reasons appear only in rare situations.

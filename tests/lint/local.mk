@@ -38,6 +38,7 @@ lint-sources: lint-basic
 	$(srcdir)/tests/lint/headers.py $(srcdir)
 	$(srcdir)/scripts/c_docs.py --check $(srcdir)
 	$(srcdir)/scripts/server_docs.py --check $(srcdir)
+	$(srcdir)/scripts/http_docs.py --check $(srcdir)
 	$(srcdir)/tests/lint/order.py $(srcdir)
 	$(srcdir)/tests/lint/circles.py $(srcdir) $(builddir)
 	$(srcdir)/tests/mutants/record.py --check

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Tests the HTTP API of corral web: every example in
-docs/reference/http-api.md, and the other behavior that the page describes."""
+docs/reference/http-api.md, and the behavior that http-routes.md describes."""
 
 import base64
 import http.client
