@@ -1,6 +1,6 @@
 /* The format of the session file, which records a program's sessions so that
  * another process can close them after the program has died.
- * docs/internals/disk-format.md describes the format for implementers in other
+ * docs/develop/locks.md describes the format for implementers in other
  * languages.
  *
  * These functions perform no I/O. The caller reads, writes and locks the

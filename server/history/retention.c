@@ -478,6 +478,8 @@ static bool exceeds_size_limit(const struct retention *retention)
             atomic_load(&retention->store->failure) != NULL);
 }
 
+/* Returns true if the change feed is using the chapter's index. This remains
+ * true for a while after the last subscriber has left. */
 static bool serves_feed(const struct retention *retention,
                         const struct chapter *chapter)
 {

@@ -91,6 +91,9 @@ void forwarder_signal_children(int number, pid_t except_group)
     pid_list_deinit(&children);
 }
 
+/* Returns true if the signal goes to the command's whole process group. Under
+ * "corral guard", other signals go only to the main process, because a daemon
+ * usually manages its own children. */
 static bool should_signal_group(const struct forwarder *forwarder,
                                 struct forwarded_signal signal)
 {
