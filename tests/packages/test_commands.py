@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs the README's two commands in a fresh clone on a minimal Debian system:
 ./quickstart with the examples that follow it, and ./runtests. Then runs
-tools/container/image.py as described in docs/reference/deployment.md.
+tools/container/image.py as described in docs/operate/containers.md.
 
 Run as root: tests/packages/test_commands.py RELEASE [ARGUMENT...]
 
