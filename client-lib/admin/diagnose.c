@@ -130,8 +130,8 @@ static const char *advice_for_wait(const struct server_state *state)
             return "start the servers that still have data; if there are too "
                    "few, stop the server with the newest data, even if that "
                    "data is quarantined, and run 'corrald --new-ensemble "
-                   "ZOO.CFG' there; see docs/operate/membership.md, "
-                   "\"Recovering from the loss of a majority\"";
+                   "ZOO.CFG' there; see docs/operate/recovery.md, "
+                   "\"Recover from the loss of a quorum\"";
         case WAIT_CODE_DATA_LOST:
             return "start the other servers, which must form a quorum without "
                    "this server; if they are permanently lost, stop this "
@@ -183,7 +183,7 @@ static void report_dispute(struct server_state *state)
         "start or add a voter, so that a quorum can decide; a corrupt server "
         "loses its data and its vote if you restart it or run 'corrald "
         "--quarantine ZOO.CFG'; see "
-        "docs/operate/troubleshooting.md, \"Servers have different data\"";
+        "docs/operate/recovery.md, \"Repair servers that have different data\"";
 }
 
 /* Records the server's most serious problem, unless it already has one. */
@@ -231,8 +231,8 @@ static void diagnose_problem(struct server_state *state,
                     "split brain: this server is the only voter, but another "
                     "server also leads",
                     "stop the side that was started from an older copy of the "
-                    "data; see docs/operate/troubleshooting.md, \"The data "
-                    "directory has reverted\"");
+                    "data; see docs/operate/recovery.md, \"Recover from a "
+                    "reverted data directory\"");
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);
@@ -261,8 +261,8 @@ static void diagnose_problem(struct server_state *state,
                        (long long)state->lost);
         state->advice =
             "recover the writes that you need, and then delete that directory "
-            "from dataDir and dataLogDir; see docs/operate/troubleshooting.md, "
-            "\"Lost writes\"";
+            "from dataDir and dataLogDir; see docs/operate/recovery.md, "
+            "\"Recover lost writes\"";
     } else if (state->lagging) {
         diagnose_report_lag(state, true);
     }

@@ -11,7 +11,7 @@
 #include "client-lib/admin/json.h"
 
 #define RECOVERY_GUIDE \
-    "docs/operate/membership.md, \"Recovering from the loss of a majority\""
+    "docs/operate/recovery.md, \"Recover from the loss of a quorum\""
 
 bool recovery_data_is_related(const struct server_data *a,
                               const struct server_data *b)

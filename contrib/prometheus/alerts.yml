@@ -117,7 +117,7 @@ groups:
             memory limit; at the limit, writes are rejected
       - alert: CorralLostWrites
         # Advice: The ensemble has
-        # [lost writes](../operate/troubleshooting.md#lost-writes).
+        # [lost writes](../operate/recovery.md#recover-lost-writes).
         expr: corral_lost_writes == 1
         labels: {severity: critical}
         annotations:
@@ -126,7 +126,7 @@ groups:
             lost
       - alert: CorralDataDisputed
         # Advice: Voters have
-        # [different data](../operate/troubleshooting.md#servers-have-different-data).
+        # [different data](../operate/recovery.md#repair-servers-that-have-different-data).
         # Start any missing voter, and run `corral status` to see which servers
         # differ.
         expr: max by (job) (corral_data_disputed) == 1

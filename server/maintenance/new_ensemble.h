@@ -1,7 +1,7 @@
 /* Creates a new ensemble from one stopped server whose data may lack
  * acknowledged writes, either because most of the other servers are lost or
  * because the data is an older copy
- * (docs/operate/membership.md#recovering-from-the-loss-of-a-majority). */
+ * (docs/operate/recovery.md#recover-from-the-loss-of-a-quorum). */
 #ifndef CORRAL_SERVER_MAINTENANCE_NEW_ENSEMBLE_H
 #define CORRAL_SERVER_MAINTENANCE_NEW_ENSEMBLE_H
 

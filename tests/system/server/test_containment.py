@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Checks that the server tells a busy event loop from a hung one, that it
 diagnoses repeated crashes on one transaction, and that the recovery procedures
-in docs/operate/troubleshooting.md work. tests/support/poison.c injects the
+in docs/operate/recovery.md work. tests/support/poison.c injects the
 failures."""
 
 import contextlib

@@ -310,7 +310,7 @@ Test(server_diagnosis,
     diagnose_parse_replies(&states[1], "", NULL, lost);
     cr_expect_not(diagnose_ensemble(&states[1], 1));
     cr_expect_not_null(
-        strstr(states[1].advice, "Recovering from the loss of a majority"));
+        strstr(states[1].advice, "Recover from the loss of a quorum"));
 }
 
 /* Packaged servers are being joined into an ensemble, and one has not been
