@@ -557,7 +557,7 @@ def test_upgrade_keeps_data_in_anonymous_volumes_and_warns() -> None:
 
 
 def test_rollback_of_a_server_with_one_volume_keeps_the_data() -> None:
-    """Release 0.3.0 must be told where the log is, as upgrading.md says."""
+    """Release 0.3.0 must be told where the log is (see older-releases.md)."""
     old_image = released_image('0.3.0')
     for volume, variables in (
             ('/data', {'ZOO_DATA_LOG_DIR': '/data/corral-log'}),
