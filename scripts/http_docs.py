@@ -30,7 +30,10 @@ This page lists the routes of the HTTP API and the formats of their bodies. For
 examples, authentication and [errors](http-api.md#errors), see
 [HTTP API](http-api.md). To generate a client, use
 [openapi.json](openapi.json), which also states which response fields are
-always present."""
+always present.
+
+Every `GET` route also accepts `HEAD`. Any route can fail with a status that it
+does not list, such as 503 if no server is available."""
 # These parameters are described once instead of under each route.
 COMMON = 'path', 'ensemble', 'Corral-Login', 'Corral-Session', 'Corral-Token'
 
@@ -170,6 +173,16 @@ def body(spec: Json, label: str, message: Json) -> Iterator[str]:
                header['description']) for name, header in headers.items()])
 
 
+def errors_line(errors: Dict[str, Json]) -> str:
+    """Lists the statuses, and the schemas that add fields to an Error."""
+    schemas = [response['content']['application/json']['schema']
+               for response in errors.values()]
+    links = sorted({type_of(schema) for schema in schemas
+                    if ref_name(schema) != 'Error'})
+    line = '**Errors:** ' + ', '.join(errors)
+    return fill('%s (see %s)' % (line, ', '.join(links)) if links else line)
+
+
 def route_section(spec: Json, url: str, method: str) -> Iterator[str]:
     operation = spec['paths'][url][method]
     yield '### %s %s' % (method.upper(), url)
@@ -181,13 +194,13 @@ def route_section(spec: Json, url: str, method: str) -> Iterator[str]:
                     if ref_name(parameter) not in COMMON)
     if 'requestBody' in operation:
         yield from body(spec, 'Request body', operation['requestBody'])
-    errors = []
+    errors = {}
     for status, response in operation['responses'].items():
         if status < '400':
             yield from body(spec, 'Status ' + status, resolve(spec, response))
         elif status != 'default':
-            errors.append(status)
-    yield '**Errors:** ' + ', '.join(errors)
+            errors[status] = resolve(spec, response)
+    yield errors_line(errors)
 
 
 def routes(spec: Json) -> Iterator[str]:
