@@ -304,7 +304,7 @@ static const struct route *find_route(struct http_request *request,
         refuse_method(request, name, len);
     } else {
         http_error(request, 404, "NOT_FOUND",
-                   "unknown API endpoint; see docs/reference/http-api.md");
+                   "unknown API endpoint; see docs/reference/http-routes.md");
     }
     return NULL;
 }

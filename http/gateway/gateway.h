@@ -1,6 +1,6 @@
 /* Serves the JSON API under /v1 on an HTTP listener, by translating each
  * request into requests of the client library. docs/reference/http-api.md
- * specifies the API.
+ * and docs/reference/http-routes.md specify the API.
  *
  * The gateway runs on the listener thread and never blocks that thread. */
 #ifndef CORRAL_HTTP_GATEWAY_GATEWAY_H
