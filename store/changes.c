@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/prefetch.h"
 
@@ -21,13 +22,124 @@ struct sort_item {
     struct run_entry *entry;
 };
 
-void changes_add(struct changes *changes, struct slice raw)
+enum {
+    BUCKET_SLOTS = 8,
+    /* The hash table has a bucket for this many bytes of the buffer. */
+    BYTES_PER_BUCKET = 768,
+    /* The number of entries whose cache misses overlap in changes_update(). */
+    GROUP_ENTRIES = 16,
+};
+
+/* A slot holds the offset of the newest entry whose key has the slot's hash.
+ * The hash 0 marks a free slot. A full bucket forgets an entry, which is then
+ * merely not overwritten, so colliding keys cannot slow down a lookup. */
+struct changes_bucket {
+    uint32_t hashes[BUCKET_SLOTS], offsets[BUCKET_SLOTS];
+};
+
+/* Frees the sorted index, because it points into the list. */
+static void drop_index(struct changes *changes)
 {
-    /* The index points into the list, which the append may reallocate. */
     mem_free(changes->entries);
     changes->entries = NULL;
     changes->count = 0;
+}
+
+void changes_add(struct changes *changes, struct slice raw)
+{
+    drop_index(changes);
+    /* The new entries may supersede those in the hash table. */
+    mem_free(changes->buckets);
+    changes->buckets = NULL;
     buf_append(&changes->list, raw);
+}
+
+/* Removes the first entry from a list that has been validated. */
+static struct run_entry take_entry(struct slice *list)
+{
+    const uint8_t *begin = list->ptr;
+    struct record_entry entry;
+
+    CHECK(record_next(list, &entry) == 0);
+    return (struct run_entry){
+        .raw = slice_make(begin, (size_t)(list->ptr - begin)),
+        .key = entry.key,
+        .deleted = slice_is_absent(entry.value),
+    };
+}
+
+static struct changes_bucket *bucket_of(const struct changes *changes,
+                                        uint32_t hash)
+{
+    return &changes->buckets[(uint64_t)hash * changes->buckets_count >> 32];
+}
+
+/* Returns the slot that has the hash, or else a free or an arbitrary slot. */
+static size_t find_slot(const struct changes_bucket *bucket, uint32_t hash)
+{
+    for (size_t i = 0; i < BUCKET_SLOTS; i++) {
+        if (bucket->hashes[i] == hash || bucket->hashes[i] == 0) {
+            return i;
+        }
+    }
+    return (hash >> 1) % BUCKET_SLOTS;
+}
+
+static void overwrite_or_append(struct changes *changes,
+                                const struct run_entry *entry, uint32_t hash)
+{
+    struct changes_bucket *bucket = bucket_of(changes, hash);
+    size_t slot = find_slot(bucket, hash), at = bucket->offsets[slot];
+    struct buf *list = &changes->list;
+    /* An entry begins with the sizes of its key and value, and the key. */
+    size_t head = (size_t)(entry->key.ptr - entry->raw.ptr) + entry->key.len;
+
+    if (bucket->hashes[slot] == hash && entry->raw.len <= list->len - at &&
+        memcmp(list->data + at, entry->raw.ptr, head) == 0) {
+        memcpy(list->data + at, entry->raw.ptr, entry->raw.len);
+        return;
+    }
+    bucket->hashes[slot] = hash;
+    bucket->offsets[slot] = (uint32_t)list->len;
+    buf_append(list, entry->raw);
+}
+
+void changes_update(struct changes *changes, struct slice raw,
+                    size_t expected_bytes)
+{
+    if (changes->list.len + raw.len > UINT32_MAX) {
+        changes_add(changes, raw);
+        return;
+    }
+    drop_index(changes);
+    if (changes->buckets == NULL) {
+        changes->buckets_count = expected_bytes / BYTES_PER_BUCKET + 1;
+        changes->buckets =
+            MEM_ARRAY(struct changes_bucket, changes->buckets_count);
+    }
+    while (raw.len > 0) {
+        struct run_entry group[GROUP_ENTRIES];
+        uint32_t hashes[GROUP_ENTRIES];
+        size_t count = 0;
+
+        for (; count < GROUP_ENTRIES && raw.len > 0; count++) {
+            group[count] = take_entry(&raw);
+            hashes[count] = (uint32_t)hash_bytes(0, group[count].key) | 1;
+            prefetch(bucket_of(changes, hashes[count]), 2 * CACHE_LINE);
+        }
+        for (size_t i = 0; i < count; i++) {
+            const struct changes_bucket *bucket = bucket_of(changes, hashes[i]);
+            size_t slot = find_slot(bucket, hashes[i]);
+
+            if (bucket->hashes[slot] == hashes[i]) {
+                prefetch(changes->list.data + bucket->offsets[slot],
+                         4 * CACHE_LINE);
+            }
+        }
+        for (size_t i = 0; i < count; i++) {
+            overwrite_or_append(changes, &group[i], hashes[i]);
+        }
+    }
 }
 
 /* Orders entries by key. Among entries with the same key, the newest comes
@@ -144,7 +256,6 @@ static void sort_entries(struct run_entry *entries, size_t count)
 void changes_sort(struct changes *changes)
 {
     struct slice list = buf_bytes(&changes->list);
-    struct record_entry entry;
     size_t capacity = 0;
     size_t kept = 0;
 
@@ -152,18 +263,10 @@ void changes_sort(struct changes *changes)
         return;
     }
     while (list.len > 0) {
-        const uint8_t *begin = list.ptr;
-
-        /* The entries were validated before they were added. */
-        CHECK(record_next(&list, &entry) == 0);
         changes->entries =
             mem_grow(changes->entries, &capacity, changes->count + 1,
                      sizeof(*changes->entries));
-        changes->entries[changes->count++] = (struct run_entry){
-            .raw = slice_make(begin, (size_t)(list.ptr - begin)),
-            .key = entry.key,
-            .deleted = slice_is_absent(entry.value),
-        };
+        changes->entries[changes->count++] = take_entry(&list);
     }
     sort_entries(changes->entries, changes->count);
     for (size_t i = 0; i < changes->count; i++) {
@@ -191,6 +294,7 @@ void changes_clear(struct changes *changes)
 {
     buf_deinit(&changes->list);
     mem_free(changes->entries);
+    mem_free(changes->buckets);
     *changes = (struct changes){0};
 }
 

@@ -11,10 +11,17 @@ struct changes {
     /* The sorted index built by changes_sort(). It points into `list`. */
     struct run_entry *entries;
     size_t count;
+    /* The hash table of changes_update(), or NULL. */
+    struct changes_bucket *buckets;
+    size_t buckets_count;
 };
 
 /* Appends encoded entries to the buffer and invalidates the sorted index. */
 void changes_add(struct changes *changes, struct slice raw);
+/* Works like changes_add(), but usually overwrites a superseded entry that has
+ * the same size. expected_bytes is the size to which the buffer may grow. */
+void changes_update(struct changes *changes, struct slice raw,
+                    size_t expected_bytes);
 /* Builds an index that is sorted by key and contains only the newest entry for
  * each key. */
 void changes_sort(struct changes *changes);

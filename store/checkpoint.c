@@ -26,7 +26,7 @@
  * transactions, or after one transaction per TXNS_SHARE znodes if that is
  * more. */
 #define TXNS_MIN 32768
-#define TXNS_SHARE 32
+#define TXNS_SHARE 4
 /* The number of bytes to merge for each byte of new records. The factor ensures
  * that a merge finishes before the deltas have grown much. */
 #define MERGE_FACTOR 8
@@ -87,6 +87,12 @@ static int verify_records(struct slice records, struct marker_record *marker)
     return err == ERR_NOT_FOUND ? 0 : ERR_MALFORMED;
 }
 
+uint64_t checkpoint_stagger(const struct checkpoint *checkpoint,
+                            uint64_t threshold)
+{
+    return threshold - threshold / 16 * (checkpoint->fs->server_id % 5);
+}
+
 static uint64_t share_of_files(const struct checkpoint *checkpoint)
 {
     uint64_t bytes = 0;
@@ -109,9 +115,9 @@ static uint64_t flush_threshold(const struct checkpoint *checkpoint)
     uint64_t limit = min_size(checkpoint->fs->checkpoint_bytes,
                               checkpoint->merge_space / SPACE_SHARE);
 
-    return max_size(
-        usual_delta_bytes(checkpoint),
-        min_size(BUFFER_FACTOR * share_of_files(checkpoint), limit));
+    limit = min_size(BUFFER_FACTOR * share_of_files(checkpoint), limit);
+    return max_size(usual_delta_bytes(checkpoint),
+                    checkpoint_stagger(checkpoint, limit));
 }
 
 /* Returns true if the buffered changes should be written to disk now. May
@@ -122,7 +128,7 @@ static bool should_flush(struct checkpoint *checkpoint)
     uint64_t txns = checkpoint->marker.znode_count / TXNS_SHARE;
     uint64_t bytes = flush_threshold(checkpoint);
 
-    txns = txns > TXNS_MIN ? txns : TXNS_MIN;
+    txns = checkpoint_stagger(checkpoint, txns > TXNS_MIN ? txns : TXNS_MIN);
     if (checkpoint->flush_requested ||
         checkpoint_is_mostly_obsolete(checkpoint) ||
         checkpoint->marker.zxid - checkpoint->live.marker.zxid >= txns) {
@@ -242,9 +248,10 @@ static void add_last_part(struct checkpoint *checkpoint, struct slice records)
         checkpoint->changes = incoming->changes;
         incoming->changes = (struct changes){0};
     } else {
-        changes_add(&checkpoint->changes, buf_bytes(&incoming->changes.list));
+        changes_update(&checkpoint->changes, buf_bytes(&incoming->changes.list),
+                       flush_threshold(checkpoint));
     }
-    changes_add(&checkpoint->changes, records);
+    changes_update(&checkpoint->changes, records, flush_threshold(checkpoint));
     checkpoint_discard_incoming(checkpoint);
 }
 

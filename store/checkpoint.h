@@ -137,6 +137,11 @@ int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
 int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records);
 /* Writes the buffered records to disk. */
 int checkpoint_flush(struct checkpoint *checkpoint);
+/* Lowers a threshold by up to a quarter, depending on the server's ID. All
+ * servers receive the same changes, so a quorum would otherwise write its
+ * deltas and merges at the same time, and delay every commit. */
+uint64_t checkpoint_stagger(const struct checkpoint *checkpoint,
+                            uint64_t threshold);
 
 /* ---- checkpoint_spill.c */
 /* Moves the incoming records from memory to a spill file. */

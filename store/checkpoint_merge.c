@@ -4,8 +4,10 @@
 #include "base/log.h"
 #include "store/checkpoint.h"
 
-/* A merge is due when the deltas reach 1/MERGE_SHARE of the base's size. */
-#define MERGE_SHARE 2
+/* A merge is due when the deltas are about as large as the base. If the disk
+ * has no space for AMPLE_FACTOR times the base, half as much is enough, so that
+ * the merge begins while its output still fits. */
+#define AMPLE_FACTOR 8
 /* Such a merge is postponed if it would reclaim little space, until there are
  * this many runs. Each run needs a descriptor and slows down a restart. */
 #define POSTPONE_RUNS_MAX 48
@@ -61,7 +63,7 @@ static bool is_mostly_current(const struct checkpoint *checkpoint)
 static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
 {
     const struct checkpoint_files *live = &checkpoint->live;
-    uint64_t deltas = 0;
+    uint64_t deltas = 0, base, threshold;
 
     for (size_t i = 1; i < live->count; i++) {
         deltas += live->runs[i]->size;
@@ -69,9 +71,13 @@ static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
     if (deltas == 0 || live->runs[0]->size + deltas > checkpoint->merge_space) {
         return false;
     }
-    return forced || (deltas >= live->runs[0]->size / MERGE_SHARE &&
-                      (live->count >= POSTPONE_RUNS_MAX ||
-                       !is_mostly_current(checkpoint)));
+    base = live->runs[0]->size;
+    threshold = checkpoint->merge_space / AMPLE_FACTOR >= base
+                    ? checkpoint_stagger(checkpoint, base)
+                    : base / 2;
+    return forced ||
+           (deltas >= threshold && (live->count >= POSTPONE_RUNS_MAX ||
+                                    !is_mostly_current(checkpoint)));
 }
 
 static int begin_merge(struct checkpoint *checkpoint, bool sparse)

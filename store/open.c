@@ -56,6 +56,7 @@ struct store *store_create(const struct store_options *options)
     store = MEM_NEW(struct store);
     store->options = *options;
     store->fs.checkpoint_bytes = options->checkpoint_bytes;
+    store->fs.server_id = options->server_id;
     store->fs.sync = options->sync && !options->read_only;
     store->fs.read_only = options->read_only;
     (void)snprintf(store->fs.data_dir, STORE_PATH_SIZE, "%s",

@@ -29,6 +29,7 @@ struct store_fs {
      * deleter free its files. */
     bool is_archive;
     size_t checkpoint_bytes; /* A copy of store_options.checkpoint_bytes. */
+    uint64_t server_id;      /* A copy of store_options.server_id. */
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     /* The first error message, or an empty string. */
     char failure[STORE_ERROR_SIZE];

@@ -1,5 +1,6 @@
-/* Tests the sorting of buffered checkpoint records. */
+/* Tests the updating and sorting of buffered checkpoint records. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/prng.h"
@@ -59,4 +60,76 @@ Test(store_changes, the_index_is_sorted_and_has_the_newest_entry_of_each_key)
         cr_assert(newest && list.len == 0, "prefix %zu", prefix);
         changes_clear(&changes);
     }
+}
+
+enum { KEYS = 300, ABSENT = -1 };
+
+/* Encodes a znode whose data depends on `value`, or its deletion. Values that
+ * differ by 3 have the same size. */
+static void put_version(struct buf *list, int key, int value)
+{
+    uint8_t data[] = {(uint8_t)value, 0, 0};
+    char path[16];
+
+    (void)snprintf(path, sizeof(path), "/%03d", key);
+    if (value == ABSENT) {
+        record_delete_znode(list, slice_from_text(path));
+    } else {
+        record_put_znode(list,
+                         &(struct znode_record){
+                             .path = slice_from_text(path),
+                             .data = slice_make(data, 1 + (size_t)value % 3)});
+    }
+}
+
+/* The smaller tables overflow, so that they forget entries. */
+Test(store_changes, updates_keep_the_newest_version_with_any_table_size)
+{
+    for (size_t expected = 1; expected < 1 << 20; expected *= 16) {
+        struct changes changes = {0};
+        struct buf list = {0};
+        int values[KEYS];
+        struct prng prng;
+
+        prng_init(&prng, expected);
+        for (int i = 0; i < 100 * KEYS; i++) {
+            int key = i < KEYS ? i : (int)prng_below(&prng, KEYS);
+
+            values[key] = (int)prng_below(&prng, 10) - 1;
+            put_version(&list, key, values[key]);
+            if (i % 1000 == 500) {
+                changes_add(&changes, buf_bytes(&list));
+                buf_clear(&list);
+            } else if (i % 50 == 49) {
+                changes_update(&changes, buf_bytes(&list), expected);
+                changes_sort(&changes);
+                buf_clear(&list);
+            }
+        }
+        cr_assert_eq(changes.count, KEYS);
+        for (int key = 0; key < KEYS; key++) {
+            put_version(&list, key, values[key]);
+            cr_assert(slice_equal(changes.entries[key].raw, buf_bytes(&list)));
+            buf_clear(&list);
+        }
+        buf_deinit(&list);
+        changes_clear(&changes);
+    }
+}
+
+Test(store_changes, updates_of_the_same_size_do_not_grow_the_buffer)
+{
+    struct changes changes = {0};
+
+    for (int value = 0; value < 30; value += 3) {
+        struct buf list = {0};
+
+        for (int key = 0; key < KEYS; key++) {
+            put_version(&list, key, value);
+        }
+        changes_update(&changes, buf_bytes(&list), 1 << 20);
+        cr_assert(slice_equal(buf_bytes(&changes.list), buf_bytes(&list)));
+        buf_deinit(&list);
+    }
+    changes_clear(&changes);
 }

@@ -128,6 +128,30 @@ Test(store_merge, many_small_obsolete_records_cause_a_merge)
 {
     write_znodes(0, 20000, 0);
     write_znodes(0, 10500, 0);
+    cr_assert_not(merge_has_begun());
+    write_znodes(0, 10500, 0);
+    cr_assert(merge_has_begun());
+    expect_all_znodes_after_restart();
+}
+
+Test(store_merge, a_merge_begins_earlier_if_space_is_short)
+{
+    write_znodes(0, 20000, 0);
+    bench.store->checkpoint.merge_space =
+        4 * bench.store->checkpoint.live.runs[0]->size;
+    write_znodes(0, 10500, 0);
+    cr_assert(merge_has_begun());
+    expect_all_znodes_after_restart();
+}
+
+Test(store_merge, a_server_with_another_id_begins_its_merge_earlier)
+{
+    write_znodes(0, 20000, 0);
+    bench.store->fs.server_id = 1;
+    write_znodes(0, 18000, 0);
+    cr_assert_not(merge_has_begun());
+    bench.store->fs.server_id = 2;
+    write_znodes(0, 1, 0);
     cr_assert(merge_has_begun());
     expect_all_znodes_after_restart();
 }
