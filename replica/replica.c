@@ -43,6 +43,9 @@ static void config_copy(struct replica *r, const struct replica_config *config)
     if (config->missed_events_memory_max == 0) {
         r->config.missed_events_memory_max = AMPLE_BUFFER_BYTES;
     }
+    if (config->child_names_memory_max == 0) {
+        r->config.child_names_memory_max = AMPLE_BUFFER_BYTES;
+    }
     if (slice_is_absent(config->members_text)) {
         /* The text becomes the data of a znode, which must not be absent. */
         r->config.members_text = SLICE_LITERAL("");

@@ -30,6 +30,7 @@ struct multi_read_limits {
 /* New values for the memory limits in struct replica_config. */
 struct replica_memory {
     uint64_t tree, restore, writes, backlog, checkpoint, replay, missed_events;
+    uint64_t child_names;
     struct multi_read_limits multi_read;
 };
 
@@ -53,6 +54,8 @@ struct replica_config {
      * one checkpoint, and for missed watch events, in bytes. 0 selects the size
      * for a server with ample memory. */
     uint64_t writes_memory_max, checkpoint_memory_max, missed_events_memory_max;
+    /* The memory for cached lists of children. 0 selects an ample size. */
+    uint64_t child_names_memory_max;
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];

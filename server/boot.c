@@ -202,6 +202,7 @@ static void fill_memory_limits(const struct config *config,
     replica->checkpoint_memory_max = budget.checkpoint;
     replica->replay_bytes = (uint32_t)budget.replay;
     replica->missed_events_memory_max = budget.missed_events;
+    replica->child_names_memory_max = budget.child_names;
 }
 
 static void fill_replica_config(const struct config *config,

@@ -1,13 +1,13 @@
-/* Tracks the length of long lists of children. */
+/* Tracks the length of long lists of children, and caches their names. */
 #include "znode/child_list.h"
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "znode/first_children.h"
 #include "znode/node.h"
 
-/* A list's size is tracked once it has CHILDREN_MIN children or a name of
+/* A list's size is tracked once it has TREE_MANY_CHILDREN children or a name of
  * NAME_MIN bytes. The size of smaller lists is computed on demand. */
-#define CHILDREN_MIN 128
 #define NAME_MIN ((size_t)4096)
 #define LENGTH_SIZE 4 /* the length prefix of each name in a reply */
 
@@ -18,6 +18,8 @@ struct child_list {
     size_t bytes;
     bool is_long;
     struct first_children first;
+    struct list cached;
+    uint8_t *names; /* the `bytes` bytes of the encoded names, or NULL */
 };
 
 void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed)
@@ -26,6 +28,20 @@ void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed)
     list_init(&child_lists->newly_long);
     child_lists->last = NULL;
     child_lists->long_count = 0;
+    list_init(&child_lists->cached);
+    child_lists->cached_bytes = 0;
+}
+
+/* Discards the cached names. Must be called before the list's size changes. */
+static void discard_names(struct child_lists *child_lists,
+                          struct child_list *child_list)
+{
+    if (child_list->names != NULL) {
+        child_lists->cached_bytes -= child_list->bytes;
+        list_remove(&child_list->cached);
+        mem_free(child_list->names);
+        child_list->names = NULL;
+    }
 }
 
 static void destroy_child_list(struct child_lists *child_lists,
@@ -37,6 +53,7 @@ static void destroy_child_list(struct child_lists *child_lists,
     list_remove(&child_list->newly_long);
     map_remove(&child_lists->by_parent, &child_list->link);
     child_lists->last = NULL;
+    discard_names(child_lists, child_list);
     first_children_reset(&child_list->first, 0);
     mem_free(child_list);
 }
@@ -103,9 +120,10 @@ void child_lists_add(struct child_lists *child_lists, struct znode *parent,
 
     if ((parent->flags & ZNODE_LIST_COUNTED) != 0) {
         child_list = find_child_list(child_lists, parent);
+        discard_names(child_lists, child_list);
         child_list->bytes += LENGTH_SIZE + child->link.len;
         first_children_add(&child_list->first, child);
-    } else if (parent->children_count >= CHILDREN_MIN ||
+    } else if (parent->children_count >= TREE_MANY_CHILDREN ||
                child->link.len >= NAME_MIN) {
         child_list = MEM_NEW(struct child_list);
         child_list->parent = parent;
@@ -130,6 +148,7 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
         return;
     }
     child_list = find_child_list(child_lists, parent);
+    discard_names(child_lists, child_list);
     child_list->bytes -= LENGTH_SIZE + child->link.len;
     first_children_remove(&child_list->first, child);
     child_lists->last = child_list;
@@ -155,6 +174,49 @@ struct first_children *child_lists_first(struct child_lists *child_lists,
     return (parent->flags & ZNODE_LIST_COUNTED) != 0
                ? &find_child_list(child_lists, parent)->first
                : NULL;
+}
+
+struct slice child_lists_cached_names(struct child_lists *child_lists,
+                                      const struct znode *parent)
+{
+    struct child_list *child_list = (parent->flags & ZNODE_LIST_COUNTED) != 0
+                                        ? find_child_list(child_lists, parent)
+                                        : NULL;
+
+    if (child_list == NULL || child_list->names == NULL) {
+        return (struct slice){NULL, 0};
+    }
+    list_remove(&child_list->cached);
+    list_push_back(&child_lists->cached, &child_list->cached);
+    return slice_make(child_list->names, child_list->bytes);
+}
+
+void child_lists_trim_cache(struct child_lists *child_lists,
+                            uint64_t memory_max)
+{
+    while (child_lists->cached_bytes > memory_max) {
+        discard_names(child_lists, LIST_ENTRY(child_lists->cached.next,
+                                              struct child_list, cached));
+    }
+}
+
+void child_lists_cache_names(struct child_lists *child_lists,
+                             const struct znode *parent, struct slice names,
+                             uint64_t memory_max)
+{
+    struct child_list *child_list;
+
+    if ((parent->flags & ZNODE_LIST_COUNTED) == 0 || names.len > memory_max) {
+        return;
+    }
+    child_list = find_child_list(child_lists, parent);
+    CHECK(names.len == child_list->bytes);
+    discard_names(child_lists, child_list);
+    child_lists_trim_cache(child_lists, memory_max - names.len);
+    child_list->names = mem_alloc(names.len);
+    memcpy(child_list->names, names.ptr, names.len);
+    child_lists->cached_bytes += names.len;
+    list_push_back(&child_lists->cached, &child_list->cached);
 }
 
 const struct znode *child_lists_next_newly_long(struct child_lists *child_lists)

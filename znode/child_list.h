@@ -1,8 +1,12 @@
 /* Tracks the encoded size of a znode's list of children in a getChildren reply.
  * The size is maintained incrementally for znodes that have many children or a
  * child with a very long name, and is computed on demand for other znodes. Each
- * tracked list also has a cache of its first children (first_children.h). The
- * tracker is owned by the tree. */
+ * tracked list also has a cache of its first children (first_children.h), and
+ * may have a cache of its encoded names. The tracker is owned by the tree.
+ *
+ * Any change to a list discards its encoded names, so a change takes constant
+ * time. The first watcher that reads the list again refills the cache for all
+ * other watchers. */
 #ifndef CORRAL_ZNODE_CHILD_LIST_H
 #define CORRAL_ZNODE_CHILD_LIST_H
 
@@ -21,6 +25,9 @@ struct child_lists {
     size_t long_count;
     struct list newly_long; /* long lists that child_lists_next_newly_long() has
                                not returned yet */
+    /* The lists that have encoded names, least recently read first. */
+    struct list cached;
+    size_t cached_bytes;
 };
 
 void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed);
@@ -39,6 +46,14 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
 /* Returns the parent's cache, or NULL if the parent's list is not tracked. */
 struct first_children *child_lists_first(struct child_lists *child_lists,
                                          const struct znode *parent);
+/* These functions implement the functions of tree.h for cached names. */
+struct slice child_lists_cached_names(struct child_lists *child_lists,
+                                      const struct znode *parent);
+void child_lists_cache_names(struct child_lists *child_lists,
+                             const struct znode *parent, struct slice names,
+                             uint64_t memory_max);
+void child_lists_trim_cache(struct child_lists *child_lists,
+                            uint64_t memory_max);
 /* Returns the next znode whose list of children has become long, or NULL if
  * there is none. Each such znode is returned once. */
 const struct znode *

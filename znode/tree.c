@@ -337,6 +337,22 @@ size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node)
     return child_lists_bytes(&tree->child_lists, node);
 }
 
+struct slice tree_cached_names(struct tree *tree, const struct znode *node)
+{
+    return child_lists_cached_names(&tree->child_lists, node);
+}
+
+void tree_cache_names(struct tree *tree, const struct znode *node,
+                      struct slice names, uint64_t memory_max)
+{
+    child_lists_cache_names(&tree->child_lists, node, names, memory_max);
+}
+
+void tree_trim_cached_names(struct tree *tree, uint64_t memory_max)
+{
+    child_lists_trim_cache(&tree->child_lists, memory_max);
+}
+
 struct first_children *tree_first_children(struct tree *tree,
                                            const struct znode *node)
 {

@@ -111,6 +111,18 @@ void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
 
 /* Returns the encoded size of the list of the znode's children in a reply. */
 size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node);
+/* A znode with at least this many children can have the following caches. */
+#define TREE_MANY_CHILDREN 128
+/* Returns the names of the znode's children as they are encoded in a reply, or
+ * an absent slice if they are not cached. The slice is valid until the tree or
+ * the cache changes. */
+struct slice tree_cached_names(struct tree *tree, const struct znode *node);
+/* Caches a copy of the encoded names of all current children of the znode,
+ * unless the list is short or larger than memory_max. Discards the least
+ * recently read lists, so that the cache holds at most memory_max bytes. */
+void tree_cache_names(struct tree *tree, const struct znode *node,
+                      struct slice names, uint64_t memory_max);
+void tree_trim_cached_names(struct tree *tree, uint64_t memory_max);
 /* Returns the znode's cache of first children (first_children.h), or NULL if
  * the znode has too few children to need a cache. */
 struct first_children *tree_first_children(struct tree *tree,

@@ -156,6 +156,48 @@ static bool pass_is_requested(const struct job_list *list)
     UNREACHABLE();
 }
 
+static bool is_pass_of_all_names(const struct job_list *list)
+{
+    return list->pass == PASS_NAMES && list->request.filter == ZK_LIST_ALL;
+}
+
+/* Replaces a whole pass over the names with a copy from the tree's cache.
+ * Returns false if the names are not cached. */
+static bool append_cached_names(struct replica *r, struct job *job)
+{
+    struct slice names = tree_cached_names(r->tree, job->root);
+    uint8_t *to;
+
+    if (slice_is_absent(names)) {
+        return false;
+    }
+    to = job_extend_reply(job, names.len);
+    if (to != NULL) {
+        memcpy(to, names.ptr, names.len);
+    }
+    job->count = znode_children_count(job->root);
+    budget_charge_bytes(&r->budget, names.len);
+    return true;
+}
+
+/* Caches the result of a complete pass over the names, provided that one step
+ * can copy it. */
+static void cache_names(struct replica *r, const struct job *job)
+{
+    struct slice names;
+
+    if (job->size_omitted > 0) {
+        return;
+    }
+    names =
+        slice_after(buf_bytes(&job->bytes), job->list.count_at + COUNT_SIZE);
+    if (names.len <= max_bytes_per_step(r)) {
+        tree_cache_names(r->tree, job->root, names,
+                         r->config.child_names_memory_max);
+        budget_charge_bytes(&r->budget, names.len);
+    }
+}
+
 static void end_pass(struct job *job)
 {
     struct job_list *list = &job->list;
@@ -186,9 +228,17 @@ static bool run_passes(struct replica *r, struct job *job)
 
     while (!job->failed && list->pass != PASS_DONE &&
            list->pass != PASS_DENIED) {
+        if (job->at == NULL && is_pass_of_all_names(list) &&
+            append_cached_names(r, job)) {
+            end_pass(job);
+            continue;
+        }
         job->at = pass_is_requested(list) ? znode_child_next(job->root, job->at)
                                           : NULL;
         if (job->at == NULL) {
+            if (is_pass_of_all_names(list)) {
+                cache_names(r, job);
+            }
             end_pass(job);
             continue;
         }

@@ -44,6 +44,11 @@ enum read_status read_children(struct replica *r, struct conn *conn,
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
+    if (znode_children_count(node) >= TREE_MANY_CHILDREN) {
+        /* Use child_list.c, which caches the names. */
+        return child_list_is_too_long_for_step(r, node) ? READ_LONG
+                                                        : READ_INCREMENTAL;
+    }
     if (znode_children_count(node) > max_names_per_step(r) ||
         collect_child_names(r, node, &list) > max_bytes_per_step(r)) {
         return READ_LONG;

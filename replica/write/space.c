@@ -23,6 +23,8 @@ void space_set_memory(struct replica *r, const struct replica_memory *memory)
     config->checkpoint_memory_max = memory->checkpoint;
     config->replay_bytes = (uint32_t)memory->replay;
     config->missed_events_memory_max = memory->missed_events;
+    config->child_names_memory_max = memory->child_names;
+    tree_trim_cached_names(r->tree, memory->child_names);
     /* Keep request_max, which has been advertised to clients. */
     config->multi_read.reply_max = memory->multi_read.reply_max;
     config->multi_read.keeper_reply_max = memory->multi_read.keeper_reply_max;

@@ -19,6 +19,7 @@ static void apply_budget(struct loop *loop)
         .checkpoint = budget->checkpoint,
         .replay = budget->replay,
         .missed_events = budget->missed_events,
+        .child_names = budget->child_names,
         .multi_read = net_multi_read_limits(loop->config),
     };
 }

@@ -20,6 +20,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_bounds.c \
 	tests/unit/replica/test_budget.c \
 	tests/unit/replica/test_builder.c \
+	tests/unit/replica/test_cached_names.c \
 	tests/unit/replica/test_confirm.c \
 	tests/unit/replica/test_digests.c \
 	tests/unit/replica/test_drain.c \
