@@ -5,14 +5,7 @@
 #include "base/mem.h"
 
 /* AddressSanitizer reports any access to the unallocated part of a chunk. */
-#if defined(__SANITIZE_ADDRESS__)
-#define POISONING_ENABLED
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define POISONING_ENABLED
-#endif
-#endif
-#ifdef POISONING_ENABLED
+#if ADDRESS_SANITIZER
 #include <sanitizer/asan_interface.h>
 #define POISON(at, size) ASAN_POISON_MEMORY_REGION(at, size)
 #define UNPOISON(at, size) ASAN_UNPOISON_MEMORY_REGION(at, size)

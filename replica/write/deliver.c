@@ -2,6 +2,7 @@
  * the sessions are updated first, then watch events are sent, and finally the
  * client receives its reply. */
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "replica/replica_internal.h"
 
 #define ARENA_SIZE ((size_t)16 * 1024)
@@ -83,6 +84,8 @@ static bool answer_earlier_requests(struct replica *r, const struct txn *txn)
     }
     entry = forwarded_find(r, txn->origin_request);
     if (entry != NULL && entry->kind == FORWARDED_WRITE) {
+        /* The frame is freed after the transaction has been applied. */
+        prefetch(entry->frame, 4 * CACHE_LINE);
         conn = conn_find(r, entry->conn_id);
     }
     return conn == NULL || replies_run_earlier_reads(r, conn);

@@ -68,6 +68,7 @@ struct memory_budget memory_budget_get(const struct config *config)
                       : clamp(total / 32, MIB, config->replay_bytes),
         .missed_events = clamp(total / 64, MIB, 32 * MIB),
         .child_names = clamp(total / 256, MIB / 2, 16 * MIB),
+        .free_blocks = clamp(total / 1024, 0, 4 * MIB),
         .history_index = clamp(total / 32, 4 * MIB, 64 * MIB),
         .history_queries = clamp(total / 64, 2 * MIB, 16 * MIB),
     };

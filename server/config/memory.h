@@ -30,6 +30,7 @@ struct memory_budget {
     uint64_t replay;
     uint64_t missed_events;
     uint64_t child_names; /* The cached lists of children. */
+    uint64_t free_blocks; /* The event loop's cache of small allocations. */
     uint64_t history_index, history_queries;
 };
 

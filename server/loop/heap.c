@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "base/portable.h"
 #include "server/config/machine_memory.h"
 
@@ -105,6 +106,7 @@ bool heap_trim_step(struct heap_trim *trim)
     int64_t until_us = clock_monotonic_us() + STEP_US;
 
     if (trim->phase == HEAP_IDLE) {
+        mem_cache_flush();
         trim->phase = HEAP_COLLECTING;
         trim->end = heap_end();
     }

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/portable.h"
 
 /* The kernel's memory for an idle socket, which a cgroup also counts. */
@@ -52,6 +53,7 @@ void memory_monitor_init(struct memory_monitor *monitor,
 {
     *monitor = (struct memory_monitor){.budget = memory_budget_get(config)};
     monitor->checkpoint_max = monitor->budget.checkpoint;
+    mem_cache_set_size((size_t)monitor->budget.free_blocks);
     monitor->fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
     if (monitor->fd < 0) {
         log_event(LOG_WARN, "memory_not_measured",
@@ -63,6 +65,7 @@ void memory_monitor_init(struct memory_monitor *monitor,
 void memory_monitor_deinit(struct memory_monitor *monitor)
 {
     heap_trim_cancel(&monitor->trim);
+    mem_cache_set_size(0);
     if (monitor->fd >= 0) {
         (void)close(monitor->fd); /* The file was only read. */
         monitor->fd = -1;
@@ -87,7 +90,8 @@ bool memory_monitor_follow_limit(struct memory_monitor *monitor,
     log_event(LOG_INFO, "memory_limit_changed",
               "from=%" PRIu64 " to=%" PRIu64 " treeMemoryMax=%" PRIu64,
               monitor->budget.total, budget.total, budget.tree);
-    /* The disk and history threads size their buffers only at startup. */
+    /* These buffers are sized only at startup. */
+    budget.free_blocks = monitor->budget.free_blocks;
     budget.checkpoint = lesser(budget.checkpoint, monitor->checkpoint_max);
     budget.history_index = monitor->budget.history_index;
     budget.history_queries = monitor->budget.history_queries;

@@ -10,6 +10,7 @@ tests_unit_base_SOURCES = \
 	tests/unit/base/test_line.c \
 	tests/unit/base/test_log.c \
 	tests/unit/base/test_map.c \
+	tests/unit/base/test_mem.c \
 	tests/unit/base/test_parse.c \
 	tests/unit/base/test_text_file.c \
 	tests/unit/base/test_tools.c
