@@ -57,5 +57,5 @@ EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
 	tests/bench/measurements.py tests/bench/page.py tests/bench/report.py \
 	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \
 	tests/bench/sustained.py tests/bench/targets.py tests/bench/watchers.go \
-	tests/bench/watchers.py
+	tests/bench/watchers.py tests/bench/large_tree.py tests/bench/many_clients.py
 dist_check_SCRIPTS += tests/bench/test_report.py

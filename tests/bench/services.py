@@ -229,13 +229,14 @@ class Corral(Service):
 
 
 class ZooKeeper(Service):
-    def __init__(self, count: int, heap: str = ZOOKEEPER_HEAP) -> None:
+    def __init__(self, count: int, heap: str = ZOOKEEPER_HEAP,
+                 config: str = '') -> None:
         select_zookeeper()
         # Keep the compiler threads alive, so that jit_cpu_s() can read them.
         super().__init__(new_ensemble(
             count, kind='apache', heap=heap,
             # Java's default of 50 overflows when thousands of clients connect.
-            config='clientPortListenBacklog=4096\n',
+            config='clientPortListenBacklog=4096\n' + config,
             args=['-XX:-UseDynamicNumberOfCompilerThreads']))
 
     def jit_cpu_s(self) -> float:
