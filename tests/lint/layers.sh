@@ -75,7 +75,7 @@ extra_for() {
         base/portable.[ch]) echo errno execinfo fcntl locale malloc pthread \
             semaphore spawn sys/syscall sys/types time unistd ;;
         base/log.c) echo pthread stdatomic time unistd ;;
-        base/mem.c) echo sys/mman ;;
+        base/mem.c) echo malloc sys/mman ;;
         base/text_file.c) echo errno fcntl unistd ;;
         proto/address.c) echo arpa/inet ;;
         proto/txn.c | proto/record.c) echo 'protobuf-c/*' ;;

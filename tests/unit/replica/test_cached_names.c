@@ -72,7 +72,7 @@ static const char *list(const char *path, enum zk_op op)
 /* Checks that the reply names exactly the current children. */
 static void expect_children(const char *path, enum zk_op op)
 {
-    const char *reply = list(path, op), *names = strchr(reply, '[');
+    const char *reply = list(path, op), *names = strchr(reply, '(');
     const struct znode *child = NULL;
     size_t count = 0;
 
@@ -81,7 +81,7 @@ static void expect_children(const char *path, enum zk_op op)
         count += memmem(names, strlen(names), znode_name(child).ptr, 5) != NULL;
     }
     cr_assert_eq(count, znode_children_count(find(path)), "%s", reply);
-    cr_assert_eq(strcspn(names, "]") / 6, count, "%s", reply);
+    cr_assert_eq(strcspn(names, ")") / 6, count, "%s", reply);
 }
 
 static void check_random_changes(void)

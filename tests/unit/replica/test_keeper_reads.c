@@ -37,6 +37,12 @@ static void enter_keeper_mode(void)
     conn_find(rig.replica, reader->conn_id)->keeper_mode = true;
 }
 
+/* Makes every list visit the children, as a list that exceeds the cache does. */
+static void disable_name_cache(void)
+{
+    rig.replica->config.child_names_memory_max = 1;
+}
+
 static struct client_request list(uint8_t filter, bool with_stat,
                                   bool with_data)
 {
@@ -148,6 +154,7 @@ static bool write_overtakes(struct client_request request)
 
 Test(replica_keeper_reads, writes_overtake_only_unfiltered_lists_of_child_names)
 {
+    disable_name_cache();
     reader->quiet = true;
     create_children(40000);
     cr_assert_not(write_overtakes(list(ZK_LIST_ALL, false, true)));
@@ -334,6 +341,7 @@ Test(replica_keeper_reads, large_replies_get_their_memory_one_at_a_time)
 
 Test(replica_keeper_reads, lists_of_names_in_a_multi_read_have_a_work_limit)
 {
+    disable_name_cache();
     create_children(1000);
     rig.replica->config.multi_read.reply_max = ZK_MULTI_READ_REPLY_MAX;
     rig_ask(&rig, reader,

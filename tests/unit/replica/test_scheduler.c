@@ -314,6 +314,8 @@ Test(replica_scheduler, a_list_before_a_write_does_not_delay_another_identity)
 
 Test(replica_scheduler, identities_share_long_reads_by_cost_not_by_count)
 {
+    /* A cached list would not be a long read. */
+    rig.replica->config.child_names_memory_max = 1;
     rig_send(&rig, writer, request_auth("digest", "other:secret"));
     rig_make(&rig, writer, "/q", "");
     for (int i = 0; i < CHILDREN / 4; i++) {

@@ -129,7 +129,7 @@ Test(store_merge, many_small_obsolete_records_cause_a_merge)
     write_znodes(0, 20000, 0);
     write_znodes(0, 10500, 0);
     cr_assert_not(merge_has_begun());
-    write_znodes(0, 10500, 0);
+    write_znodes(9500, 10500, 0);
     cr_assert(merge_has_begun());
     expect_all_znodes_after_restart();
 }
@@ -147,10 +147,10 @@ Test(store_merge, a_merge_begins_earlier_if_space_is_short)
 Test(store_merge, a_server_with_another_id_begins_its_merge_earlier)
 {
     write_znodes(0, 20000, 0);
-    bench.store->fs.server_id = 1;
+    bench.store->checkpoint.fs->server_id = 1;
     write_znodes(0, 18000, 0);
     cr_assert_not(merge_has_begun());
-    bench.store->fs.server_id = 2;
+    bench.store->checkpoint.fs->server_id = 2;
     write_znodes(0, 1, 0);
     cr_assert(merge_has_begun());
     expect_all_znodes_after_restart();
@@ -167,7 +167,7 @@ Test(store_merge, repeated_changes_stay_in_memory_if_there_is_space)
     checkpoint->fs->checkpoint_bytes = 32 << 20;
     for (int i = 0; i < 10; i++) {
         checkpoint->merge_space = 1 << 30;
-        write_znodes(0, FILE_ZNODES, DATA_SIZE);
+        write_znodes(0, 2 * FILE_ZNODES, DATA_SIZE);
     }
     cr_assert_eq(checkpoint_durable_zxid(checkpoint), durable);
     checkpoint->merge_space = 1 << 20;
