@@ -68,6 +68,8 @@ struct chapters {
     /* The store begins a new chapter after this many bytes of log. 0 disables
      * the limit. */
     atomic_uint_fast64_t chapter_bytes;
+    /* The size limit of the history, or 0 if there is no history. */
+    atomic_uint_fast64_t bytes_max;
     /* True if the history thread may be holding deleted files open. */
     atomic_bool files_open;
     /* The value of `removals` up to which the history thread has closed the

@@ -90,7 +90,7 @@ static int verify_records(struct slice records, struct marker_record *marker)
 uint64_t checkpoint_stagger(const struct checkpoint *checkpoint,
                             uint64_t threshold)
 {
-    return threshold - threshold / 16 * (checkpoint->fs->server_id % 5);
+    return threshold - threshold / 24 * (checkpoint->fs->server_id % 7);
 }
 
 static uint64_t share_of_files(const struct checkpoint *checkpoint)

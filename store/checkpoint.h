@@ -105,6 +105,8 @@ struct checkpoint {
     /* The disk space that a merge may use briefly if it finishes in one call,
      * in bytes. */
     uint64_t merge_space_transient;
+    /* The size limit of the history, which retains all runs, or 0. */
+    uint64_t history_bytes_max;
     /* The value of tree_bytes when the last merge ran out of space, or 0. */
     uint64_t merge_failed;
     /* The last target of checkpoint_merge_up_to() that caused a warning. */

@@ -4,10 +4,11 @@
 #include "base/log.h"
 #include "store/checkpoint.h"
 
-/* A merge is due when the deltas are about as large as the base. If the disk
- * has no space for AMPLE_FACTOR times the base, half as much is enough, so that
- * the merge begins while its output still fits. */
-#define AMPLE_FACTOR 8
+/* A merge is due when the deltas are about as large as the base. Half as much
+ * is enough unless the free space and the limit of the history are these
+ * multiples of the base, because both must hold the larger files. */
+#define AMPLE_SPACE_FACTOR 8
+#define AMPLE_HISTORY_FACTOR 4
 /* Such a merge is postponed if it would reclaim little space, until there are
  * this many runs. Each run needs a descriptor and slows down a restart. */
 #define POSTPONE_RUNS_MAX 48
@@ -57,13 +58,24 @@ static bool is_mostly_current(const struct checkpoint *checkpoint)
            bytes <= checkpoint->tree_bytes;
 }
 
+/* Returns the size of the deltas at which a merge is due. */
+static uint64_t merge_threshold(const struct checkpoint *checkpoint)
+{
+    uint64_t base = checkpoint->live.runs[0]->size;
+    uint64_t history = checkpoint->history_bytes_max;
+    bool ample = checkpoint->merge_space / AMPLE_SPACE_FACTOR >= base &&
+                 (history == 0 || history / AMPLE_HISTORY_FACTOR >= base);
+
+    return ample ? checkpoint_stagger(checkpoint, base) : base / 2;
+}
+
 /* Returns true if the deltas are large enough to be merged, the merge is worth
  * its writes, and the result is certain to fit into the available disk space.
  * If `forced` is true, only the disk space matters. */
 static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
 {
     const struct checkpoint_files *live = &checkpoint->live;
-    uint64_t deltas = 0, base, threshold;
+    uint64_t deltas = 0;
 
     for (size_t i = 1; i < live->count; i++) {
         deltas += live->runs[i]->size;
@@ -71,13 +83,10 @@ static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
     if (deltas == 0 || live->runs[0]->size + deltas > checkpoint->merge_space) {
         return false;
     }
-    base = live->runs[0]->size;
-    threshold = checkpoint->merge_space / AMPLE_FACTOR >= base
-                    ? checkpoint_stagger(checkpoint, base)
-                    : base / 2;
     return forced ||
-           (deltas >= threshold && (live->count >= POSTPONE_RUNS_MAX ||
-                                    !is_mostly_current(checkpoint)));
+           (deltas >= merge_threshold(checkpoint) &&
+            (live->count >= POSTPONE_RUNS_MAX ||
+             !is_mostly_current(checkpoint)));
 }
 
 static int begin_merge(struct checkpoint *checkpoint, bool sparse)

@@ -183,6 +183,8 @@ void store_update_merge_space(struct store *store, uint64_t free_bytes)
     store->checkpoint.merge_space = reserve_spare_bytes(reserve, free_bytes);
     store->checkpoint.merge_space_transient =
         reserve_transient_bytes(reserve, free_bytes);
+    store->checkpoint.history_bytes_max =
+        atomic_load(&store->chapters.bytes_max);
 }
 
 /* Begins a new chapter of the history if one is due. Does nothing while the

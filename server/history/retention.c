@@ -73,6 +73,7 @@ void retention_init(struct retention *retention,
             DISK_SHARE);
     }
     retention->tree_bytes_max = retention->bytes_max / 2;
+    atomic_store(&retention->store->bytes_max, retention->bytes_max);
     retention->has_log_disk = stat(fs->data_dir, &data) == 0 &&
                               stat(fs->log_dir, &log) == 0 &&
                               data.st_dev != log.st_dev;

@@ -37,7 +37,7 @@ static void enter_keeper_mode(void)
     conn_find(rig.replica, reader->conn_id)->keeper_mode = true;
 }
 
-/* Makes every list visit the children, as a list that exceeds the cache does. */
+/* Makes every list visit the children, like a list that exceeds the cache. */
 static void disable_name_cache(void)
 {
     rig.replica->config.child_names_memory_max = 1;

@@ -144,13 +144,23 @@ Test(store_merge, a_merge_begins_earlier_if_space_is_short)
     expect_all_znodes_after_restart();
 }
 
+Test(store_merge, a_merge_begins_earlier_if_the_history_is_small)
+{
+    write_znodes(0, 20000, 0);
+    bench.store->checkpoint.history_bytes_max =
+        3 * bench.store->checkpoint.live.runs[0]->size;
+    write_znodes(0, 10500, 0);
+    cr_assert(merge_has_begun());
+    expect_all_znodes_after_restart();
+}
+
 Test(store_merge, a_server_with_another_id_begins_its_merge_earlier)
 {
     write_znodes(0, 20000, 0);
-    bench.store->checkpoint.fs->server_id = 1;
+    bench.store->checkpoint.fs->server_id = 50;
     write_znodes(0, 18000, 0);
     cr_assert_not(merge_has_begun());
-    bench.store->checkpoint.fs->server_id = 2;
+    bench.store->checkpoint.fs->server_id = 60;
     write_znodes(0, 1, 0);
     cr_assert(merge_has_begun());
     expect_all_znodes_after_restart();
