@@ -70,10 +70,10 @@ static int64_t probe(struct corral *client, int64_t alive_ms, int64_t now_ms)
 
     if (silence->probing_ms == 0) {
         silence->probing_ms = now_ms;
-        if (conn->secure != NULL) {
-            /* The next connection reports a failure. */
-            (void)secure_reload_if_changed(&conn->secure);
-        }
+    }
+    if (silence->answered_ms < silence->probing_ms && conn->secure != NULL) {
+        /* The next connection reports a failure. */
+        (void)secure_reload_if_changed(&conn->secure);
     }
     if (silence->answered_ms < silence->probing_ms) {
         const struct monitor_servers servers = early_move_servers(conn);
