@@ -28,7 +28,8 @@ HUGE_KEYS = '--path /huge -k 20 -b 1000000'
 FIGURES = {'cpu_us': 'CPU time (µs)', 'disk_bytes': 'Bytes written',
            'per_second': 'Writes/s', 'p50': 'p50 (ms)', 'p99': 'p99 (ms)',
            'p999': 'p99.9 (ms)', 'restart_s': 'Restart time (s)',
-           'memory_mb': 'Memory per server (MB)'}
+           'memory_mb': 'Memory per server (MB)',
+           'peak_mb': 'Peak memory per server (MB)'}
 
 Load = Callable[[Service, int], Sample]
 
@@ -84,7 +85,9 @@ def compare(args: argparse.Namespace, table: Table, count: int,
             show(table, name, benchlib.compare(
                 builds, lambda build, number: {
                     **load(builds[build], number),
-                    'memory_mb': builds[build].memory_bytes() / count / 1e6},
+                    'memory_mb': builds[build].memory_bytes() / count / 1e6,
+                    'peak_mb':
+                        builds[build].memory_bytes('VmHWM') / count / 1e6},
                 args.rounds, ABBA))
 
 

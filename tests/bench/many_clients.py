@@ -33,14 +33,14 @@ Load = Callable[[Service, float], Sample]
 class Group:
     """The clients of a group whose members have names like Curator's."""
 
-    def __init__(self, service: Service, members: int,
+    def __init__(self, service: Service, members: int, watchers: int,
                  stack: contextlib.ExitStack) -> None:
         servers = service.ensemble.servers
         self.random = random.Random(1)
         self.owner, *self.watchers = (
             stack.enter_context(zkwire.open_session(
                 servers[i % len(servers)].address))
-            for i in range(WATCHERS + 1))
+            for i in range(watchers + 1))
         self.paths = [self.new_path() for _ in range(members)]
         self.owner.must('create', path='/group')
         for first in range(0, members, CREATE_BATCH):
@@ -87,20 +87,23 @@ def expect_success(conn: zkwire.Conn) -> None:
         raise SystemExit('a request failed: %r' % (frame and frame[:16]))
 
 
-def group_load(members: int, step: Callable[[Group], None],
-               listings: int) -> Load:
-    """Returns a load that repeats a step, which reads `listings` lists."""
+def group_load(members: int, watchers: int, changing: bool) -> Load:
+    """Returns a load that lists the members repeatedly. Each list counts as
+    one operation."""
     def repeat(group: Group, seconds: float) -> Report:
         began, count = time.monotonic(), 0
         while count == 0 or time.monotonic() - began < seconds:
-            step(group)
-            count += listings
+            if changing:
+                group.replace_member()
+            else:
+                group.list_all(watch=False)
+            count += watchers * (2 if changing else 1)
         return {'operations': count, 'workload': 'watch',
                 'per_second': count / (time.monotonic() - began)}
 
     def load(service: Service, seconds: float) -> Sample:
         with contextlib.ExitStack() as stack:
-            group = Group(service, members, stack)
+            group = Group(service, members, watchers, stack)
             service.wait_idle()
             sample = service.measure_call(lambda: repeat(group, seconds))
             group.close()
@@ -134,8 +137,9 @@ def tls_settings() -> Iterator[Tuple[str, Load]]:
 
 
 def warm_up(service: Service, load: Load, limit_s: float) -> None:
-    """Repeats the load until a JVM has compiled it, or for about limit_s."""
-    end = time.monotonic() + limit_s
+    """Repeats the load until a JVM has compiled it, or for about limit_s for
+    each server."""
+    end = time.monotonic() + limit_s * len(service.pids)
     while (load(service, limit_s / 8).get('jit_share', 0) >=
            services.WARM_JIT_SHARE and time.monotonic() < end):
         pass
@@ -171,9 +175,10 @@ def measure(bench: Bench) -> Samples:
     bench.stop_shared()
     samples = compare(bench, {
         'Listing {:,} children'.format(members): group_load(
-            members, lambda group: group.list_all(watch=False), WATCHERS),
+            members, WATCHERS, changing=False),
         'The same for %d watchers, after each change' % WATCHERS: group_load(
-            members, Group.replace_member, 2 * WATCHERS),
+            members, WATCHERS, changing=True),
+        'The same for one watcher': group_load(members, 1, changing=True),
         'Writes, %d × 1' % WRITERS: generated_load(
             '-c %d --filled set' % WRITERS),
         'Opening and closing a session': generated_load('-c 10 connect')})
