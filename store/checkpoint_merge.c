@@ -83,10 +83,9 @@ static bool merge_is_due(const struct checkpoint *checkpoint, bool forced)
     if (deltas == 0 || live->runs[0]->size + deltas > checkpoint->merge_space) {
         return false;
     }
-    return forced ||
-           (deltas >= merge_threshold(checkpoint) &&
-            (live->count >= POSTPONE_RUNS_MAX ||
-             !is_mostly_current(checkpoint)));
+    return forced || (deltas >= merge_threshold(checkpoint) &&
+                      (live->count >= POSTPONE_RUNS_MAX ||
+                       !is_mostly_current(checkpoint)));
 }
 
 static int begin_merge(struct checkpoint *checkpoint, bool sparse)
