@@ -265,6 +265,7 @@ AROUND = """#include <corral/recipes.h>
 #include <stdio.h>
 #include <unistd.h>
 int stopping;
+int is_malformed(const void *data, size_t len);
 int run_job(const void *data, size_t len);
 corral_%s_fn changed;
 corral_cache_fn on_cache_event;

@@ -68,7 +68,7 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
             said = shell(CORRALD, '--set-aside', member.config_path)
             assert 'Moved the data to %s/left.1.' % member.data_dir in said, \
                 said
-            assert 'of left.1, but keep the directory' in said, said
+            assert 'in left.1 except state.0 and state.1' in said, said
             member.start()
         one.wait_log('only this server has data')
         one.stop()
