@@ -55,7 +55,8 @@ def resolve(spec: Json, value: Json) -> Json:
 
 def paragraphs(value: Json) -> Iterator[str]:
     """Yields the wrapped paragraphs and lists of the value's description."""
-    for block in filter(None, value.get('description', '').split('\n\n')):
+    description: str = value.get('description', '')
+    for block in filter(None, description.split('\n\n')):
         yield '\n'.join(item(line[2:]) if line.startswith('- ') else fill(line)
                         for line in block.split('\n'))
 

@@ -41,7 +41,7 @@ def overwrite(service: Service, keys: int, writes: int, seed: int) -> Sample:
 
 def loads(args: argparse.Namespace) -> Dict[str, Load]:
     def restart(service: Service, number: int) -> Sample:
-        # The odd count moves the crash through the cycles of deltas and merges.
+        # The odd count moves the crash through the delta and merge cycles.
         overwrite(service, args.znodes // (10 if number % 2 else 1),
                   args.znodes * 37 // 100, number)
         return {'restart_s': service.restart()}
@@ -64,7 +64,7 @@ def show(table: Table, name: str, results: Results) -> None:
     for figure, heading in FIGURES.items():
         if figure in results['old'][0]:
             values = results.map(lambda sample: sample[figure])
-            old, new = map(statistics.mean, values.values())
+            old, new = map(statistics.fmean, values.values())
             ratios = values.ratios('old', 'new')
             table.row(name, heading, old, new, '%.2f' % (new / old),
                       '%.2f to %.2f' % (min(ratios), max(ratios)))

@@ -183,8 +183,8 @@ def measure(bench: Bench) -> Samples:
             '-c %d --filled set' % WRITERS),
         'Opening and closing a session': generated_load('-c 10 connect')})
     with tls_settings() as (settings, load):
-        return {**samples, **compare(
-            bench, {'The same with mutual TLS, on one server': load}, settings)}
+        title = 'The same with mutual TLS, on one server'
+        return {**samples, **compare(bench, {title: load}, settings)}
 
 
 def table(samples: Samples) -> str:
