@@ -5,6 +5,7 @@ from typing import Any, Callable, Dict, List, NamedTuple
 
 import availability
 import coordination
+import many_clients
 import measurements
 import page
 import plot
@@ -129,6 +130,11 @@ def render_latency(samples: Samples, charts: Charts) -> str:
     return '\n\n'.join(parts + jit_notes(samples))
 
 
+def render_many_clients(samples: Samples, charts: Charts) -> str:
+    return '\n\n'.join([many_clients.table(samples), rounds_note(samples),
+                        *jit_notes(samples)])
+
+
 def render_sustained(samples: Samples, charts: Charts) -> str:
     return sustained.table(samples)
 
@@ -168,6 +174,7 @@ SECTIONS: Dict[str, Section] = {
     'latency': Section(measurements.latency, render_latency),
     'sustained': Section(sustained.writes, render_sustained),
     'watchers': Section(sustained.watcher_failover, render_sustained),
+    'many-clients': Section(many_clients.measure, render_many_clients),
     'memory': Section(measurements.memory, render_memory),
     'sessions': Section(measurements.sessions, render_sessions),
     'failover': Section(availability.failover, render_availability),
