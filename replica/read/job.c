@@ -17,6 +17,8 @@
 /* A job's buffer is freed instead of being reused if it has grown beyond this
  * size. */
 #define KEPT_MAX ((size_t)256 * 1024)
+/* Copying a longer reply costs more than allocating a new buffer. */
+#define COPIED_MAX ((size_t)32 * 1024)
 
 /* The work that job_try_in_one_step() may do, as a multiple of a step's budget.
  */
@@ -258,7 +260,7 @@ static void send_collected_reply(struct replica *r, struct job *job)
     jute_write_int(&writer, (int32_t)(job->bytes.len - 4));
     client_write_reply_header(&writer, job->request.xid, r->zxid_delivered,
                               ZK_OK);
-    if (job->bytes.capacity > KEPT_MAX) { /* Avoid copying a large reply. */
+    if (job->bytes.len > COPIED_MAX || job->bytes.capacity > KEPT_MAX) {
         reply_send_owned_packet(r, job->conn, &job->bytes);
     } else {
         reply_send_packet(r, job->conn, buf_bytes(&job->bytes));
