@@ -341,6 +341,20 @@ void damage_on_message(struct sim *sim, const struct server *server,
     }
 }
 
+/* A server that has forgotten that it added a voter can lead alone in an
+ * earlier epoch. No other server has to acknowledge that epoch. */
+void damage_on_serving(struct sim *sim, const struct server *server)
+{
+    const struct zab *zab = server_zab(server);
+
+    if (server->serving && server->rollback.is_outdated &&
+        zab_role(zab) == ZAB_LEADING &&
+        zab_epoch(zab) < checker_highest_epoch(sim->checker) &&
+        !owes_durability(sim)) {
+        end_after_loss(sim);
+    }
+}
+
 /* ---- Rollbacks */
 
 static void copy_disk(struct sim *sim, struct server *server, struct prng *prng)

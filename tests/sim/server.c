@@ -244,6 +244,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
         case REPLICA_SERVING:
             server->accepting = e->serving;
             server->serving = e->serving && !is_read_only(server);
+            damage_on_serving(sim, server);
             sim_conns_serving(sim, server);
             break;
         case REPLICA_AUTHENTICATE: /* an exchange takes two tokens */

@@ -552,8 +552,9 @@ void damage_roll_back(struct sim *sim, struct prng *prng);
 void damage_update(struct sim *sim);
 /* Returns true if the ensemble must recover now that all faults have ended. */
 bool damage_owes_progress(const struct sim *sim);
-/* These functions end the run if a finding, or a message that a server sends,
- * shows a loss while durability is not owed. */
+/* These functions end the run if a finding, a message that a server sends, or
+ * a server that begins to serve shows a loss while durability is not owed. */
+void damage_on_serving(struct sim *sim, const struct server *server);
 void damage_on_finding(struct sim *sim, const char *finding);
 void damage_on_message(struct sim *sim, const struct server *server,
                        const struct peer_msg *msg);
