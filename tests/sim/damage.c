@@ -345,11 +345,14 @@ void damage_on_message(struct sim *sim, const struct server *server,
  * earlier epoch. No other server has to acknowledge that epoch. */
 void damage_on_serving(struct sim *sim, const struct server *server)
 {
-    const struct zab *zab = server_zab(server);
+    struct members own;
 
-    if (server->serving && server->rollback.is_outdated &&
-        zab_role(zab) == ZAB_LEADING &&
-        zab_epoch(zab) < checker_highest_epoch(sim->checker) &&
+    if (!server->serving || !server->rollback.is_outdated) {
+        return;
+    }
+    own = own_members(sim, server);
+    if (is_sole_quorum(sim, &own, server) &&
+        zab_epoch(server_zab(server)) < checker_highest_epoch(sim->checker) &&
         !owes_durability(sim)) {
         end_after_loss(sim);
     }
