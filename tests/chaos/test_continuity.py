@@ -124,8 +124,12 @@ def parse_arguments() -> argparse.Namespace:
     for name in args.target, *args.against:
         if name not in TARGETS and not os.path.isfile(name):
             parser.error('unknown target "%s" (see --help)' % name)
-    if args.summary and len(args.against) != 1:
-        parser.error('--summary requires exactly one --against')
+    if args.summary and (
+            not args.benchmark or args.target == 'zookeeper' or
+            len(args.against) != 1 or
+            args.against[0] in set(TARGETS) - {'zookeeper'}):
+        parser.error('--summary requires --benchmark, a Corral target, and '
+                     'one --against with "zookeeper" or its saved results')
     if args.timeout != TIMEOUT_S and not (args.benchmark and
                                           2 <= args.timeout <= 40):
         parser.error('--timeout requires --benchmark and a value from 2 to 40')

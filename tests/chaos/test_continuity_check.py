@@ -105,11 +105,13 @@ def test_a_sick_follower_or_disk_is_compared_with_zookeeper() -> None:
 
 
 def test_the_summary_shows_the_longest_pause_and_the_disturbed_share() -> None:
-    quiet = dict.fromkeys(cells.FIGURES, 0.0)
-    corral = {'all-down kazoo lock busy': {**quiet, 'pause': 2, 'lost': 1},
-              'all-down curator lock busy': {**quiet, 'pause': 3, 'cpu': 9},
-              'all-down kazoo-proxy lock busy': {**quiet, 'pause': 1}}
-    zookeeper = {'all-down kazoo lock busy': {**quiet, 'failed': 4}}
+    def cell(client: str, **figures: float) -> verdict.Table:
+        return {'all-down %s lock busy' % client:
+                {**dict.fromkeys(cells.FIGURES, 0), **figures}}
+
+    corral = {**cell('kazoo', pause=2, lost=1), **cell('kazoo-proxy', pause=1),
+              **cell('curator', pause=3, cpu=9)}
+    zookeeper = cell('kazoo', failed=4)
     equal(summary.markdown(corral, zookeeper).splitlines()[2:],
           ['| `all-down` | 0.0 (100%) | 3.0 (50%) | 1.0 (0%) | - |'])
 
