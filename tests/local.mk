@@ -117,6 +117,7 @@ EXTRA_DIST += \
 	tests/chaos/continuity/expected.txt \
 	tests/chaos/continuity/producer.py \
 	tests/chaos/continuity/sick.py \
+	tests/chaos/continuity/summary.py \
 	tests/chaos/continuity/trial.py \
 	tests/chaos/continuity/verdict.py \
 	tests/chaos/history.py \
