@@ -515,7 +515,7 @@ def check_upgrade(old: Callable[[Dict[str, Any]], Dict[str, Any]]) -> None:
 
 
 def test_upgrade_from_the_released_images_keeps_sessions_and_data() -> None:
-    for image in map(released_image, ('0.3.0', '0.4.0', '0.5.0')):
+    for image in map(released_image, ('0.3.0', '0.4.0', '0.5.0', '0.6.0')):
         check_upgrade(lambda service: dict(service, image=image))
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Builds all artifacts of the current commit with a throwaway key, verifies
-them, and upgrades to them from the Debian packages of 0.4.0 and 0.5.0.
+them, and upgrades to them from the Debian packages of 0.4.0 and later.
 
 Run as root: tests/real/test_release.py [TEST...]
 
@@ -31,7 +31,7 @@ PLACE = Path(SOURCE, 'build-tests', 'release-test')
 VERIFY = SOURCE + '/scripts/release/verify.py'
 PUBLISHER = 'Publisher <publisher@corral.example>'
 # Release 0.4.0 is the last in which zoo.cfg is a conffile.
-PREVIOUS_VERSIONS = '0.4.0', '0.5.0'
+PREVIOUS_VERSIONS = '0.4.0', '0.5.0', '0.6.0'
 KEY: str = named_tests.UNSET
 RELEASE: Release = named_tests.UNSET
 

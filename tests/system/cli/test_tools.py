@@ -259,7 +259,7 @@ def released_data():
     after a restart each third was set and each seventh deleted. Those of 0.2.0
     are of more kinds, and fill two files of its checkpoint. Those of 0.3.0 and
     later have a history with a redacted value, a subtree ACL and a quota."""
-    for release in '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0':
+    for release in '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0':
         archive = os.path.join(SOURCE,
                                'tests/released', release, 'data.tar.xz')
         # The history must not expire as the archive gets older.

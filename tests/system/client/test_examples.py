@@ -23,7 +23,7 @@ from harness.server_process import ServerProcess, free_port
 RELEASED = built_test('released')
 # Each release, and the scenarios whose programs it did not have yet.
 RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
-            '0.3.0': set(), '0.4.0': set(), '0.5.0': set()}
+            '0.3.0': set(), '0.4.0': set(), '0.5.0': set(), '0.6.0': set()}
 # Sessions end soon after their owner was killed.
 SHORT = 'tickTime=500\nmaxSessionTimeout=4000\n'
 
@@ -339,7 +339,7 @@ def run_programs_that_need_corral(release: str) -> None:
 
 def test_released_programs_that_need_corral() -> None:
     """Release 0.3.0 added these, and Apache's server has no history."""
-    for release in '0.3.0', '0.4.0', '0.5.0':
+    for release in '0.3.0', '0.4.0', '0.5.0', '0.6.0':
         run_programs_that_need_corral(release)
 
 
