@@ -136,7 +136,10 @@ def render_many_clients(samples: Samples, charts: Charts) -> str:
 
 
 def render_sustained(samples: Samples, charts: Charts) -> str:
-    return sustained.table(samples)
+    if len(first(first(samples))) == 1:
+        return sustained.table(samples)
+    return '%s\n\n%s The worst round is in parentheses.' % (
+        sustained.table(samples), rounds_note(samples))
 
 
 def render_memory(samples: Samples, charts: Charts) -> str:

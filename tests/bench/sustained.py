@@ -13,7 +13,7 @@ report.py publishes the same measurements."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Dict
+from typing import Callable, Dict, List
 
 import etcd
 import page
@@ -47,6 +47,8 @@ HEADINGS = {
     'disconnected': 'Disconnections', 'expired': 'Expired sessions',
     'memory_mb': 'Memory per server (MB)',
 }
+# For these figures, the median would hide a bad round.
+WITH_WORST = 'p99', 'p999', 'max', 'failover_s', 'expired'
 
 
 def version_of(corrald: str) -> str:
@@ -56,7 +58,7 @@ def version_of(corrald: str) -> str:
 
 def each_product(bench: Bench, title: str, count: int,
                  measure: Callable[[Service], Sample]) -> Samples:
-    """Measures each product once, on new servers."""
+    """Measures each product in every round, on new servers."""
     def run(product: str) -> Sample:
         with products[product](count) as service:
             return measure(service)
@@ -67,7 +69,7 @@ def each_product(bench: Bench, title: str, count: int,
             lambda count: services.Corral(count, old)
     products.update({name: RIVALS[name] for name in bench.rivals})
     bench.stop_shared()
-    return {title: bench.rounds(title, products, run, 1)}
+    return {title: bench.rounds(title, products, run)}
 
 
 def steady_latency(service: Service, znodes: int, seconds: float) -> Sample:
@@ -128,10 +130,17 @@ def watcher_failover(bench: Bench) -> Samples:
 
 def table(samples: Samples) -> str:
     """Returns a table with a column for each product."""
+    def cell(runs: List[Sample], name: str) -> str:
+        if name not in runs[0]:
+            return '-'
+        median = page.number(page.median(runs, name))
+        if name not in WITH_WORST or len(runs) == 1:
+            return median
+        return '%s (%s)' % (median, page.number(max(r[name] for r in runs)))
+
     (title, results), = samples.items()
     return page.table([[title, *results], *(
-        [heading, *(page.number(run[name]) if name in run else '-'
-                    for run, in results.values())]
+        [heading, *(cell(runs, name) for runs in results.values())]
         for name, heading in HEADINGS.items()
         if name in results['Corral'][0])])
 
@@ -139,7 +148,8 @@ def table(samples: Samples) -> str:
 def main() -> None:
     loads = {'writes': writes, 'watchers': watcher_failover}
     parser = Options(__doc__, only=list(loads), against=None,
-                     corral_only=False, scale=1.0, warm=40.0, verbose=False)
+                     corral_only=False, rounds=3, scale=1.0, warm=40.0,
+                     verbose=False)
     args = parser.parse_args()
     if not set(args.only) <= set(loads):
         parser.error('--only accepts ' + ', '.join(loads))

@@ -70,6 +70,15 @@ class Page(unittest.TestCase):
                       '| Disconnections | 2 | - |\n'
                       '| Expired sessions | 0 | 1 |', text[ROOT / report.PAGE])
 
+    def test_a_sustained_section_shows_the_median_and_the_worst_round(
+            self) -> None:
+        text = sections.render_sustained({'Writes': {'Corral': [
+            {'p99': p99, 'per_second': rate}
+            for p99, rate in ((90, 1), (3, 5), (4, 2))]}}, {})
+        for wanted in ('| p99 (ms) | 4 (90) |', '(writes/s) | 2 |',
+                       'median of 3 rounds'):
+            self.assertIn(wanted, text)
+
     def test_an_incomplete_warm_up_is_disclosed(self) -> None:
         warm: Any = {'Reads': {'ZooKeeper': runs('jit_share', 0.9, 0, 0)}}
         cold: Any = {'Writes': {'ZooKeeper': runs('jit_share', 0.9, 0.3, 0)}}
