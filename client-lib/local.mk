@@ -122,7 +122,7 @@ libcorral_la_SOURCES =
 libcorral_la_LIBADD = $(client_libs)
 # OpenSSL keeps a pointer to a cleanup handler, so dlclose() must not unload it.
 client_ldflags = -Wl,-z,nodelete
-libcorral_la_LDFLAGS = $(AM_LDFLAGS) -version-info 4:0:4 $(client_ldflags) \
+libcorral_la_LDFLAGS = $(AM_LDFLAGS) -version-info 5:0:5 $(client_ldflags) \
 	-Wl,--version-script=$(srcdir)/client-lib/corral.map
 EXTRA_libcorral_la_DEPENDENCIES = $(srcdir)/client-lib/corral.map
 EXTRA_DIST += client-lib/corral.map
