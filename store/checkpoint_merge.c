@@ -6,9 +6,10 @@
 
 /* A merge is due when the deltas are about as large as the base. Half as much
  * is enough unless the free space and the limit of the history are these
- * multiples of the base, because both must hold the larger files. */
+ * multiples of the base, because both must hold the larger files. In a smaller
+ * history, these files would displace up to a third of the transactions. */
 #define AMPLE_SPACE_FACTOR 8
-#define AMPLE_HISTORY_FACTOR 4
+#define AMPLE_HISTORY_FACTOR 9
 /* Such a merge is postponed if it would reclaim little space, until there are
  * this many runs. Each run needs a descriptor and slows down a restart. */
 #define POSTPONE_RUNS_MAX 48

@@ -148,7 +148,7 @@ Test(store_merge, a_merge_begins_earlier_if_the_history_is_small)
 {
     write_znodes(0, 20000, 0);
     bench.store->checkpoint.history_bytes_max =
-        3 * bench.store->checkpoint.live.runs[0]->size;
+        6 * bench.store->checkpoint.live.runs[0]->size;
     write_znodes(0, 10500, 0);
     cr_assert(merge_has_begun());
     expect_all_znodes_after_restart();
