@@ -26,6 +26,7 @@ ZOOKEEPER, CORRAL = '/opt/zookeeper/bin', '/usr/libexec/corral/zookeeper/bin'
 UNIT = '''[Service]
 Type=forking
 User=zookeeper
+RuntimeDirectory=corral
 ExecStart={0}/zkServer.sh start /opt/zookeeper/conf/zoo.cfg
 ExecStop={0}/zkServer.sh stop /opt/zookeeper/conf/zoo.cfg
 Restart=on-failure
@@ -125,6 +126,7 @@ def test_only_the_directory_of_the_scripts_changes() -> str:
         for machine in servers.machines:
             assert 'Mode: ' in machine.run(
                 CORRAL + '/zkServer.sh status /opt/zookeeper/conf/zoo.cfg')
+            machine.run('corral --operator status --wait 1m; corral backup b')
         for n, machine in enumerate(servers.machines):
             machine.run('systemctl stop zookeeper; '
                         'test ! -e /var/lib/zookeeper/zookeeper_server.pid')
