@@ -293,6 +293,10 @@ static void print_config_check(const struct config *config)
 
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {
+        buf_printf(
+            &zookeeper_message,
+            ". If you replace ZooKeeper with Corral's container, zkServer.sh "
+            "or --import-first, the first start performs the import for you");
         log_single_field(LOG_WARN, "config", "text",
                          buf_text(&zookeeper_message));
     }

@@ -210,7 +210,9 @@ static void diagnose_problem(struct server_state *state,
                                                    : "not serving clients",
                     state->wait_message[0] != '\0'
                         ? advice_for_wait(state)
-                        : "check the server's log for the reason");
+                        : "check the server's log for the reason; if you are "
+                          "replacing ZooKeeper and this server still runs it, "
+                          "replace this server too");
         /* Report an expired certificate as the cause, because the other servers
          * refuse connections from a server whose certificate has expired. */
         if (state->certificate_ended) {

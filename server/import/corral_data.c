@@ -222,7 +222,9 @@ int load_corral_data(const struct import_location *location,
 
     *loaded = (struct loaded_data){0};
     if (!store_exists_in_dir(location->data_dir)) {
-        (void)snprintf(text, APACHE_TEXT_SIZE, "no Corral data found in %s",
+        (void)snprintf(text, APACHE_TEXT_SIZE,
+                       "no Corral data found in %s (specify the zoo.cfg that "
+                       "the server uses)",
                        location->data_dir);
         return ERR_NOT_FOUND;
     }

@@ -316,6 +316,9 @@ def test_queues():
                   'cat; echo; echo $CORRAL_ITEM | grep -c entry'),
               'two\n1\n')
         cli('queue', 'put', '/q', 'four')
+        status, _, err = cli.result('queue', 'take', '--repeat', '/q', '--',
+                                    'false')
+        assert status == 1 and b'use --attempts' in err, (status, err)
         equal(cli('queue', 'take', '--repeat', '--wait', '200ms', '/q', '--',
                   'cat', status=121), 'threefour')
         equal(cli.json('queue', 'count', '/q')[0]['count'], 0)

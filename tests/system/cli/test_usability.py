@@ -60,6 +60,7 @@ def test_member_commands_are_aliases_of_server_commands() -> None:
 def test_errors_name_the_cause() -> None:
     cli('create', '/text', 'words')
     cli('set', '/text', 'more words')
+    cli('create', '-p', '/full/child')
     for line, status, wanted in (
             ('create /a/b/c', 3,
              'cannot create /a/b/c: parent /a does not exist (use -p)'),
@@ -69,6 +70,7 @@ def test_errors_name_the_cause() -> None:
             ('set -v 9 /text x', 5,
              'expected version 9, but the current version is 1'),
             ('delete -v 9 /text', 5, 'the current version is 1'),
+            ('delete /full', 8, 'not empty (use deleteall)'),
             ('setacl -v 9 /text open', 5, 'the current version is 0'),
             ('-a bob:hunter2 get /text', 6, 'unknown scheme "bob"'),
             ('lock /x ./deploy.sh', 2,

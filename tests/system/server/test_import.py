@@ -189,6 +189,8 @@ def test_the_import_first_option_imports_only_on_the_first_start() -> None:
     """After Corral has run, the ZooKeeper data in the directory is stale."""
     with Place() as place:
         zookeepers(place, b'/a')
+        said = corrald('--check-config', place.config)
+        assert 'the first start performs the import for you' in said, said
         with place.serve(args=['--import-first']) as server:
             Caller(server.address)('create', path=b'/b')
             server.restart()

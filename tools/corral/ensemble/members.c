@@ -222,8 +222,8 @@ static int attempt_change(struct membership_change *change,
     if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
         *why = action == CORRAL_MEMBERS_REMOVE
                    ? "the remaining servers would not have a quorum"
-                   : "the server has not synchronized with the leader yet (see "
-                     "'corral status')";
+                   : "the server is not running, or has not synchronized with "
+                     "the leader yet (see 'corral status')";
     } else if (is_transient_error(code) || code == CORRAL_BAD_VERSION) {
         *why = "the leader is unreachable or busy";
     } else if (code != CORRAL_OK && !change->absent) {

@@ -116,6 +116,10 @@ static int report_update(struct cli *cli, int code, const struct cli_args *args)
     int32_t current;
     char cause[128];
 
+    if (code == CORRAL_NOT_EMPTY) {
+        return cli_fail_because(cli, code, args->name, path,
+                                "the znode is not empty (use deleteall)");
+    }
     if (code != CORRAL_BAD_VERSION ||
         corral_exists_wait(cli->client, path, NULL,
                            cli_reset_result_slot(cli)) != CORRAL_OK) {

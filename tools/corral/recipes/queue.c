@@ -321,6 +321,11 @@ static int handle_failed_command(struct worker *worker,
                    "item %s failed with status %d (attempt %d of %d)",
                    corral_item_name(item), status, corral_item_attempt(item),
                    worker->max_attempts);
+    } else if (cli_has_opt(args, CLI_OPTION_REPEAT)) {
+        cli_notice(worker->cli,
+                   "item %s failed with status %d; exiting (use --attempts to "
+                   "continue after a failure)",
+                   corral_item_name(item), status);
     }
     released =
         release_item(worker, item, hopeless ? DISPOSE_FAIL : DISPOSE_RETURN);

@@ -20,9 +20,10 @@ static const struct cli_option take_options[] = {
      .help = "move an item to the queue PATH/failed after N unsuccessful "
              "deliveries; --repeat then continues if COMMAND fails"},
     {CLI_OPTION_RETRY_DELAY, "retry-delay", "DURATION", CLI_TIME,
-     .help = "after COMMAND fails, keep the item locked for this long; further "
-             "failures double the delay, up to six times DURATION (default: 5s "
-             "with --repeat and --attempts, otherwise 0s)"},
+     .help =
+         "after COMMAND fails, keep the item locked and take no other item for "
+         "this long; further failures double the delay, up to six times "
+         "DURATION (default: 5s with --repeat and --attempts, otherwise 0s)"},
     {CLI_OPTION_FAIL_STATUS, "fail-status", "N", CLI_INT, .min = 1, .max = 255,
      .help = "if COMMAND exits with status N, move the item to PATH/failed at "
              "once; --repeat then continues"},
