@@ -453,4 +453,16 @@ EXTRA_DIST += tests/released/0.1.0/corral/corral.h \
 	tests/released/0.6.0/corral/recipes.h \
 	tests/released/0.6.0/corral/revert.h \
 	tests/released/0.6.0/data.tar.xz \
-	tests/released/0.6.0/interface.txt
+	tests/released/0.6.0/interface.txt \
+	tests/released/0.7.0/corral/barriers.h \
+	tests/released/0.7.0/corral/codes.h \
+	tests/released/0.7.0/corral/corral.h \
+	tests/released/0.7.0/corral/follow.h \
+	tests/released/0.7.0/corral/groups.h \
+	tests/released/0.7.0/corral/history.h \
+	tests/released/0.7.0/corral/locks.h \
+	tests/released/0.7.0/corral/loop.h \
+	tests/released/0.7.0/corral/queues.h \
+	tests/released/0.7.0/corral/recipes.h \
+	tests/released/0.7.0/corral/revert.h \
+	tests/released/0.7.0/interface.txt

@@ -1,0 +1,418 @@
+/* Coordination recipes built on the Corral client: locks, leader elections,
+ * queues, barriers, group membership, work partitioning, counters and a subtree
+ * cache. See docs/develop/recipes.md for a guide.
+ *
+ * Threads. The rules in corral.h apply. A recipe may be used from any thread.
+ *
+ * Function names. Most operations have an asynchronous form, such as
+ * corral_queue_put(), and a blocking form, such as corral_queue_put_wait(). The
+ * exceptions are:
+ *
+ * - The asynchronous forms of corral_barrier_wait(), corral_member_wait() and
+ *   corral_cache_wait() end in _await instead of _wait.
+ * - corral_lock() and corral_unlock() are blocking shortcuts. In asynchronous
+ *   code, create a lock handle, and use corral_claim_acquire() and
+ *   corral_claim_release().
+ *
+ * Lifetime. Several recipes may share a client. Destroy each recipe before you
+ * close its client. Destroying a recipe releases any lock or other resource
+ * that the recipe holds, without waiting for the servers. The recipe's pending
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward.
+ *
+ * Connection loss. A recipe retries each request until a server replies or the
+ * call fails as described under "Outages" below. A retry never leaves a
+ * duplicate znode.
+ *
+ * Loss of ownership. A lock, group membership or work partition is lost when
+ * its znode is deleted or becomes unreadable to the client, or when the
+ * client's state becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state
+ * becomes LOST when the leader has not confirmed the session for two thirds of
+ * the timeout, so the holder learns of the loss before the session can expire.
+ *
+ * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
+ * describes the cause. A loss is permanent, so a lost lock must be acquired
+ * again. The recipe deletes any leftover znodes in the background.
+ *
+ * If the loss was caused by the LOST state, the session may still be alive. The
+ * recipe then postpones deleting the former holder's znode, so that the holder
+ * has time to stop before another client takes over. The delay is a third of
+ * the session timeout, but ends early:
+ *
+ * - For a lock, when you destroy the handle.
+ * - For a partition, when you close the client.
+ * - For a queue item, when you finish or return the item. If you set
+ *   finish_after_lost in struct corral_queue_options, the delay has no time
+ *   limit.
+ *
+ * The LOST state does not remove a member that has entered a double barrier.
+ * The member remains until you leave, destroy the handle or lose the session.
+ *
+ * Outages. When the client's state becomes LOST, pending calls fail, whether
+ * they are blocking or asynchronous. The code is CORRAL_LOST or
+ * CONNECTION_LOSS, depending on the function, and any cleanup continues in the
+ * background. A write that was in progress may or may not have been applied.
+ *
+ * The _await functions keep waiting instead of failing. With the renew_session
+ * option, so do the calls listed under "Session renewal" below.
+ *
+ * If you call a blocking function while the state is already LOST, it returns
+ * within a second. The exception is corral_children_data_wait(), which waits up
+ * to the session timeout for a connection, like the requests in corral.h.
+ *
+ * You can retry a failed call immediately, from a loop or a callback. In the
+ * LOST state, the library prevents a busy loop by delaying each failure for at
+ * least 100 ms, even if wait_ms is shorter. Releasing a lock and finishing or
+ * returning an item fail without this delay. An asynchronous function still
+ * returns at once, because only its callback is delayed.
+ *
+ * Session renewal. With renew_session (see corral.h), every handle survives an
+ * expired session, but the locks and queue items of the old session are not
+ * reacquired. The servers accept a former holder's ordinary writes in the new
+ * session, so use corral_guarded_multi() for writes that depend on a lock or an
+ * item.
+ *
+ * With renew_session, a call that waits for a lock, item, barrier, membership
+ * or cache keeps waiting in the LOST state instead of failing. A single attempt
+ * (wait_ms 0) can still fail. To stop a blocking wait, with or without renewal,
+ * call corral_interrupt().
+ *
+ * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
+ * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
+ * with CORRAL_OPERATION_TIMEOUT leaves no znodes behind. Taking an item and
+ * entering a double barrier can exceed wait_ms, because they need a reply from
+ * a server before they report a timeout.
+ *
+ * ACLs. A recipe's znodes get the ACL in the recipe's options, if any, or else
+ * the client's default_acl. Parent znodes that the recipe creates always get
+ * default_acl.
+ *
+ * Parent znodes. Missing parents are created as containers, which the servers
+ * delete once they are empty. If the server does not support containers, the
+ * parents are persistent. Queues, counters and simple barriers always use
+ * persistent parents. If the client's chroot does not exist but its parent
+ * does, the recipe also creates the chroot, as a persistent znode.
+ *
+ * The path of a lock is also a container, so it is deleted when the lock is
+ * idle. To keep the path or store data in it, first create the path as a
+ * persistent znode.
+ *
+ * Corral servers recognize the lock requests of kazoo, the Python client. Once
+ * kazoo has requested a lock, the servers keep that container even when it is
+ * empty, because kazoo does not re-create a deleted path. Release 0.5.0 and
+ * older releases do not keep the container. */
+#ifndef CORRAL_RECIPES_H
+#define CORRAL_RECIPES_H
+
+#include <corral/barriers.h>
+#include <corral/corral.h>
+#include <corral/groups.h>
+#include <corral/locks.h>
+#include <corral/queues.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* ---- writes that depend on a lock or an item ----------------------------- */
+
+/* Applies the writes in ops like corral_multi(), but only if the caller still
+ * holds `lock` (see locks.h) and the queue item `item` (see queues.h) when the
+ * servers apply them. Either may be NULL, but not both. The same transaction
+ * deletes `item` from its queue, so that storing a job's results and finishing
+ * the job are atomic. The result's parts correspond to the elements of ops.
+ *
+ * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
+ * item's handle while the call is pending. If the result is OK, the item's
+ * handle is freed. After a failure, you still own that handle, so repeat the
+ * call or use corral_item_return(). This call never frees the lock's handle.
+ *
+ * If the session that held the lock or the item expires, the multi is never
+ * sent in a renewed session.
+ *
+ * If any thread destroys the lock's handle during the call, the call fails with
+ * CORRAL_CLOSING or CORRAL_LOST. After CLOSING, the multi may still be applied.
+ * As with every handle, no call may begin while the handle is being destroyed.
+ *
+ * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
+ * repeat, because the second call fails with CORRAL_LOST if the first call was
+ * applied. */
+CORRAL_SIZED int corral_guarded_multi(struct corral_claim *lock,
+                                      struct corral_item *item,
+                                      const struct corral_op *ops, size_t count,
+                                      corral_done_fn *done, void *arg);
+CORRAL_SIZED int corral_guarded_multi_wait(struct corral_claim *lock,
+                                           struct corral_item *item,
+                                           const struct corral_op *ops,
+                                           size_t count,
+                                           struct corral_result **result);
+
+/* ---- work partitioning --------------------------------------------------- */
+
+/* A job is divided into partitions, which this API calls shares. The recipe
+ * distributes the partitions evenly over the job's live members. When a member
+ * joins or leaves, as few partitions as possible are reassigned. Two members
+ * never hold the same partition at once. All members must specify the same set
+ * of partitions. */
+struct corral_partition; /* an opaque handle for one member */
+enum corral_share_change {
+    CORRAL_SHARE_TAKEN, /* the partition was acquired; start working on it */
+    /* Another member needs the partition. Finish the current work, and then
+     * call corral_partition_give(). This member keeps the partition until then,
+     * with no time limit. */
+    CORRAL_SHARE_ASKED,
+    CORRAL_SHARE_LOST /* the partition was lost; stop work immediately */
+};
+
+/* Receives an event for a partition. `share` is its zero-based index. */
+typedef void corral_share_fn(void *arg, enum corral_share_change change,
+                             int share);
+
+struct corral_partition_options {
+    int count; /* the total number of partitions, at most 10,000 */
+    /* The znode name of each partition, or NULL to use the indexes as names. */
+    const char *const *names;
+    const void *data; /* znode data that identifies this member to operators */
+    size_t data_len;
+    const struct corral_acl_list *acl; /* NULL selects the default ACL */
+    corral_share_fn *changed;
+    /* An optional callback that is called once if the membership fails
+     * permanently, with an error such as SESSION_EXPIRED or NO_AUTH. It is
+     * called after SHARE_LOST has been reported for each held partition. */
+    corral_code_fn *ended;
+    void *arg; /* passed to changed and ended */
+};
+
+/* Joins the job at path. The caller remains a member until it calls
+ * corral_partition_leave(). options->count and options->changed are required.
+ * If the client's state becomes LOST, the member loses its partitions, and
+ * starts acquiring partitions again as soon as a server replies. If the client
+ * renews an expired session, the member rejoins, and `ended` is not called. */
+CORRAL_SIZED int
+corral_partition_join(struct corral *client, const char *path,
+                      const struct corral_partition_options *options,
+                      struct corral_partition **partition);
+
+/* Releases a partition after you have received SHARE_ASKED for it and have
+ * stopped working on it. done, which may be NULL, is called when another member
+ * can acquire the partition. If the client's state becomes LOST first, done
+ * receives CONNECTION_LOSS. Returns INVALID_STATE if no SHARE_ASKED event is
+ * pending for the partition, or if the partition has been lost. */
+CORRAL_API int corral_partition_give(struct corral_partition *partition,
+                                     int share, corral_code_fn *done,
+                                     void *arg);
+
+/* Returns true if this member holds the partition, without blocking or
+ * contacting the servers. Thread-safe. */
+CORRAL_API bool corral_partition_held(const struct corral_partition *partition,
+                                      int share);
+
+/* Returns the partition's fencing token, or 0 if the partition is not held.
+ * Each subsequent holder gets a larger token. */
+CORRAL_API int64_t
+corral_partition_token(const struct corral_partition *partition, int share);
+
+/* Releases all partitions and frees the handle. Stop working on the partitions
+ * first. Accepts NULL. */
+CORRAL_API void corral_partition_leave(struct corral_partition *partition);
+
+/* ---- counters ------------------------------------------------------------ */
+
+/* Receives the new value of a counter. value is valid only if code is OK. */
+typedef void corral_number_fn(void *arg, int code, int64_t value);
+
+/* Atomically increments the counter at path by `add`, and reports the new
+ * value. Adding 0 reads the counter. The addition is never applied twice, even
+ * if the connection is lost. With CORRAL_LAYOUT_CURATOR, the counter is stored
+ * as eight bytes. With the other layouts, the counter is stored as decimal
+ * text, like kazoo's Counter.
+ *
+ * Errors include:
+ *
+ * - CONNECTION_LOSS: the addition may or may not have been applied. This
+ *   happens if the client's state becomes LOST. The recipe creates a temporary
+ *   child of the counter to learn the outcome after a lost reply. If an ACL or
+ *   a quota forbids that child, any lost reply can cause this error.
+ * - BAD_ARGUMENTS: the sum would overflow.
+ * - DATA_INCONSISTENCY: the znode's data is not a number. */
+CORRAL_API int corral_counter_add(struct corral *client, const char *path,
+                                  enum corral_layout layout, int64_t add,
+                                  corral_number_fn *done, void *arg);
+CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
+                                       enum corral_layout layout, int64_t add,
+                                       int64_t *value);
+
+/* ---- children with data -------------------------------------------------- */
+
+/* Lists a znode's children with their data and stats. The result contains
+ * `names` (unsorted), the parent's `stat`, and one entry in `parts` for each
+ * name, with the child's `data` and `stat`. The call fails with NO_AUTH if the
+ * client may not read the parent or one of the children.
+ *
+ * The result's `number` is 1 if all children were read at the same point in
+ * time, as they normally are on Corral servers. It is 0 if the library had to
+ * read the children individually, omitting any that were deleted meanwhile.
+ * This happens on Apache ZooKeeper, or if a single reply would exceed the
+ * server's `replySizeMax`.
+ *
+ * As with any request, a reply that exceeds the client's reply_size_max causes
+ * CONNECTION_LOSS.
+ *
+ * The call can take several requests, so it may complete after later calls and
+ * see their changes. It is not retried after a connection loss. */
+CORRAL_API int corral_children_data(struct corral *client, const char *path,
+                                    corral_done_fn *done, void *arg);
+CORRAL_API int corral_children_data_wait(struct corral *client,
+                                         const char *path,
+                                         struct corral_result **result);
+
+/* ---- recursive delete ---------------------------------------------------- */
+
+/* Deletes a znode and all of its descendants, including znodes that other
+ * clients create during the call. The call continues after a connection loss
+ * unless the client's state becomes LOST.
+ *
+ * The deletion is atomic if the subtree has at most 10,000 znodes and their
+ * paths fit in one transaction. Otherwise, the znodes are deleted individually,
+ * so part of the subtree may remain after an error. Znodes are always deleted
+ * individually below /zookeeper and on Apache ZooKeeper.
+ *
+ * If another client deletes and re-creates the subtree during the call, the
+ * call succeeds and leaves the new subtree in place. On Apache ZooKeeper, the
+ * call cannot always detect this, and may delete the new znodes.
+ *
+ * The result's `number` is the count of deleted znodes. The count can be
+ * inexact, because an atomic deletion counts the znodes beforehand, and an
+ * individual delete is not counted if its reply is lost.
+ *
+ * After an error, the result's `path` is the znode at which the first error
+ * occurred, or the root of the subtree if an atomic deletion failed. Errors
+ * include:
+ *
+ * - NO_NODE: the subtree did not exist.
+ * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted
+ *   until the whole subtree has been listed.
+ * - NOT_EMPTY: other clients were still creating znodes after 100 attempts.
+ * - CONNECTION_LOSS: the client's state became LOST, or a list of children
+ *   exceeds the client's reply_size_max.
+ * - BAD_ARGUMENTS: the path is "/", or "/zookeeper" without a chroot. */
+CORRAL_API int corral_delete_tree(struct corral *client, const char *path,
+                                  corral_done_fn *done, void *arg);
+CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
+                                       struct corral_result **result);
+
+/* ---- subtree cache ------------------------------------------------------- */
+
+/* A cache is an in-memory copy of a subtree, kept up to date by a persistent
+ * recursive watch. After a reconnect or a session renewal, the cache catches up
+ * automatically, and its callback reports only the znodes that have changed.
+ * The cache finds these znodes in the server's history (see history.h) if it
+ * can, and otherwise reloads the whole subtree. */
+struct corral_cache; /* an opaque cache handle */
+enum corral_cache_change {
+    CORRAL_CACHE_ADDED,
+    CORRAL_CACHE_CHANGED,
+    CORRAL_CACHE_REMOVED,
+    CORRAL_CACHE_KNOWN, /* the whole subtree has been loaded or refreshed */
+    CORRAL_CACHE_STALE  /* disconnected, so the cache may be out of date */
+};
+
+/* Receives a cache event. path, data and stat are valid only during the call,
+ * and are NULL for CORRAL_CACHE_KNOWN and CORRAL_CACHE_STALE. */
+typedef void corral_cache_fn(void *arg, enum corral_cache_change change,
+                             const char *path, const void *data, size_t len,
+                             const struct corral_stat *stat);
+
+/* Creates a cache of the subtree at path, and starts loading it in the
+ * background. fn may be NULL. The caller must free *cache with
+ * corral_cache_destroy(). */
+CORRAL_API int corral_cache_create(struct corral *client, const char *path,
+                                   corral_cache_fn *fn, void *arg,
+                                   struct corral_cache **cache);
+
+/* Creates a cache on a new client after the session of an old cache (`earlier`)
+ * has ended. The new client must have the same credentials as the old client.
+ * The new cache starts with a copy of the old cache's znodes, and reports only
+ * the differences from that copy. The caller must still destroy the old cache.
+ * A client with renew_session does not need this function. */
+CORRAL_API int corral_cache_create_from(struct corral *client,
+                                        struct corral_cache *earlier,
+                                        corral_cache_fn *fn, void *arg,
+                                        struct corral_cache **cache);
+
+/* Stops updating a cache and frees it. Accepts NULL. */
+CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
+
+/* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
+ * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
+ * the cache is no longer updated. The blocking function fails with INTERRUPTED
+ * after corral_interrupt(), and the cache keeps loading. */
+CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
+                                  corral_code_fn *done, void *arg);
+CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);
+
+/* Returns the data, stat and child names of a znode from memory. The caller
+ * must free *result with corral_result_free(). Fails with NO_NODE if the znode
+ * does not exist, INVALID_STATE if the subtree is not in memory yet, or NO_AUTH
+ * if the client may not read the root of the subtree. Thread-safe. */
+CORRAL_API int corral_cache_get(const struct corral_cache *cache,
+                                const char *path,
+                                struct corral_result **result);
+
+/* Returns the number of cached znodes. Thread-safe. */
+CORRAL_API size_t corral_cache_count(const struct corral_cache *cache);
+
+/* ---- functions that take the size of their options (see corral.h) -------- */
+
+CORRAL_API int
+corral_partition_join_sized(struct corral *client, const char *path,
+                            const struct corral_partition_options *options,
+                            struct corral_partition **partition, size_t size);
+
+CORRAL_API int corral_guarded_multi_sized(struct corral_claim *lock,
+                                          struct corral_item *item,
+                                          const struct corral_op *ops,
+                                          size_t count, corral_done_fn *done,
+                                          void *arg, size_t size);
+
+CORRAL_API int corral_guarded_multi_wait_sized(struct corral_claim *lock,
+                                               struct corral_item *item,
+                                               const struct corral_op *ops,
+                                               size_t count,
+                                               struct corral_result **result,
+                                               size_t size);
+
+#ifndef CORRAL_NO_INLINE
+CORRAL_SIZED int corral_guarded_multi(struct corral_claim *lock,
+                                      struct corral_item *item,
+                                      const struct corral_op *ops, size_t count,
+                                      corral_done_fn *done, void *arg)
+{
+    return corral_guarded_multi_sized(lock, item, ops, count, done, arg,
+                                      sizeof(*ops));
+}
+
+CORRAL_SIZED int corral_guarded_multi_wait(struct corral_claim *lock,
+                                           struct corral_item *item,
+                                           const struct corral_op *ops,
+                                           size_t count,
+                                           struct corral_result **result)
+{
+    return corral_guarded_multi_wait_sized(lock, item, ops, count, result,
+                                           sizeof(*ops));
+}
+
+CORRAL_SIZED int
+corral_partition_join(struct corral *client, const char *path,
+                      const struct corral_partition_options *options,
+                      struct corral_partition **partition)
+{
+    return corral_partition_join_sized(client, path, options, partition,
+                                       sizeof(*options));
+}
+#endif
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
