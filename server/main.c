@@ -293,10 +293,13 @@ static void print_config_check(const struct config *config)
 
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {
-        buf_printf(
-            &zookeeper_message,
-            ". If you replace ZooKeeper with Corral's container, zkServer.sh "
-            "or --import-first, the first start performs the import for you");
+        if (config->sources_count == 0 &&
+            zookeeper_data_needs_import(config->data_dir, config->log_dir)) {
+            buf_printf(&zookeeper_message, ". If you replace ZooKeeper with "
+                                           "Corral's container, zkServer.sh "
+                                           "or --import-first, the first start "
+                                           "performs the import for you");
+        }
         log_single_field(LOG_WARN, "config", "text",
                          buf_text(&zookeeper_message));
     }

@@ -201,6 +201,8 @@ def test_the_import_first_option_imports_only_on_the_first_start() -> None:
                            check=True, timeout=60)
         said = corrald('--import-first', place.config, status=1)
         assert 'would see an empty tree' in said, said
+        said = corrald('--check-config', place.config)
+        assert 'empty tree' in said and 'first start' not in said, said
 
 
 def test_startup_fails_if_zookeeper_has_run_since_the_import() -> None:
