@@ -552,6 +552,14 @@ static struct net_memory memory_of(const struct loop *loop)
     return memory;
 }
 
+/* Omits the kernel's buffers, because they shrink while the server reads. */
+static size_t held_by_server(const struct loop *loop)
+{
+    struct net_memory memory = memory_of(loop);
+
+    return memory.held - memory.kernel;
+}
+
 Test(server_net,
      the_connection_using_the_most_memory_is_closed_at_the_memory_limit)
 {
@@ -563,14 +571,14 @@ Test(server_net,
     fds[count++] = begin_request(loop, 300000);
     large = begin_request(loop, 1000000);
     cr_assert_eq(loop->closed, 0);
-    RIG_UNTIL(loop, memory_of(loop).held >= 1300000);
+    RIG_UNTIL(loop, held_by_server(loop) >= 1300000);
     while (memory_of(loop).closed == 0) {
-        size_t wanted = memory_of(loop).held + 300000;
+        size_t wanted = held_by_server(loop) + 300000;
 
         cr_assert_lt(count, 20);
         fds[count++] = begin_request(loop, 300000);
         RIG_UNTIL(loop,
-                  memory_of(loop).held >= wanted || memory_of(loop).closed > 0);
+                  held_by_server(loop) >= wanted || memory_of(loop).closed > 0);
     }
     cr_assert(rig_at_end(loop, large));
     RIG_UNTIL(loop, loop->closed == 1);
