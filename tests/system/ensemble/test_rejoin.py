@@ -101,7 +101,7 @@ def test_running_servers_rejoin_and_one_command_promotes_them() -> None:
             server.wait_serving()
         text = newest.corral('server', 'promote', '--wait', '1s', '4', '1',
                              '3', '5', status=TIMED_OUT)
-        assert 'server 4: the server has not synchronized' in text, text
+        assert 'server 4: the server is not running, or has not' in text, text
         equal(newest.corral('server', 'list').count(':observer'), 2)
         assert 'no server with this ID' in newest.corral(
             'server', 'promote', '4', '9', status=1)
