@@ -138,9 +138,9 @@ def test_clickhouse_recovers_under_a_subtree_acl_and_a_full_quota() -> None:
     with Team() as team:
         one, two = both = ClickHouse(team, 'one'), ClickHouse(team, 'two')
 
-        def candidates() -> int:
-            return int(team.root(
-                stdin=b'sync\ncount /shop/tables/kept/leader_election'))
+        def candidates() -> List[str]:
+            return team.root(
+                stdin=b'sync\nls /shop/tables/kept/leader_election').split()
 
         def recover(rows: int) -> None:
             """Waits until each replica has a session, sees the other replica,
@@ -150,7 +150,7 @@ def test_clickhouse_recovers_under_a_subtree_acl_and_a_full_quota() -> None:
                                 'active_replicas FROM system.replicas',
                                 '0\t0\t2\n')
                 replica.answers('SELECT count() FROM kept', '%d\n' % rows)
-            wait_for(lambda: candidates() == 2, 'old sessions to end',
+            wait_for(lambda: len(candidates()) == 2, 'old sessions to end',
                      DEADLINE)
 
         with running(one, two):
@@ -177,15 +177,17 @@ def test_clickhouse_recovers_under_a_subtree_acl_and_a_full_quota() -> None:
                 recover(6)
 
             # Without spare quota for that znode, a replica gives up and must
-            # be restarted manually.
-            team.fill()
+            # be restarted manually. It needs spare bytes even then, because the
+            # length of its random session marker varies.
+            team.fill(spare_bytes=100)
+            old = set(candidates())
             for server in team.servers.servers:
                 server.kill()
             team.servers.start().wait_serving()
             wait_for(lambda: any("Couldn't start replication" in replica.log()
                                  for replica in both), 'a refusal', DEADLINE)
-            wait_for(lambda: candidates() < 2, 'old sessions to end',
-                     DEADLINE)
+            wait_for(lambda: old.isdisjoint(candidates()),
+                     'old sessions to end', DEADLINE)
             for replica in both:
                 equal(replica.query('SYSTEM RESTART REPLICA kept'), '')
             recover(6)
