@@ -72,9 +72,10 @@ class Page(unittest.TestCase):
 
     def test_a_sustained_section_shows_the_median_and_the_worst_round(
             self) -> None:
-        text = sections.render_sustained({'Writes': {'Corral': [
+        samples: Any = {'Writes': {'Corral': [
             {'p99': p99, 'per_second': rate}
-            for p99, rate in ((90, 1), (3, 5), (4, 2))]}}, {})
+            for p99, rate in ((90, 1), (3, 5), (4, 2))]}}
+        text = sections.render_sustained(samples, {})
         for wanted in ('| p99 (ms) | 4 (90) |', '(writes/s) | 2 |',
                        'median of 3 rounds'):
             self.assertIn(wanted, text)
