@@ -12,6 +12,7 @@ tests_unit_server_net_SOURCES = \
 	tests/unit/server/test_deferred_timer.c \
 	tests/unit/server/test_event_log.c \
 	tests/unit/server/test_net.c \
+	tests/unit/server/test_net_memory.c \
 	tests/unit/server/test_net_fairness.c \
 	tests/unit/server/test_net_listen.c
 tests_unit_server_net_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) -DRIG_THREADS=0
@@ -19,7 +20,8 @@ tests_unit_server_net_LDADD = $(server_net_libs)
 tests_unit_server_net_threads_SOURCES = \
 	tests/support/test_clock.c tests/support/test_clock.h \
 	tests/unit/server/net_rig.c tests/unit/server/net_rig.h \
-	tests/unit/server/test_net.c
+	tests/unit/server/test_net.c \
+	tests/unit/server/test_net_memory.c
 tests_unit_server_net_threads_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) \
 	-DRIG_THREADS=2
 tests_unit_server_net_threads_LDADD = $(server_net_libs)
