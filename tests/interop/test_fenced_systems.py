@@ -177,8 +177,8 @@ def test_clickhouse_recovers_under_a_subtree_acl_and_a_full_quota() -> None:
                 recover(6)
 
             # Without spare quota for that znode, a replica gives up and must
-            # be restarted manually. It needs spare bytes even then, because the
-            # length of its random session marker varies.
+            # be restarted manually. It needs spare bytes even then, because
+            # the length of its random session marker varies.
             team.fill(spare_bytes=100)
             old = set(candidates())
             for server in team.servers.servers:
