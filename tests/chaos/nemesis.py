@@ -22,6 +22,7 @@ EXIT_S = 20
 TARGET_S = 10    # a fault waits so long for servers that others work on
 CONDITION_S = 15  # what a fault waits for before it gives up
 VOTE_S = 3       # longer than a dead leader counts as one (Node.serves())
+MEMBERS_NOT_SYNCED = re.compile('members_not_written .*Input/output error')
 
 
 class Fault:
@@ -318,8 +319,8 @@ class Nemesis(member_faults.Members):
         node.member.process.send_signal(signal.SIGTERM)
         yield from self.ended(node, EXIT_S, 'after SIGTERM', statuses)
 
-    def ended(self, node, deadline_s, what, statuses):
-        end = time.monotonic() + deadline_s
+    def ended(self, node, deadline_s, what, statuses, end=None):
+        end = end or time.monotonic() + deadline_s
         while node.member.alive():
             if time.monotonic() > end:
                 self.finding('server %d still runs %d s %s' % (
@@ -461,7 +462,9 @@ class Nemesis(member_faults.Members):
 
     def do_sync_fails(self, fault, node):
         """The next sync fails: the server must end, and start again with what
-        was durable."""
+        was durable. The membership files are not part of the store, and a
+        failure to replace them is only a warning, so another sync then fails."""
+        offset = os.path.getsize(node.member.log_path)
         node.disk.fail_syncs(1)
         end = time.monotonic() + CONDITION_S
         while node.member.alive() and time.monotonic() < end and \
@@ -470,7 +473,13 @@ class Nemesis(member_faults.Members):
         if node.sync_still_fails():
             node.disk.fail_syncs(0)
             raise Skipped('it synced nothing')
-        yield from self.ended(node, EXIT_S, 'after a failed sync', (1, ))
+        end = time.monotonic() + EXIT_S
+        while node.member.alive() and time.monotonic() < end:
+            if MEMBERS_NOT_SYNCED.search(node.member.log_text(offset)):
+                yield from self.do_sync_fails(fault, node)
+                return
+            yield STEP_S
+        yield from self.ended(node, EXIT_S, 'after a failed sync', (1, ), end)
         node.cut_power('random', fault.random)
         yield fault.seconds
         node.start()
