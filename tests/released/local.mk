@@ -349,6 +349,7 @@ check_PROGRAMS += \
 	tests/released/0.6.0/membership \
 	tests/released/0.6.0/mirror \
 	tests/released/0.6.0/partition \
+	tests/released/0.6.0/poll \
 	tests/released/0.6.0/queue \
 	tests/released/0.6.0/structs
 released_0_6_0_cppflags = -I$(srcdir)/tests/released/0.6.0
@@ -402,6 +403,11 @@ tests_released_0_6_0_partition_SOURCES = tests/released/0.6.0/examples/partition
 tests_released_0_6_0_partition_CPPFLAGS = $(released_0_6_0_cppflags)
 tests_released_0_6_0_partition_CFLAGS = $(released_cflags)
 tests_released_0_6_0_partition_LDADD = libcorral.la
+
+tests_released_0_6_0_poll_SOURCES = tests/released/0.6.0/examples/poll.c
+tests_released_0_6_0_poll_CPPFLAGS = $(released_0_6_0_cppflags)
+tests_released_0_6_0_poll_CFLAGS = $(released_cflags)
+tests_released_0_6_0_poll_LDADD = libcorral.la
 
 tests_released_0_6_0_queue_SOURCES = tests/released/0.6.0/examples/queue.c
 tests_released_0_6_0_queue_CPPFLAGS = $(released_0_6_0_cppflags)

@@ -13,7 +13,7 @@ from harness.checks import equal
 from harness.claim_servers import Server, each_server_if_long, servers
 from harness.libcorral import (CLOSING, LOST, OK, TIMEOUT, WAIT_FOREVER,
                                Handle, call, check, create)
-from harness.programs import BUILD
+from harness.programs import BUILD, built_test
 from harness.proxy import Proxy
 
 INVALID_STATE, WOULD_DEADLOCK = -9, -1002
@@ -170,17 +170,24 @@ def test_every_way_of_closing_ends_the_session() -> None:
         equal(set(open_descriptors()) - before, set(), close.__name__)
 
 
-def test_the_poll_example_acquires_and_releases_a_lock() -> None:
+def run_poll_example(executable: str) -> None:
     s = servers('corral')
     path = s.path()
-    with subprocess.Popen([os.path.join(BUILD, 'examples/poll'), s.hosts,
-                           path], stdin=subprocess.PIPE,
+    with subprocess.Popen([executable, s.hosts, path], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE) as program:
         assert program.stdout is not None
         equal(program.stdout.readline(), b'acquired\n')
         assert s.children(path)
         program.communicate(b'\n', DEADLINE_S)
     equal((program.returncode, s.children(path)), (0, []))
+
+
+def test_the_poll_example_acquires_and_releases_a_lock() -> None:
+    run_poll_example(os.path.join(BUILD, 'examples/poll'))
+
+
+def test_the_released_poll_example_still_works() -> None:
+    run_poll_example(os.path.join(built_test('released'), '0.6.0', 'poll'))
 
 
 if __name__ == '__main__':

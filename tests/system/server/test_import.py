@@ -155,6 +155,8 @@ def test_import_works_in_zookeepers_own_directories() -> None:
                        place.config, status=1)
         assert 'skipped a corrupt snapshot' in said, said
         assert 'too old to replace it: they end at zxid 0x639' in said, said
+        said = corrald('--export', place.dir + '/back', place.config, status=1)
+        assert 'specify the zoo.cfg that the server uses' in said, said
         os.mkdir(os.path.join(place.data, 'importing'))
         said = corrald(place.config, status=1)
         assert 'was interrupted' in said, said
@@ -171,6 +173,7 @@ def test_import_works_in_zookeepers_own_directories() -> None:
             said = corrald('--export', place.dir + '/back', place.config,
                            status=1)
             assert 'in use by another server' in said, said
+            assert '(stop that server first)' in said, said
 
 
 def zookeepers(place: Place, node: bytes) -> None:

@@ -105,6 +105,7 @@ Test(server_diagnosis, each_unhealthy_server_gets_a_problem_description)
                      "stale leader: another leader has a newer zxid");
     cr_expect_eq(states[3].lag, STATE_UNKNOWN);
     cr_expect_str_eq(states[3].problem, "not serving clients");
+    cr_expect_not_null(strstr(states[3].advice, "replace this server too"));
     cr_expect_str_eq(states[4].problem, "read-only: not connected to a leader");
     cr_expect_str_eq(states[5].problem, "");
     cr_expect_not(diagnose_ensemble(&states[3], 2));
