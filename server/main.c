@@ -294,6 +294,7 @@ static void print_config_check(const struct config *config)
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {
         if (config->sources_count == 0 &&
+            !import_was_interrupted(config->data_dir) &&
             zookeeper_data_needs_import(config->data_dir, config->log_dir)) {
             buf_printf(&zookeeper_message, ". If you replace ZooKeeper with "
                                            "Corral's container, zkServer.sh "

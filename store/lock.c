@@ -65,9 +65,8 @@ static int report_lock_conflict(struct store_fs *fs, long pid, const char *path)
     char text[96] = "in use by another server, whose lock file was deleted";
 
     if (pid != 0) {
-        (void)snprintf(
-            text, sizeof(text),
-            "in use by another server, pid %ld (stop that server first)", pid);
+        (void)snprintf(text, sizeof(text), "in use by another server, pid %ld",
+                       pid);
     }
     (void)store_fs_report_error(fs, path, text);
     fs->err = ERR_BUSY;

@@ -1,5 +1,6 @@
 /* Recognizes the files of a store by their names. */
 #include <dirent.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/portable.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "store/checkpoint.h"
@@ -59,6 +61,19 @@ int store_find_in_dir(const char *dir)
 bool store_exists_in_dir(const char *dir)
 {
     return store_find_in_dir(dir) > 0;
+}
+
+bool store_dir_is_unreadable(const char *dir, char *text, size_t size)
+{
+    if (store_find_in_dir(dir) >= 0) {
+        return false;
+    }
+    (void)snprintf(text, size, "cannot read directory %.300s: %s%s", dir,
+                   errno_text(errno),
+                   errno == EACCES
+                       ? " (run the command as the server's user or as root)"
+                       : "");
+    return true;
 }
 
 /* Returns true if the file is empty or contains only a process ID. Also accepts

@@ -101,6 +101,9 @@ bool store_exists_in_dir(const char *dir);
 /* Like store_exists_in_dir(), but returns 1 or 0. Returns ERR_IO and sets errno
  * if dir cannot be listed. Use this function before overwriting files. */
 int store_find_in_dir(const char *dir);
+/* Returns true if dir exists but cannot be listed, and writes the reason to
+ * text. Call this function before reporting that dir has no data. */
+bool store_dir_is_unreadable(const char *dir, char *text, size_t size);
 /* Returns 1 if no store has used dir, but dir contains a file that a store
  * would overwrite or remove. The file's path is then written to path. Otherwise
  * returns 0, or returns ERR_IO and sets errno if dir cannot be listed. */

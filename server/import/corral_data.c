@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/parse.h"
@@ -221,15 +222,23 @@ int load_corral_data(const struct import_location *location,
     int err;
 
     *loaded = (struct loaded_data){0};
+    if (store_dir_is_unreadable(location->data_dir, text, APACHE_TEXT_SIZE)) {
+        return ERR_IO;
+    }
     if (!store_exists_in_dir(location->data_dir)) {
         (void)snprintf(text, APACHE_TEXT_SIZE,
-                       "no Corral data found in %s (specify the zoo.cfg that "
-                       "the server uses)",
+                       "no Corral data found in %s (check that the server "
+                       "uses this zoo.cfg)",
                        location->data_dir);
         return ERR_NOT_FOUND;
     }
     err = store_open(&options, &reader.store, text, APACHE_TEXT_SIZE);
-    if (err == 0) {
+    if (err == ERR_BUSY) {
+        size_t len = strlen(text);
+
+        (void)snprintf(text + len, APACHE_TEXT_SIZE - len,
+                       "; stop that server first");
+    } else if (err == 0) {
         err = load_store(&reader);
         loaded->epoch_accepted =
             store_durable_state(reader.store)->epoch_accepted;

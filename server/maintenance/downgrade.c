@@ -31,7 +31,8 @@ int downgrade_run(const struct config *config)
     int err = ERR_NOT_FOUND;
 
     as_owner_begin(config->data_dir);
-    if (store_exists_in_dir(config->data_dir)) {
+    if (!store_dir_is_unreadable(config->data_dir, error, sizeof(error)) &&
+        store_exists_in_dir(config->data_dir)) {
         /* Print the warning about subtree ACLs first, because reading the data
          * after the downgrade would upgrade it again. */
         import_warn_stored_subtree_acls(

@@ -103,6 +103,9 @@ static int open_existing_store(struct recovery_run *recovery)
     char error[512] = "";
     int err;
 
+    if (store_dir_is_unreadable(config->data_dir, error, sizeof(error))) {
+        return report_failure(error);
+    }
     if (!store_exists_in_dir(config->data_dir)) {
         (void)snprintf(error, sizeof(error),
                        "dataDir %.300s has no data; pass the zoo.cfg of the "

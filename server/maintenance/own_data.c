@@ -106,6 +106,9 @@ int own_data_quarantine(const struct config *config, bool assume_yes)
             "the configuration lists no other servers to resynchronize from; "
             "add the ensemble's server.N lines to zoo.cfg first");
     }
+    if (store_dir_is_unreadable(config->data_dir, error, sizeof(error))) {
+        return report_failure(error);
+    }
     if (!store_exists_in_dir(config->data_dir) &&
         !store_exists_in_dir(config->log_dir)) {
         return report_failure("no data found in dataDir");

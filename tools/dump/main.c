@@ -447,10 +447,15 @@ static int print_all(struct dump *dump)
 int main(int argc, char **argv)
 {
     struct dump dump = {.to = UINT64_MAX};
+    char error[512];
     int status = parse_command_line(&dump, argc, argv);
 
     if (status >= 0) {
         return status;
+    }
+    if (store_dir_is_unreadable(dump.dir, error, sizeof(error))) {
+        (void)fprintf(stderr, "corral-dump: %s\n", error);
+        return EXIT_FAILED;
     }
     if (access(dump.dir, F_OK) == 0 && !store_exists_in_dir(dump.dir)) {
         (void)fprintf(stderr,

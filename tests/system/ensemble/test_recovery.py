@@ -466,7 +466,7 @@ def test_a_deleted_lock_file_does_not_admit_a_second_server() -> None:
 
 def test_recovery_errors_name_the_remedy() -> None:
     with CorralServer() as server:
-        assert 'stop that server first' in recover(server, status=1)
+        assert recover(server, status=1).count('stop that server first') == 1
         server.stop()
         unconfirmed = capture([CORRALD, '--new-ensemble', os.path.join(
             server.directory, 'zoo.cfg')], input='')
@@ -474,6 +474,28 @@ def test_recovery_errors_name_the_remedy() -> None:
         shutil.rmtree(server.data_dir)
         assert server.data_dir + ' has no data; pass the zoo.cfg' in recover(
             server, status=1)
+
+
+def test_an_unreadable_data_directory_is_not_reported_as_empty() -> None:
+    unprivileged = [] if os.geteuid() != 0 else [
+        'setpriv', '--bounding-set=-dac_override,-dac_read_search']
+    with Ensemble().running() as e:
+        server = e.servers[0]
+        server.stop()
+        config = os.path.join(server.directory, 'zoo.cfg')
+        os.chmod(server.data_dir, 0o300)
+        try:
+            for command in (
+                    [CORRALD, '--export', e.directory + '/export', config],
+                    [CORRALD, '--downgrade', config],
+                    [CORRALD, '--new-ensemble', '--yes', config],
+                    [CORRALD, '--quarantine', '--yes', config],
+                    [CORRAL + '-dump', server.data_dir]):
+                done = capture(unprivileged + command)
+                assert done.returncode != 0, done
+                assert "as the server's user" in done.stderr, done
+        finally:
+            os.chmod(server.data_dir, 0o700)
 
 
 def test_a_failed_restore_through_a_follower_names_the_remedy() -> None:

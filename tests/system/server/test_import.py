@@ -156,10 +156,12 @@ def test_import_works_in_zookeepers_own_directories() -> None:
         assert 'skipped a corrupt snapshot' in said, said
         assert 'too old to replace it: they end at zxid 0x639' in said, said
         said = corrald('--export', place.dir + '/back', place.config, status=1)
-        assert 'specify the zoo.cfg that the server uses' in said, said
+        assert 'check that the server uses this zoo.cfg' in said, said
         os.mkdir(os.path.join(place.data, 'importing'))
         said = corrald(place.config, status=1)
         assert 'was interrupted' in said, said
+        said = corrald('--check-config', place.config)
+        assert 'was interrupted' in said and 'first start' not in said, said
         said = corrald('--import', os.path.join(place.data, 'version-2'),
                        place.config)
         assert 'zxid 0x83f' in said, said
@@ -173,7 +175,7 @@ def test_import_works_in_zookeepers_own_directories() -> None:
             said = corrald('--export', place.dir + '/back', place.config,
                            status=1)
             assert 'in use by another server' in said, said
-            assert '(stop that server first)' in said, said
+            assert said.count('stop that server first') == 1, said
 
 
 def zookeepers(place: Place, node: bytes) -> None:
