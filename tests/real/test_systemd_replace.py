@@ -29,6 +29,7 @@ User=zookeeper
 RuntimeDirectory=corral
 ExecStart={0}/zkServer.sh start /opt/zookeeper/conf/zoo.cfg
 ExecStop={0}/zkServer.sh stop /opt/zookeeper/conf/zoo.cfg
+ExecReload=kill -HUP $MAINPID
 Restart=on-failure
 '''
 CONFIG = '''tickTime=2000
@@ -128,6 +129,9 @@ def test_only_the_directory_of_the_scripts_changes() -> str:
                 CORRAL + '/zkServer.sh status /opt/zookeeper/conf/zoo.cfg')
             machine.run('corral --operator status --wait 1m; corral backup b')
         for n, machine in enumerate(servers.machines):
+            machine.run('systemctl reload zookeeper')
+            wait_for(lambda: 'event=reloaded' in servers.log(n), 'the reload',
+                     DEADLINE_S)
             machine.run('systemctl stop zookeeper; '
                         'test ! -e /var/lib/zookeeper/zookeeper_server.pid')
             equal(servers.show(n, 'Result'), 'success')
