@@ -22,7 +22,7 @@ EXIT_S = 20
 TARGET_S = 10    # a fault waits so long for servers that others work on
 CONDITION_S = 15  # what a fault waits for before it gives up
 VOTE_S = 3       # longer than a dead leader counts as one (Node.serves())
-MEMBERS_NOT_SYNCED = re.compile('members_not_written .*Input/output error')
+MEMBERS_NOT_SYNCED = re.compile('members_not_written .*(Input/output|I/O) error')
 
 
 class Fault:

@@ -1,13 +1,11 @@
 /* Tests of clients' connections: frames, limits, pauses, closing. */
 #include <criterion/criterion.h>
-#include <poll.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -528,6 +526,7 @@ Test(server_net, silent_connections_are_evicted_when_the_server_is_full)
     rig_destroy(loop);
 }
 
+/* Turned away, not left waiting; and the loop does not spin on accept(). */
 Test(server_net, survives_running_out_of_file_descriptors)
 {
     struct loop *loop = rig_create();
