@@ -7,6 +7,7 @@
 #include <event2/event.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
 #include "server/loop_input.h"
