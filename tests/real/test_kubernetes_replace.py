@@ -173,11 +173,13 @@ def stall(servers: StatefulSet) -> None:
     servers.wait_running(1, ZOOKEEPER)
 
 
-def replace_by_hand(servers: StatefulSet, applications: Applications) -> str:
+def replace_by_hand(servers: StatefulSet, applications: Applications,
+                    switchover: int) -> str:
     """Continues a stalled update. The Services must publish the pods that
-    are not ready, or neither servers nor clients could reach Corral."""
-    for name in 'zookeeper', 'zookeepers':
-        servers.patch('service/' + name, publishNotReadyAddresses=True)
+    are not ready, or neither servers nor clients could reach Corral. The
+    clients' Service does so only from the deletion of the pod `switchover`,
+    because it would otherwise send most clients to waiting servers."""
+    servers.patch('service/zookeepers', publishNotReadyAddresses=True)
 
     def resolves(n: int) -> bool:
         with contextlib.suppress(socket.gaierror):
@@ -189,6 +191,8 @@ def replace_by_hand(servers: StatefulSet, applications: Applications) -> str:
     for n in 1, 0:
         wait_for(lambda: resolves(n + 1), 'the name of the previous pod')
         applications.check()
+        if n == switchover:
+            servers.patch('service/zookeeper', publishNotReadyAddresses=True)
         servers.kubectl('delete', 'pod', 'zookeeper-%d' % n)
         servers.wait_running(n, CORRAL)
     return finish(servers, applications, began)
@@ -201,7 +205,7 @@ def test_probe_that_needs_a_quorum() -> str:
     manifest.objects[1]['spec']['publishNotReadyAddresses'] = True
     with running(manifest) as servers, clients(servers) as applications:
         stall(servers)
-        return replace_by_hand(servers, applications)
+        return replace_by_hand(servers, applications, switchover=1)
 
 
 def test_altinity_quick_start() -> str:
@@ -213,7 +217,7 @@ def test_altinity_quick_start() -> str:
         'fastleader.maxNotificationInterval=10000')
     with running(manifest) as servers, clients(servers) as applications:
         stall(servers)
-        return replace_by_hand(servers, applications)
+        return replace_by_hand(servers, applications, switchover=0)
 
 
 def script_fixture() -> Iterator[None]:
