@@ -97,6 +97,7 @@ static void handle_node_data(struct corral_cache *cache,
 {
     struct cache_node *node;
     enum cache_stored stored;
+    bool visits;
 
     if (strcmp(job->path, cache->path) == 0) {
         cache_set_denied(cache, result->code == CORRAL_NO_AUTH);
@@ -112,10 +113,14 @@ static void handle_node_data(struct corral_cache *cache,
     if (node == NULL) {
         return;
     }
-    if (stored == STORED_NEW || node->seen != cache->full_walks) {
-        node->seen = cache->full_walks;
+    /* A walk must not wait for the listings that events cause, because it would
+     * never end while znodes are being created. The walk therefore lists a
+     * znode itself, even if an event has led to that znode first. */
+    visits = job->walks || cache->known;
+    if (stored == STORED_NEW || (visits && node->seen != cache->full_walks)) {
+        node->seen = visits ? cache->full_walks : cache->full_walks - 1;
         if (result->stat->children_count > 0 || !list_empty(&node->children)) {
-            add_job(cache, job->path, JOB_LIST, job->walks || !cache->known);
+            add_job(cache, job->path, JOB_LIST, job->walks);
         }
     }
     cache_report_stored(cache, node, stored);

@@ -6,13 +6,14 @@ import contextlib
 import socket
 import struct
 import threading
-from typing import Dict, Optional
+from typing import Callable, Dict, Optional
 
 import kazoo.exceptions
 
 from harness import named_tests
 from harness.checks import equal
 from harness.kazoo_client import Kazoo
+from harness.proxy import Proxy
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
                                     children, on_each, picture, pressed,
@@ -140,6 +141,41 @@ def test_cache_converges_despite_writes_and_disconnections(
             print('        %d nodes, %d cuts' % (len(last), proxy.cuts))
     finally:
         stop.set()
+
+
+class Overtaker(Proxy):
+    """Changes the tree before it forwards each of the client's packets."""
+
+    def __init__(self, target: Address, change: Callable[[], None]) -> None:
+        self.change = change
+        super().__init__(target)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up':
+            self.change()
+        return super()._pass(data, sink, way)
+
+
+@on_each
+def test_cache_loads_although_subtrees_keep_appearing(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """Events also lead the cache to the old znodes before its listings do."""
+    zk.create(path + '/a/b/c/d/e', makepath=True)
+    old = list(tree(zk, path))
+
+    def change() -> None:
+        zk.create(zk.create(path + '/new', sequence=True) + '/child')
+        for name in old:
+            zk.set(name, b'changed')
+
+    with contextlib.closing(Overtaker(address, change)) as proxy, \
+            agent(proxy.address) as a:
+        cache = a.make('cache', path)
+        a.ok('cache-wait', cache, 20000)
+        a.wait_for(lambda: ['known', '-'] in a.told(cache), 'the event')
+        told = a.told(cache)
+        loaded = picture(told[:told.index(['known', '-']) + 1])
+        equal(set(old) - set(loaded), set())
 
 
 def test_cache_fails_if_the_server_lacks_add_watch() -> None:
