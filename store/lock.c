@@ -62,11 +62,13 @@ static bool process_is_exiting(long pid)
 
 static int report_lock_conflict(struct store_fs *fs, long pid, const char *path)
 {
-    char text[96] = "in use by another server, whose lock file was deleted";
+    char text[96] = "in use by another server, whose lock file was deleted "
+                    "(stop that server first)";
 
     if (pid != 0) {
-        (void)snprintf(text, sizeof(text), "in use by another server, pid %ld",
-                       pid);
+        (void)snprintf(
+            text, sizeof(text),
+            "in use by another server, pid %ld (stop that server first)", pid);
     }
     (void)store_fs_report_error(fs, path, text);
     fs->err = ERR_BUSY;

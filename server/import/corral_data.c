@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/parse.h"
@@ -233,12 +232,7 @@ int load_corral_data(const struct import_location *location,
         return ERR_NOT_FOUND;
     }
     err = store_open(&options, &reader.store, text, APACHE_TEXT_SIZE);
-    if (err == ERR_BUSY) {
-        size_t len = strlen(text);
-
-        (void)snprintf(text + len, APACHE_TEXT_SIZE - len,
-                       "; stop that server first");
-    } else if (err == 0) {
+    if (err == 0) {
         err = load_store(&reader);
         loaded->epoch_accepted =
             store_durable_state(reader.store)->epoch_accepted;

@@ -114,12 +114,6 @@ static int open_existing_store(struct recovery_run *recovery)
         return report_failure(error);
     }
     err = store_open(&options, &recovery->store, error, sizeof(error));
-    if (err == ERR_BUSY) {
-        size_t len = strlen(error);
-
-        (void)snprintf(error + len, sizeof(error) - len,
-                       "; stop that server first");
-    }
     if (err != 0) {
         return report_failure(error[0] != '\0' ? error : err_text(err));
     }

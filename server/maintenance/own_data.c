@@ -106,7 +106,8 @@ int own_data_quarantine(const struct config *config, bool assume_yes)
             "the configuration lists no other servers to resynchronize from; "
             "add the ensemble's server.N lines to zoo.cfg first");
     }
-    if (store_dir_is_unreadable(config->data_dir, error, sizeof(error))) {
+    if (store_dir_is_unreadable(config->data_dir, error, sizeof(error)) ||
+        store_dir_is_unreadable(config->log_dir, error, sizeof(error))) {
         return report_failure(error);
     }
     if (!store_exists_in_dir(config->data_dir) &&
