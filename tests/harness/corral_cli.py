@@ -103,20 +103,25 @@ class Follower:
             err.decode()
 
 
+def libedit_leaks(home):
+    """Returns the LSAN_OPTIONS for a shell at a terminal, because libedit never
+    frees the name of a function that was added to it."""
+    path = os.path.join(home, 'leaks')
+    with open(path, 'w') as file:
+        file.write('leak:wcsdup\n')
+    return 'print_suppressions=0:suppressions=' + path
+
+
 class Terminal:
     """corral, or another program that runs it, at a terminal."""
 
     def __init__(self, cli, *args, home, program=CORRAL):
-        # libedit never frees the name of a function that was added to it.
-        leaks = os.path.join(home, 'leaks')
-        with open(leaks, 'w') as file:
-            file.write('leak:wcsdup\n')
+        leaks = libedit_leaks(home)
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.execve(program, [program, *args],
                       dict(cli.env, TERM='xterm', HOME=home,
-                           LSAN_OPTIONS='print_suppressions=0:'
-                           'suppressions=' + leaks,
+                           LSAN_OPTIONS=leaks,
                            XDG_STATE_HOME=os.path.join(home, 'state')))
         self.text = ''
 

@@ -15,6 +15,7 @@ from typing import Any, Dict, Iterator, List
 
 from harness import certificates, named_tests
 from harness.checks import equal
+from harness.corral_cli import libedit_leaks
 from harness.kazoo_client import Kazoo
 from harness.processes import end_hard, next_line
 from harness.server_process import free_port
@@ -505,7 +506,8 @@ def test_a_terminal_gets_the_prompt_of_zookeeper() -> None:
     terminal, device = pty.openpty()
     shell = subprocess.Popen(
         [ours.home / 'bin/zkCli.sh', '-server', ours.hosts], stdin=device,
-        stdout=device, stderr=device, **ours.options({'TERM': 'dumb'}))
+        stdout=device, stderr=device, **ours.options(
+            {'TERM': 'dumb', 'LSAN_OPTIONS': libedit_leaks(ours.home)}))
     os.close(device)
     try:
         for shown, typed in ((b') 0] ', b'ls /zookeeper\n'), (

@@ -226,6 +226,8 @@ def test_a_revocation_closes_the_link_to_zookeeper() -> None:
             member = m.new.servers[0]
 
             def wait_for_state(text: str) -> None:
+                wait_for(lambda: 'event=http_open what=admin' in
+                         member.log_text(member.log_start), 'the HTTP port')
                 wait_for(lambda: text in request(
                     m.admin[member.id], '/commands/migrate',
                     certs.context(certs.client('admin')))[1], text, 60)

@@ -17,7 +17,7 @@ from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.ensemble import Member, NamedPorts
 from harness.keep_going import keep_going
-from harness.processes import capture
+from harness.processes import capture, freeze
 from harness.programs import CORRAL, CORRAL_DUMP, CORRALD
 from harness.replacement import OLDEST, Replacement, create_many
 
@@ -148,6 +148,7 @@ def test_waiting_server_can_be_undone_and_replaced_again() -> None:
 
         conn.must('delete', path='/oldest', version=-1)
         second.pause()
+        freeze(second.process.pid)  # A running thread could still acknowledge.
         conn.send_request(conn.next_xid(), 'create', path='/uncommitted')
         wait_for(lambda: any(b'/uncommitted' in path.read_bytes() for path in
                              Path(leader.data_dir).glob('version-2/log.*')),
