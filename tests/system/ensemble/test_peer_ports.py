@@ -27,6 +27,7 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.crc import crc32c
 from harness.ensemble import Ensemble
+from harness.programs import SMALL_QUARANTINE
 
 GAP_CPU_S_MAX = 0.2
 GAP_S_MAX = 5
@@ -380,6 +381,8 @@ def under_load():
     """The ensemble of all cases, and two clients that write to it."""
     with Ensemble(config='leaderTimeoutMs=2000') as e, \
             contextlib.ExitStack() as stack:
+        for server in e.servers:
+            server.env.update(SMALL_QUARANTINE)
         e.start()
         e.wait_serving()
         writers = []
