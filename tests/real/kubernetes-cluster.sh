@@ -139,7 +139,10 @@ END
         --secure-port 0 --flex-volume-plugin-dir flex \
         --service-account-private-key-file accounts.key \
         --root-ca-file certs/apiserver.crt 2>controllers.log &
+    # The scheduler can miss the binding of a pod's volume. By default, it then
+    # retries only after five minutes, when the tests have already timed out.
     kube-scheduler --kubeconfig kubeconfig --leader-elect=false \
+        --pod-max-in-unschedulable-pods-duration 20s \
         --secure-port 0 2>scheduler.log &
     coredns -conf Corefile >coredns.log 2>&1 &
     await kubectl get node node1
