@@ -14,7 +14,8 @@ from harness.certificates import Authority, openssl, validity
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
-from harness.programs import SHIM
+from harness.processes import capture
+from harness.programs import CORRALD, SHIM
 from harness.shim_disk import ShimDisk
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n4lw.commands.whitelist=srvr\n'
@@ -158,6 +159,10 @@ def test_expired_quorum_certificates_degrade_the_status() -> None:
             wait_for(lambda: exit_status(ensemble.leader()) == 1, 'status 1')
             text = degraded_report(ensemble.hosts)
             assert 'its CA has expired' in text and 'renew' in text, text
+            text = capture([CORRALD, '--check-config',
+                            ensemble.leader().config_path],
+                           status=0, merge=True).stdout
+            assert 'some TLS clients may reject this server' in text, text
 
 
 def test_status_names_the_server_with_a_slow_disk() -> None:
