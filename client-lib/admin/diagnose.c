@@ -369,7 +369,9 @@ static void warn_certificate_expiry(struct server_state *state)
     long long days = state->certificate_days;
 
     (void)snprintf(state->warning, sizeof(state->warning),
-                   state->certificate_ended ? "TLS certificate has expired"
+                   state->certificate_ended && days > 0
+                       ? "CA certificate has expired"
+                   : state->certificate_ended ? "TLS certificate has expired"
                    : days == 0 ? "TLS certificate expires in less than a day"
                    : days == 1 ? "TLS certificate expires in 1 day"
                                : "TLS certificate expires in %lld days",

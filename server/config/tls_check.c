@@ -38,8 +38,8 @@ static void report_warnings(struct config_parser *parser, struct tls_load *load)
         config_tls_report(parser, false, &load->why);
     } else if (tls_context_chain_has_expired(load->contexts.accepts)) {
         warn(parser, tls, true,
-             "the certificate of a CA has expired, so some TLS clients may "
-             "reject this server (renew that certificate)");
+             "the certificate of a CA has expired, so TLS connections can "
+             "fail (renew that certificate)");
     }
     warn_about_readable_key(parser, tls, true);
     if (load->dials && tls->client_key_store.file != NULL) {

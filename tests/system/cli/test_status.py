@@ -159,10 +159,11 @@ def test_expired_quorum_certificates_degrade_the_status() -> None:
             wait_for(lambda: exit_status(ensemble.leader()) == 1, 'status 1')
             text = degraded_report(ensemble.hosts)
             assert 'its CA has expired' in text and 'renew' in text, text
+            assert 'cannot reconnect' not in text, text
             text = capture([CORRALD, '--check-config',
                             ensemble.leader().config_path],
                            status=0, merge=True).stdout
-            assert 'some TLS clients may reject this server' in text, text
+            assert 'a CA has expired, so TLS connections can fail' in text, text
 
 
 def test_status_names_the_server_with_a_slow_disk() -> None:

@@ -215,6 +215,8 @@ Test(server_diagnosis, certificate_expiry_warning_states_the_remaining_days)
          "TLS certificate expires in 1 day"},
         {"certificate_days\t0\ncertificate_ended\t0\n",
          "TLS certificate expires in less than a day"},
+        {"certificate_days\t90\nquorum_certificate_ended\t1\n",
+         "CA certificate has expired"},
         {"certificate_days\t0\ncertificate_ended\t1\n",
          "TLS certificate has expired"},
     };

@@ -166,6 +166,8 @@ Test(fault_tolerance, an_expired_certificate_is_a_problem)
         int64_t tolerated;
     } cases[] = {
         {EXPIRED "quorum_certificate_ended\t1\n", "cannot reconnect", 0},
+        {"certificate_days\t90\nquorum_certificate_ended\t1\n",
+         "its CA has expired: new TLS connections can fail", 0},
         {EXPIRED "quorum_certificate_ended\t0\n", "TLS clients", 1},
         {EXPIRED, "new TLS connections fail", 0},
     };
