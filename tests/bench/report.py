@@ -10,7 +10,7 @@ it was built. corrald, corral and corral-bench come from the tarball. Only the
 programs that link libcorral are built from this source tree. The sustained
 sections also measure CORRALD, the server of an earlier release.
 
-The run takes over 90 minutes, and needs an idle machine with Java, Maven, Go
+The run takes about 70 minutes, and needs an idle machine with Java, Maven, Go
 and kazoo. The first run also downloads ZooKeeper and compiles etcd, into
 build-tests/bench. The pages and results.json change only after all sections
 have succeeded. If a section fails, add --resume to measure only the missing
