@@ -23,6 +23,11 @@ bool diagnose_serves_as_voter(const struct server_state *state)
     return is_leader(state) || state->role == SERVER_ROLE_FOLLOWER;
 }
 
+bool diagnose_only_ca_expired(const struct server_state *state)
+{
+    return state->certificate_ended && state->certificate_days > 0;
+}
+
 const struct server_state *
 diagnose_find_leader(const struct server_state *states, size_t count)
 {
@@ -217,7 +222,8 @@ static void diagnose_problem(struct server_state *state,
          * refuse connections from a server whose certificate has expired. */
         if (state->certificate_ended) {
             (void)snprintf(state->problem, sizeof(state->problem),
-                           "TLS certificate has expired; %s",
+                           "%s certificate has expired; %s",
+                           diagnose_only_ca_expired(state) ? "CA" : "TLS",
                            state->wait_message);
         } else if (waits_with_ignored_edit(state)) {
             (void)snprintf(state->problem, sizeof(state->problem),
@@ -369,9 +375,7 @@ static void warn_certificate_expiry(struct server_state *state)
     long long days = state->certificate_days;
 
     (void)snprintf(state->warning, sizeof(state->warning),
-                   state->certificate_ended && days > 0
-                       ? "CA certificate has expired"
-                   : state->certificate_ended ? "TLS certificate has expired"
+                   state->certificate_ended ? "TLS certificate has expired"
                    : days == 0 ? "TLS certificate expires in less than a day"
                    : days == 1 ? "TLS certificate expires in 1 day"
                                : "TLS certificate expires in %lld days",
@@ -384,9 +388,14 @@ static void diagnose_warning(struct server_state *state)
 {
     const char *advice = NULL;
 
-    if (state->certificate_ended ||
-        (state->certificate_days != STATE_UNKNOWN &&
-         state->certificate_days < CERTIFICATE_DAYS)) {
+    if (diagnose_only_ca_expired(state)) {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "CA certificate has expired");
+        advice = "renew the CA certificate, and replace it in the trust stores "
+                 "and certificate chains";
+    } else if (state->certificate_ended ||
+               (state->certificate_days != STATE_UNKNOWN &&
+                state->certificate_days < CERTIFICATE_DAYS)) {
         warn_certificate_expiry(state);
         advice = "renew the certificate (the server reloads it automatically); "
                  "see docs/operate/tls.md, \"Renewing a certificate\"";

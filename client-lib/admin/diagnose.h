@@ -205,6 +205,9 @@ const struct server_state *
 diagnose_find_leader(const struct server_state *states, size_t count);
 /* Returns true if the server reports the role of leader or follower. */
 bool diagnose_serves_as_voter(const struct server_state *state);
+/* Returns true if the server's own certificates are valid, but a CA has
+ * expired. */
+bool diagnose_only_ca_expired(const struct server_state *state);
 /* Returns true if the server is part of a quorum, even if that quorum is not
  * serving clients yet. */
 bool diagnose_is_in_quorum(const struct server_state *state);

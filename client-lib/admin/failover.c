@@ -169,7 +169,7 @@ static void check_links(struct server_state *state, const struct server_ids *up)
  * connections, both between the servers and from the clients. */
 static void check_certificate(struct server_state *state)
 {
-    if (state->certificate_ended && state->certificate_days > 0) {
+    if (diagnose_only_ca_expired(state)) {
         /* Corral accepts an expired CA only if it is in the trust store. */
         report_problem(state,
                        "TLS certificate is valid, but its CA has expired: new "

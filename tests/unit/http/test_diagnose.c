@@ -246,6 +246,16 @@ Test(server_diagnosis,
         state.problem,
         "TLS certificate has expired; no quorum: too few voters are reachable");
     cr_expect_not_null(strstr(state.advice, "renew the certificate"));
+
+    diagnose_parse_replies(
+        &state, "This ZooKeeper instance is not currently serving\n", NULL,
+        "server\t1\nwaits\tno quorum of the voters is connected\n"
+        "certificate_days\t90\nquorum_certificate_ended\t1\n");
+    cr_expect_not(diagnose_ensemble(&state, 1));
+    cr_expect_str_eq(
+        state.problem,
+        "CA certificate has expired; no quorum: too few voters are reachable");
+    cr_expect_not_null(strstr(state.advice, "renew the CA certificate"));
 }
 
 Test(server_diagnosis, a_disk_that_hangs_explains_why_a_server_does_not_serve)

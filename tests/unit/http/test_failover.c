@@ -166,8 +166,6 @@ Test(fault_tolerance, an_expired_certificate_is_a_problem)
         int64_t tolerated;
     } cases[] = {
         {EXPIRED "quorum_certificate_ended\t1\n", "cannot reconnect", 0},
-        {"certificate_days\t90\nquorum_certificate_ended\t1\n",
-         "its CA has expired: new TLS connections can fail", 0},
         {EXPIRED "quorum_certificate_ended\t0\n", "TLS clients", 1},
         {EXPIRED, "new TLS connections fail", 0},
     };
@@ -179,4 +177,13 @@ Test(fault_tolerance, an_expired_certificate_is_a_problem)
         cr_expect(has_problem(2, cases[i].problem));
         cr_expect_not_null(strstr(states[1].advice, "renew the certificate"));
     }
+}
+
+Test(fault_tolerance, an_expired_ca_is_a_problem)
+{
+    const char *reply = "certificate_days\t90\nquorum_certificate_ended\t1\n";
+
+    cr_expect_eq(ASSESS(LEADER_OF_3, reply, ALL_OF_3).tolerated_failures, 0);
+    cr_expect(has_problem(2, "its CA has expired"));
+    cr_expect_not_null(strstr(states[1].advice, "renew the CA certificate"));
 }
