@@ -163,7 +163,7 @@ def test_expired_quorum_certificates_degrade_the_status() -> None:
             text = capture([CORRALD, '--check-config',
                             ensemble.leader().config_path],
                            status=0, merge=True).stdout
-            assert 'a CA has expired, so TLS connections can fail' in text, text
+            assert 'CA has expired, so TLS connections can fail' in text, text
 
 
 def test_status_names_the_server_with_a_slow_disk() -> None:
