@@ -14,6 +14,7 @@
                receives a copy and the others go on: never a mixture"""
 
 import argparse
+import glob
 import os
 import random
 import re
@@ -167,6 +168,16 @@ def files(member):
     return found
 
 
+def write_until_delta(member, writer):
+    """Writes until the member's checkpoint has a delta file. A member that has
+    just received a snapshot has only a base file."""
+    def has_delta():
+        writer.write(member, 200)
+        return glob.glob(member.data_dir + '/checkpoint*/delta.*')
+
+    wait_for(has_delta, 'a delta file', DEADLINE_S)
+
+
 def flip(path, offset):
     with open(path, 'r+b') as f:
         f.seek(offset)
@@ -182,6 +193,8 @@ def damaged(_):
         kinds = ['log', 'base', 'delta', 'states']
         for number, kind in enumerate(kinds):
             member = ensemble.followers()[0]
+            if kind == 'delta':
+                write_until_delta(member, writer)
             check(member.stop() == 0, 'not stopped') if number % 2 == 0 \
                 else member.kill()
             if kind == 'states':
