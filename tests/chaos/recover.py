@@ -169,7 +169,7 @@ def files(member):
 
 
 def write_until_delta(member, writer):
-    """Writes until the member's checkpoint has a delta file. A member that has
+    """Writes until the server's checkpoint has a delta file. A server that has
     just received a snapshot has only a base file."""
     def has_delta():
         writer.write(member, 200)
@@ -368,27 +368,34 @@ def killed(seed):
         disk.delay_syncs(20000)
         small = Writer('w', b'y' * 100)
         small.run(ensemble)
+        wiped_at = os.path.getsize(member.log_path)
         try:
-            for _ in range(12):
+            for number in range(12):
                 member.start()
                 # Once a copy has begun to come; until well behind its end.
                 end = time.monotonic() + 5
                 while not (staged(member) or member.mode()) and \
                         time.monotonic() < end:
                     time.sleep(0.01)
-                time.sleep(draw.random() ** 2)
+                # Rounds 0, 4 and 8 start with an empty directory and have no
+                # delay, so that they interrupt a transfer on any machine.
+                time.sleep(draw.random() ** 2 if number % 4 else 0)
                 check(member.alive(), 'it ended by itself: %s' %
                       member.log_text()[-1000:])
-                amid += staged(member)
+                receiving = staged(member)
                 member.kill()
+                # The directory remains after the snapshot is installed.
+                amid += receiving and \
+                    'event=copy_taken' not in member.log_text(wiped_at)
                 kills += 1
                 if draw.random() < 0.7:
                     disk.power_cut(draw.choice(['all', 'random']), draw)
                     cuts += 1
                 status, text = verify(member.data_dir)
                 check(status == 0, 'after kill %d: %s' % (kills, text))
-                if draw.random() < 0.3:
+                if draw.random() < 0.3 or number in (3, 7):
                     member.wipe()  # once more from the beginning
+                    wiped_at = os.path.getsize(member.log_path)
                     disk.close()
                     disk = shim_disk.ShimDisk(SHIM, member.data_dir)
                     disk.delay_syncs(20000)
