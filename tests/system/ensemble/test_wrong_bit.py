@@ -3,6 +3,7 @@
 up its data."""
 
 import os
+from pathlib import Path
 from typing import List
 
 from harness import named_tests, zkwire
@@ -155,9 +156,14 @@ def test_leader_sends_no_snapshot_with_an_unnoticed_wrong_bit() -> None:
             flip_bit(leader)
             # A new child causes the next checkpoint to contain the parent.
             conn.must('create', path='/value/child', data=b'')
-            # Fill several log segments, so that the first one is purged.
-            for _ in range(80):
+            first = min(Path(leader.data_dir).glob('log.*.*'))
+
+            def purged() -> bool:
                 conn.must('setData', path='/', data=bytes(1000000))
+                return not first.exists()
+
+            # Without the first segment, the leader must send a snapshot.
+            wait_for(purged, 'the purge of the log', 120)
         late.start()
         check_recovery(servers, leader)
         check_value(servers, '/value', VALUE)

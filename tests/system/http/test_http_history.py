@@ -332,8 +332,9 @@ def test_queries_fail_if_history_is_disabled_or_does_not_go_back_far_enough(
             assert 'historyBytes' in answer.json['message'], answer
         zxid = other('POST', '/v1/node/a').json['stat']['czxid']
         other('PUT', '/v1/node/a')
-        wait_for(lambda: 'zk_checkpoints\t0' not in bare.word('mntr'),
-                 'a checkpoint, at which the history will begin')
+        # The history will begin at the last checkpoint. A backup forces a
+        # checkpoint that includes both writes.
+        bare.corral('backup', bare.directory + '/backup')
         bare.config = CONFIG
         bare.restart()
         chapter, = wait_for(
