@@ -346,7 +346,8 @@ def verify(directory):
 
 
 def staged(member):
-    """A copy is there in part, and the server does not serve it."""
+    """Returns true if a server that is not serving has a staging directory.
+    The directory remains after the snapshot is installed."""
     return member.mode() is None and any(
         name.startswith('checkpoint.') for name in os.listdir(member.data_dir))
 
@@ -368,34 +369,35 @@ def killed(seed):
         disk.delay_syncs(20000)
         small = Writer('w', b'y' * 100)
         small.run(ensemble)
-        wiped_at = os.path.getsize(member.log_path)
+        empty = True
         try:
             for number in range(12):
                 member.start()
                 # Once a copy has begun to come; until well behind its end.
-                end = time.monotonic() + 5
+                end = time.monotonic() + DEADLINE_S
                 while not (staged(member) or member.mode()) and \
                         time.monotonic() < end:
                     time.sleep(0.01)
-                # Rounds 0, 4 and 8 start with an empty directory and have no
-                # delay, so that they interrupt a transfer on any machine.
+                # Rounds 0, 4 and 8 start without data and have no delay, so
+                # that a transfer is interrupted even on a fast machine.
                 time.sleep(draw.random() ** 2 if number % 4 else 0)
                 check(member.alive(), 'it ended by itself: %s' %
                       member.log_text()[-1000:])
                 receiving = staged(member)
                 member.kill()
-                # The directory remains after the snapshot is installed.
-                amid += receiving and \
-                    'event=copy_taken' not in member.log_text(wiped_at)
+                # Unless the server started without data, the staging directory
+                # may be left from an earlier round.
+                amid += empty and receiving and \
+                    'event=copy_taken' not in member.log_text(member.log_start)
                 kills += 1
                 if draw.random() < 0.7:
                     disk.power_cut(draw.choice(['all', 'random']), draw)
                     cuts += 1
                 status, text = verify(member.data_dir)
                 check(status == 0, 'after kill %d: %s' % (kills, text))
-                if draw.random() < 0.3 or number in (3, 7):
+                empty = draw.random() < 0.3 or number in (3, 7)
+                if empty:
                     member.wipe()  # once more from the beginning
-                    wiped_at = os.path.getsize(member.log_path)
                     disk.close()
                     disk = shim_disk.ShimDisk(SHIM, member.data_dir)
                     disk.delay_syncs(20000)
@@ -409,8 +411,8 @@ def killed(seed):
         member.kill()
         disk.close()
     check(amid > 0, 'no kill in the middle of a copy')
-    return '%d kills, %d of them amid a copy, %d power cuts, %d writes ' \
-        'meanwhile' % (kills, amid, cuts, len(small.acknowledged))
+    return '%d kills, at least %d during a transfer, %d power cuts, %d ' \
+        'writes' % (kills, amid, cuts, len(small.acknowledged))
 
 
 TESTS = {'damaged': damaged, 'alone': alone, 'emptied': emptied,

@@ -332,7 +332,7 @@ def test_queries_fail_if_history_is_disabled_or_does_not_go_back_far_enough(
             assert 'historyBytes' in answer.json['message'], answer
         zxid = other('POST', '/v1/node/a').json['stat']['czxid']
         other('PUT', '/v1/node/a')
-        # The history will begin at the last checkpoint. A backup forces a
+        # The history will begin at the last checkpoint. A backup waits for a
         # checkpoint that includes both writes.
         bare.corral('backup', bare.directory + '/backup')
         bare.config = CONFIG
