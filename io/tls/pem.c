@@ -93,6 +93,9 @@ static size_t copy_lines(struct slice text, struct buf *out)
     struct slice line;
     size_t markers = 0;
 
+    /* Allocate once, because growing would leave keys in freed memory. */
+    (void)buf_extend(out, text.len + 2);
+    buf_clear(out);
     while (text_next_line(&text, &line)) {
         if (slice_starts_with(line, SLICE_LITERAL("\xef\xbb\xbf"))) {
             line = slice_after(line, 3);
