@@ -6,6 +6,11 @@
 
 #include "client-lib/admin/diagnose_lag.h"
 
+const char advice_for_stopped_server[] =
+    "check that the server is running (systemctl status corral) and read the "
+    "end of its log; if the host is permanently lost, use 'corral server "
+    "replace'";
+
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
 /* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated

@@ -24,7 +24,8 @@ static bool has_taken_over(const struct server_state *state)
 }
 
 /* Returns true if ZooKeeper can accept writes. A leader that has lost its
- * quorum keeps its role, and its remaining followers, for a few ticks. */
+ * quorum keeps its role, and its remaining followers, for a few ticks. If
+ * `voters` is 0, votes may be weighted, so one server can be a quorum. */
 static bool zookeeper_has_quorum(const struct server_state *states,
                                  size_t count, size_t voters)
 {
@@ -34,7 +35,7 @@ static bool zookeeper_has_quorum(const struct server_state *states,
         serving +=
             states[i].runs_zookeeper && diagnose_serves_as_voter(&states[i]);
     }
-    return serving > (voters > 0 ? voters / 2 : 1);
+    return serving > voters / 2;
 }
 
 /* Returns true if the switchover must wait for this server, and reports a lack
@@ -115,10 +116,10 @@ static void advise_stopped_servers_first(struct server_state *states,
     bool stopped = false;
 
     for (size_t i = 0; i < count; i++) {
-        stopped |= !states[i].answered;
+        stopped |= states[i].advice == advice_for_stopped_server;
     }
     for (size_t i = 0; i < count && stopped; i++) {
-        if (!states[i].answered) {
+        if (states[i].advice == advice_for_stopped_server) {
             states[i].advice = "start ZooKeeper or Corral on this server "
                                "before you stop another server";
         } else if (states[i].wait_code == WAIT_CODE_IMPORTED) {
