@@ -311,9 +311,8 @@ static bool retry(struct join *join, int (*request)(struct join *join))
         }
     }
     if (code == CORRAL_UNIMPLEMENTED) {
-        return join_fail("%s does not support --join, because it runs "
-                         "ZooKeeper or an older Corral release; upgrade that "
-                         "server, or use 'corral server add'",
+        return join_fail("%s does not support --join; if it runs ZooKeeper, "
+                         "replace ZooKeeper with Corral first",
                          join->options->host);
     }
     return code == CORRAL_OK || join_ensemble_fail(join, code);

@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 from typing import Dict, Iterator, List, Optional, Sequence
 
-from harness import SOURCE, named_tests
+from harness import SOURCE, apache_server, named_tests
 from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, NamedPorts
@@ -442,6 +442,12 @@ def test_removed_server_with_the_same_id_is_named(_: str) -> None:
         equal(new.voters(), 2)
         e.servers[2].stop()
         equal(new.start().wait_voter(), 3)
+
+
+def test_zookeeper_is_refused(_: str) -> None:
+    apache_server.require()
+    with Ensemble(servers=3, kind='apache').running() as e:
+        Joiner(e, login=[]).fails('does not support --join')
 
 
 if __name__ == '__main__':
