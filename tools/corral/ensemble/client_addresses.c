@@ -56,8 +56,10 @@ static int remove_client_address(struct cli *cli, const char *what,
         cli_notice(cli,
                    "omitting the client port of server %" PRIu64
                    " from the membership, because other servers have none and "
-                   "Curator would stop using them",
-                   server_number(member->id));
+                   "Curator would stop using them. If the server has a "
+                   "secureClientPort, make sure that its zoo.cfg also contains "
+                   "clientPort=%u",
+                   server_number(member->id), line.client_port);
         member->address = parse_until(member->address, ';');
     }
     server_line_deinit(&line);
