@@ -11,7 +11,7 @@
 
 bool oracle_poll(struct oracle *oracle, const char *path, int64_t now_ms)
 {
-    bool before = oracle->yes;
+    bool before = oracle->yes, was_malformed = oracle->malformed;
     struct buf text = {0};
     uint8_t bytes[16];
     const char *why;
@@ -27,9 +27,14 @@ bool oracle_poll(struct oracle *oracle, const char *path, int64_t now_ms)
         len = read(fd, bytes, sizeof(bytes));
         (void)close(fd); /* the file was only read */
     }
-    (void)text_decode(slice_make(bytes, len > 0 ? (size_t)len : 0), &text,
-                      &why); /* a missing file counts as a refusal */
-    oracle->yes = text.len > 0 && text.data[0] == '1';
+    /* A missing file counts as a refusal. */
+    oracle->malformed =
+        text_decode(slice_make(bytes, len > 0 ? (size_t)len : 0), &text,
+                    &why) != 0;
+    oracle->yes = !oracle->malformed && text.len > 0 && text.data[0] == '1';
+    if (oracle->malformed && !was_malformed) {
+        log_single_field(LOG_ERROR, "oracle_unreadable", "reason", why);
+    }
     buf_deinit(&text);
     if (oracle->yes != before) {
         log_event(LOG_WARN, "oracle", "alone=%s", oracle->yes ? "yes" : "no");

@@ -10,6 +10,7 @@
 struct oracle {
     int64_t polled_ms; /* monotonic time of the last read */
     bool yes;
+    bool malformed; /* the file is not text, which has been logged */
 };
 
 /* Returns true if the oracle file begins with "1". Returns false if it has

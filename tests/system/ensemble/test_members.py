@@ -552,6 +552,18 @@ def test_a_wiped_voter_rejoins_a_two_voter_ensemble_with_an_oracle() -> None:
         equal(two.corral('get', '/a'), 'before')
 
 
+def test_an_oracle_file_in_utf_16_is_reported() -> None:
+    with Ensemble(servers=2) as e:
+        one = e.servers[0]
+        oracle = Path(one.directory, 'oracle')
+        oracle.write_text('1\r\n', encoding='utf-16')
+        one.config += 'oraclePath=%s\n' % oracle
+        one.start().wait_log('event=oracle_unreadable')
+        assert 'iconv' in one.log_text()
+        oracle.write_text('1\r\n', encoding='utf-8-sig')
+        one.wait_log('alone=yes')
+
+
 def test_the_voters_cannot_change_while_the_leader_needs_the_oracle() -> None:
     config = 'reconfigEnabled=true\n'
     with Ensemble(servers=2, observers=1, config=config) as e:
