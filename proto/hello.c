@@ -99,6 +99,7 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
         pb_get_optional_bytes(in->has_operator_digest, &in->operator_digest);
     hello->lineage =
         lineage_decode(pb_get_optional_bytes(in->has_lineage, &in->lineage));
+    hello->zookeeper_committed = in->zookeeper_committed;
     return 0;
 }
 
@@ -141,6 +142,13 @@ void hello_encode(const struct hello *hello, struct buf *out)
                               lineage_encode(&hello->lineage, lineage));
         to.has_lineage = HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
                          HELLO_SIZE_MAX;
+    }
+    if (hello->zookeeper_committed != 0) {
+        to.zookeeper_committed = hello->zookeeper_committed;
+        to.has_zookeeper_committed = true;
+        to.has_zookeeper_committed =
+            HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
+            HELLO_SIZE_MAX;
     }
     CHECK(validate_hello(&to) == 0);
     (void)buf_extend(out, LENGTH_SIZE + HELLO_SIZE_MIN);

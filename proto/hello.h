@@ -66,6 +66,9 @@ struct hello {
     struct slice operator_digest;
     /* The encoder omits the lineage if the frame has no space left for it. */
     struct lineage lineage;
+    /* The last zxid that a fresh import knows ZooKeeper to have committed, or
+     * 0. The encoder omits this field if the frame has no space left. */
+    uint64_t zookeeper_committed;
 };
 
 /* Decodes a hello from a frame without its length prefix. The slices point into

@@ -55,6 +55,8 @@ struct lineage loop_lineage(const struct loop *loop);
 enum lineage_relation loop_relation(const struct loop *loop,
                                     const struct lineage *theirs,
                                     bool same_cluster_id);
+/* Returns true if the servers in `slots`, a bitmask, form a quorum. */
+bool loop_is_quorum(const struct loop *loop, uint64_t slots);
 
 /* Returns the digest of this server's operator credentials, for the handshake
  * between servers. The slice's ptr is NULL if there are no credentials. */

@@ -146,6 +146,11 @@ enum lineage_relation loop_relation(const struct loop *loop,
     return inspect_relation(loop->replica, theirs, same_cluster_id);
 }
 
+bool loop_is_quorum(const struct loop *loop, uint64_t slots)
+{
+    return inspect_is_quorum(loop->replica, slots);
+}
+
 bool loop_has_migrated(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];

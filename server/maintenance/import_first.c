@@ -136,6 +136,10 @@ bool import_first_run(const struct config *config, bool enabled,
     if (config->sources_count == 0) {
         action = decide(config, enabled, import, &why);
     }
+    if (action == IMPORT) {
+        /* ZooKeeper may have been given other data since the last import. */
+        takeover_save_committed(config, 0);
+    }
     may_start =
         action == SKIP || (action == IMPORT && run_import(import, &why));
     if (why.len > 0) {

@@ -2,6 +2,10 @@
 #include "server/maintenance/takeover.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -15,6 +19,7 @@
 #include "server/import/files/directory.h"
 #include "server/replace_file.h"
 
+#define COMMITTED_FILE "zookeeper.committed"
 #define EPOCH_FILE_MAX 4096
 /* ZooKeeper quotes the first line of an invalid epoch file in its error. */
 #define EXPLANATION                                      \
@@ -27,6 +32,34 @@ bool takeover_is_outdated(const struct config *config, uint64_t stamp)
     uint64_t now = apache_directory_stamp(config->data_dir, config->log_dir);
 
     return now != stamp && now != APACHE_STAMP_NO_FILES;
+}
+
+void takeover_save_committed(const struct config *config, uint64_t zxid)
+{
+    char *path = text_printf("%s/" COMMITTED_FILE, config->data_dir);
+    int fd = zxid != 0 ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+
+    /* The length is fixed, so the file is never truncated or empty again. */
+    if (fd >= 0) {
+        (void)dprintf(fd, "0x%016" PRIx64 "\n", zxid);
+        (void)close(fd);
+    } else if (zxid == 0) {
+        (void)unlink(path);
+    }
+    mem_free(path);
+}
+
+uint64_t takeover_load_committed(const struct config *config)
+{
+    char *path = text_printf("%s/" COMMITTED_FILE, config->data_dir);
+    struct buf text = {0};
+    uint64_t zxid = text_file_read_raw(path, EPOCH_FILE_MAX, &text) == 0
+                        ? strtoull(buf_text(&text), NULL, 16)
+                        : 0;
+
+    buf_deinit(&text);
+    mem_free(path);
+    return zxid;
 }
 
 /* Returns the directory for the file that locks ZooKeeper out, and sets
@@ -161,6 +194,7 @@ void takeover_after_epochs(void *takeover, const struct store_op *op)
 
     if (!state->done && op->import_stamp == 0 && op->epoch_current != 0) {
         state->stamp = 0;
+        takeover_save_committed(state->config, 0);
         state->done = lock_zookeeper_out(state->config);
         state->lockout_failed = !state->done;
     }
@@ -177,6 +211,14 @@ int takeover_begin(struct takeover *takeover, const struct config *config,
             takeover,
             &(struct store_op){.epoch_current = durable->epoch_current});
         return 0;
+    }
+    /* The ports do not reveal a ZooKeeper in another network namespace. */
+    if (apache_directory_log_is_open(config->log_dir)) {
+        log_single_field(LOG_ERROR, "start_failed", "reason",
+                         "ZooKeeper is still writing to its transaction log, "
+                         "possibly in another container; stop ZooKeeper, and "
+                         "then start this server again with --import-first");
+        return ERR_INVALID;
     }
     takeover->stamp = config_is_observer(config) ? 0 : durable->import_stamp;
     return takeover_before_epochs(takeover) ? takeover_check_permissions(config)

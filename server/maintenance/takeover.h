@@ -27,6 +27,13 @@ struct takeover {
  * stamp read them. */
 bool takeover_is_outdated(const struct config *config, uint64_t stamp);
 
+/* These functions keep the last zxid that ZooKeeper has reported as committed
+ * while a fresh import waits. Loading returns 0 if no zxid is stored, and
+ * saving 0 deletes the zxid. Errors are ignored, because the running process
+ * still knows the zxid. */
+void takeover_save_committed(const struct config *config, uint64_t zxid);
+uint64_t takeover_load_committed(const struct config *config);
+
 /* Logs the reason and returns ERR_INVALID if this user could not write the
  * lockout. */
 int takeover_check_permissions(const struct config *config);

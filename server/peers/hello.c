@@ -36,6 +36,8 @@ static struct hello build_hello(const struct peer_conn *conn, uint64_t receiver)
 
     hello.has_cluster = loop_cluster_id(net->loop, hello.cluster_id);
     hello.lineage = loop_lineage(net->loop);
+    hello.zookeeper_committed =
+        hello.lineage.fresh ? net->zookeeper_committed : 0;
     hello.address = buf_bytes(&net->own_address);
     hello.operator_digest = loop_operator_digest(net->loop);
     if (!conn->accepted && conn->member != SIZE_MAX) {

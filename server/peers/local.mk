@@ -12,5 +12,6 @@ server_peers_sources = \
 	server/peers/secure.c \
 	server/peers/table.c \
 	server/peers/timeouts.c \
-	server/peers/zookeeper.c
+	server/peers/zookeeper.c \
+	server/peers/zookeeper_zxid.c
 EXTRA_DIST += server/peers/README

@@ -111,6 +111,7 @@ static void on_periodic_check(evutil_socket_t fd, short what, void *arg)
         }
         peer_dial_check_timeouts(&net->members[i].dial, now_ms, late_ms);
         peer_log_suppressed_count(&net->members[i]);
+        peer_zookeeper_poll(net, &net->members[i], now_ms);
     }
     peer_dial_check_timeouts(&net->leader_dial, now_ms, late_ms);
     peer_dial_unlinked_members(net, now_ms);

@@ -228,6 +228,9 @@ struct peer_zookeeper {
     int64_t seen_ms;
     /* ZooKeeper had time to catch up there after this server's import. */
     bool ran_later;
+    zxid_t hello_zxid;        /* the last zxid in the member's hello, or 0 */
+    struct bufferevent *poll; /* the srvr command in progress, or NULL */
+    int64_t polled_ms;
 };
 
 struct peer_member {
@@ -328,6 +331,8 @@ struct net_peer {
     bool replaces_zookeeper;
     /* This server is a voter, and has seen ZooKeeper on another voter. */
     bool voter_ran_zookeeper;
+    /* The last zxid that ZooKeeper has reported as committed, or 0. */
+    zxid_t zookeeper_committed;
     /* 0 unless this process started as a voter without data. */
     int64_t identify_until_ms;
     bool changes; /* the membership has changed or may change (see table.c) */
@@ -379,6 +384,10 @@ void peer_table_save_announced(struct peer_member *member, struct slice address,
 /* Switches between the listed and the announced address of a leader that could
  * not be reached, if the listed address may be outdated. */
 void peer_table_try_other_address(struct net_peer *net, size_t entry);
+static inline bool peer_is_voter(const struct peer_member *member)
+{
+    return member->id != 0 && member->named && !member->line.observer;
+}
 /* Returns true if the member's bit is set in peers. */
 static inline bool peer_is_in_mask(const struct peer_member *member,
                                    uint64_t peers)
@@ -474,15 +483,20 @@ void peer_zookeeper_start(struct net_peer *net);
 bool peer_zookeeper_send_probe(struct peer_conn *conn);
 void peer_zookeeper_on_probe_reply(const struct peer_conn *conn);
 void peer_zookeeper_on_hello(struct peer_member *member);
-/* Returns true if the sender's fresh import is older than this server's,
- * although ZooKeeper kept running on the sender. The sender must then have
- * imported an old copy, which lacks writes that it has acknowledged. `index` is
- * the sender's entry in the member table, or SIZE_MAX. */
+/* Decides what the next attempt to connect the election link will send. */
+void peer_zookeeper_on_failed_dial(const struct peer_dial *dial);
+
+/* zookeeper_zxid.c */
+/* Requests the member's last committed zxid, if a poll is due. */
+void peer_zookeeper_poll(struct net_peer *net, struct peer_member *member,
+                         int64_t now_ms);
+void peer_zookeeper_stop_poll(struct peer_member *member);
+/* Returns true if the link must be refused because the sender, or a server that
+ * forms a quorum with the sender, has imported an old copy of ZooKeeper's
+ * files. `index` is the sender's entry in the member table, or SIZE_MAX. */
 bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
                                     const struct hello *ours,
                                     const struct hello *theirs);
-/* Decides what the next attempt to connect the election link will send. */
-void peer_zookeeper_on_failed_dial(const struct peer_dial *dial);
 
 /* secure.c */
 int peer_tls_init(struct net_peer *net);

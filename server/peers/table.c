@@ -109,6 +109,7 @@ void peer_table_init(struct net_peer *net)
 static void free_entry(struct peer_member *member)
 {
     peer_dial_stop(&member->dial);
+    peer_zookeeper_stop_poll(member);
     for (int link = 0; link < PEER_LINKS_COUNT; link++) {
         peer_link_free(member->links[link]);
         peer_link_free(member->duplicates[link]);

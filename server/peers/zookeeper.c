@@ -9,6 +9,7 @@
 #include "proto/apache/quorum.h"
 #include "proto/wait_reason.h"
 #include "server/config/config.h"
+#include "server/maintenance/takeover.h"
 #include "server/peers/peers_internal.h"
 
 /* The interval between probes of a member that has not replied to any. */
@@ -23,15 +24,13 @@ static bool has_no_data(const struct net_peer *net)
     return lineage.known && lineage.zxid == 0;
 }
 
-static bool is_voter(const struct peer_member *member)
-{
-    return member->id != 0 && member->named && !member->line.observer;
-}
-
 void peer_zookeeper_start(struct net_peer *net)
 {
     net->replaces_zookeeper = loop_lineage(net->loop).fresh;
-    if (is_voter(&net->members[net->self]) && has_no_data(net)) {
+    if (net->replaces_zookeeper) {
+        net->zookeeper_committed = takeover_load_committed(net->config);
+    }
+    if (peer_is_voter(&net->members[net->self]) && has_no_data(net)) {
         net->identify_until_ms = clock_monotonic_ms() + IDENTIFY_MS_MAX;
     }
 }
@@ -60,7 +59,7 @@ void peer_zookeeper_on_probe_reply(const struct peer_conn *conn)
         member->zookeeper.seen_ms = clock_monotonic_ms();
     }
     net->voter_ran_zookeeper |=
-        is_voter(member) && is_voter(&net->members[net->self]);
+        peer_is_voter(member) && peer_is_voter(&net->members[net->self]);
 }
 
 void peer_zookeeper_on_hello(struct peer_member *member)
@@ -70,27 +69,6 @@ void peer_zookeeper_on_hello(struct peer_member *member)
     member->zookeeper.identified = true;
     member->zookeeper.next = PEER_PROBE_NONE;
     member->zookeeper.probe_due_ms = clock_monotonic_ms() + PROBE_INTERVAL_MS;
-}
-
-bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
-                                    const struct hello *ours,
-                                    const struct hello *theirs)
-{
-    const struct lineage *own = &ours->lineage, *other = &theirs->lineage;
-    struct peer_zookeeper *state;
-
-    if (index == SIZE_MAX || !is_voter(&net->members[index])) {
-        return false;
-    }
-    state = &net->members[index].zookeeper;
-    if (state->seen_ms != 0) {
-        state->ran_later =
-            clock_monotonic_ms() - state->seen_ms >= net->config->tick_ms;
-        state->seen_ms = 0;
-    }
-    return state->ran_later && own->fresh && other->fresh &&
-           (other->epoch < own->epoch ||
-            (other->epoch == own->epoch && other->zxid < own->zxid));
 }
 
 void peer_zookeeper_on_failed_dial(const struct peer_dial *dial)
@@ -121,7 +99,7 @@ bool net_peer_is_identifying_voters(const struct net_peer *net)
         return false;
     }
     for (size_t i = 0; i < net->members_count; i++) {
-        if (i != net->self && is_voter(&net->members[i]) &&
+        if (i != net->self && peer_is_voter(&net->members[i]) &&
             !net->members[i].zookeeper.identified) {
             return true;
         }

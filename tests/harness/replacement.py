@@ -72,6 +72,17 @@ class Replacement(Ensemble):
         member.start()
 
 
+class SameClientPort(Replacement):
+    """Gives the servers separate addresses and one client port, as in most
+    deployments."""
+
+    def choose_ports(self) -> None:
+        super().choose_ports()
+        for index, member in enumerate(self.servers):
+            member.host = '127.0.0.%d' % (index + 1)
+            member.port = self.servers[0].port
+
+
 def answers_ruok(member: Member) -> bool:
     try:
         return member.word('ruok') == 'imok'

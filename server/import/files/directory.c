@@ -4,12 +4,16 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -212,21 +216,31 @@ static uint64_t modified_ns(const char *path)
                      (uint64_t)status.st_mtim.tv_nsec;
 }
 
-/* Returns the modification time of the last file with this prefix, or 0. */
-static uint64_t last_file_modified_ns(const char *dir, const char *prefix)
+/* Returns the path of the last file with this prefix, or NULL. The caller must
+ * free the result. */
+static char *find_last_file(const char *dir, const char *prefix)
 {
-    char *below = resolve_version_dir(dir);
+    char *below = resolve_version_dir(dir), *path = NULL;
     char text[APACHE_TEXT_SIZE];
     struct apache_name *names = NULL;
     size_t count = 0;
-    uint64_t time_ns = 0;
 
     if (list_files_with_prefix(below, prefix, &names, &count, text) == 0 &&
         count > 0) {
-        time_ns = modified_ns(names[count - 1].path);
+        path = text_printf("%s", names[count - 1].path);
     }
     free_names(names, count);
     mem_free(below);
+    return path;
+}
+
+/* Returns the modification time of the last file with this prefix, or 0. */
+static uint64_t last_file_modified_ns(const char *dir, const char *prefix)
+{
+    char *path = find_last_file(dir, prefix);
+    uint64_t time_ns = path != NULL ? modified_ns(path) : 0;
+
+    mem_free(path);
     return time_ns;
 }
 
@@ -248,6 +262,41 @@ uint64_t apache_directory_stamp(const char *data_dir, const char *log_dir)
     mem_free(accepted);
     mem_free(current);
     return APACHE_STAMP_NO_FILES + sum;
+}
+
+/* Returns true if the kernel refuses a read lease because the file has a
+ * writer. A network file system also refuses leases for other reasons. */
+static bool has_writer(int fd)
+{
+    static const uint32_t network_types[] = {
+        0x6969 /* NFS */, 0xff534d42 /* CIFS */, 0xfe534d42 /* SMB2 */};
+    struct statfs volume;
+
+    if (fstatfs(fd, &volume) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(network_types); i++) {
+        if ((uint32_t)volume.f_type == network_types[i]) {
+            return false;
+        }
+    }
+    /* A writer that opens the file during the lease causes a signal. Unlike the
+     * usual SIGIO, SIGURG does not terminate the process. */
+    return fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
+}
+
+bool apache_directory_log_is_open(const char *log_dir)
+{
+    char *path = find_last_file(log_dir, "log.");
+    int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    bool is_open = fd >= 0 && has_writer(fd);
+
+    if (fd >= 0) {
+        (void)close(fd); /* This also releases the lease. */
+    }
+    mem_free(path);
+    return is_open;
 }
 
 static bool has_epoch_lockout(const char *dir, struct buf *undo)

@@ -44,6 +44,10 @@ bool apache_directory_has_separate_logs(const char *log_dir);
  * regardless of how its clock is set. */
 uint64_t apache_directory_stamp(const char *data_dir, const char *log_dir);
 
+/* Returns true if a process has the last log in log_dir open for writing, as a
+ * running ZooKeeper does. Returns false if the file system cannot tell. */
+bool apache_directory_log_is_open(const char *log_dir);
+
 /* A lockout makes ZooKeeper exit at startup, because Corral has continued from
  * its files (server/maintenance/takeover.h). In an ensemble, currentEpoch then
  * begins with APACHE_LOCKOUT_TEXT. A standalone server does not read that file,

@@ -2,6 +2,7 @@
 """Tests what a server refuses, accepts and reports while it replaces a real
 ZooKeeper server. test_replace_mistakes.py combines the mistakes at random."""
 
+import itertools
 import os
 import shutil
 import subprocess
@@ -18,7 +19,8 @@ from harness.ensemble import Member
 from harness.keep_going import keep_going
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
-from harness.replacement import OLDEST, Replacement, answers_ruok
+from harness.replacement import (OLDEST, Replacement, SameClientPort,
+                                 answers_ruok)
 
 FAST = 'tickTime=500\npreAllocSize=256\n'
 
@@ -375,6 +377,104 @@ def test_old_copy_of_a_volume_does_not_complete_the_majority() -> None:
         servers.replace(last)
         servers.wait_serving()
         equal(top_znodes(stale), ['early', 'late', 'middle'])
+
+
+def wait_for_polls(member: Member) -> None:
+    """Waits until a waiting server has polled ZooKeeper, which is otherwise
+    idle. ZooKeeper counts each command, including those of this function."""
+    def received() -> int:
+        return int(member.info()['Received']) - next(own)
+
+    own = itertools.count()
+    goal = received() + 4
+    wait_for(lambda: received() >= goal, 'the polls')
+
+
+def check_recent_copy(size: int) -> None:
+    """The copy is newer than the imports of the waiting servers."""
+    with SameClientPort(size, config=FAST).running() as servers:
+        order = servers.in_order(size - 1)
+        create(order[-1], '/app')
+        wait_in_sync(order)
+        waiting, stale = order[:size // 2], order[size // 2]
+        for member in waiting:
+            servers.replace(member)
+            member.wait_log('servers that run ZooKeeper')
+            create(order[-1], '/after%d' % member.id)
+        for member in waiting:
+            assert 'older files' not in member.log_text()
+        wait_in_sync(order[size // 2:])
+        copy = shutil.copytree(stale.data_dir, stale.directory + '/copy')
+        create(order[-1], '/late')
+        expected = top_znodes(order[-1])
+        wait_for_polls(order[-1])
+        stale.stop()
+        shutil.rmtree(stale.data_dir)
+        os.rename(copy, stale.data_dir)
+        servers.replace(stale)
+        stale.wait_log('has imported older files')
+        # Restarting everything, as an operator might, changes nothing.
+        for member in *waiting, stale:
+            member.stop()
+        for member in *waiting, stale:
+            member.start()
+        wait_for(lambda: any('older files' in member.log_text(member.log_start)
+                             for member in waiting), 'another refusal')
+        equal({member.mode() for member in [*waiting, stale]}, {None})
+        for member in order[size // 2 + 1:]:
+            servers.replace(member)
+        servers.wait_serving()
+        equal(top_znodes(stale), expected)
+        assert not Path(waiting[0].data_dir, 'zookeeper.committed').exists()
+
+
+def test_recent_copy_does_not_complete_a_majority_of_three() -> None:
+    check_recent_copy(3)
+
+
+def test_recent_copy_does_not_complete_a_majority_of_five() -> None:
+    check_recent_copy(5)
+
+
+def test_copies_of_all_volumes_stop_the_switchover() -> None:
+    """The volumes were cloned in advance, and ZooKeeper has continued."""
+    with SameClientPort(config=FAST).running() as servers:
+        order = first, second, last = servers.in_order(2)
+        create(last, '/early')
+        wait_in_sync(order)
+        for member in order:
+            shutil.copytree(member.data_dir, member.data_dir + '.clone')
+        create(last, '/late')
+        for member in order:
+            member.stop()
+            os.rename(member.data_dir, member.data_dir + '.original')
+            os.rename(member.data_dir + '.clone', member.data_dir)
+            servers.replace(member)
+            if member is first:
+                wait_for_polls(last)
+            else:
+                member.wait_log('has imported older files')
+        equal({member.mode() for member in order}, {None})
+        assert 'Healthy' not in status(servers)
+        last.stop()
+        shutil.rmtree(last.data_dir)
+        os.rename(last.data_dir + '.original', last.data_dir)
+        last.start()
+        servers.wait_serving()
+        equal(top_znodes(second), ['early', 'late'])
+
+
+def test_idle_zookeeper_on_the_same_files_is_detected() -> None:
+    """Corral has other ports, as if it ran in another container."""
+    with Replacement(config=FAST).running() as servers, \
+            Replacement(config=FAST) as others:
+        zookeeper = servers.followers()[0]
+        create(zookeeper, '/app')
+        corral = others.servers[servers.servers.index(zookeeper)]
+        corral.data_dir = zookeeper.data_dir
+        assert 'in another container' in refusal(others, corral)
+        zookeeper.stop()
+        corral.start().wait_log('event=waiting')
 
 
 def test_standalone_server_refuses_the_files_of_an_ensemble() -> None:

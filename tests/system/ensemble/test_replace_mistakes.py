@@ -24,7 +24,7 @@ from harness.checks import equal, wait_for
 from harness.ensemble import Member
 from harness.processes import capture
 from harness.programs import CORRAL
-from harness.replacement import Replacement, answers_ruok
+from harness.replacement import Replacement, SameClientPort, answers_ruok
 from harness.seeds import SEED, repetitions
 
 STILL_RUNNING = ('ZooKeeper is still writing|event=import_outdated|'
@@ -263,6 +263,24 @@ def swapped_volumes(operator: Operator, index: int) -> None:
     misplace_volumes(operator, index, Machine.swap_volumes)
 
 
+def old_copy(operator: Operator, index: int) -> None:
+    """Corral gets clones of the volumes, made while ZooKeeper was running."""
+    machine = operator.machines[index]
+    volumes = [path for path in (machine.data, machine.log) if path.exists()]
+    machine.zookeeper.pause()
+    clones = [shutil.copytree(path, path.with_suffix('.clone'))
+              for path in volumes]
+    machine.zookeeper.resume()
+    if index < 2:
+        operator.writer.wait_progress()
+    time.sleep(operator.rng.uniform(1, 2))
+    operator.stop(machine.zookeeper)
+    for volume, clone in zip(volumes, clones):
+        shutil.rmtree(volume)
+        clone.rename(volume)
+    operator.replace(machine)
+
+
 def undo(operator: Operator, index: int) -> None:
     """Returns the last server or all servers to ZooKeeper, even if the last
     replacement is still in progress."""
@@ -315,7 +333,7 @@ def zookeeper_restarts(operator: Operator, index: int) -> None:
 
 
 MISTAKES = [start_early, restart_loop, missing_volume, swapped_volumes, undo,
-            two_at_once, zookeeper_restarts]
+            two_at_once, zookeeper_restarts, old_copy]
 
 
 def run_round(seed: int) -> None:
@@ -324,7 +342,7 @@ def run_round(seed: int) -> None:
     print('round %d: %s' % (seed, mistake.__name__), end='', flush=True)
     config = 'tickTime=500\npreAllocSize=256\nsnapCount=%d\n' % rng.choice(
         [100, 100000])
-    with Replacement(config=config, logs=True) as servers:
+    with SameClientPort(config=config, logs=True) as servers:
         if mistake is swapped_volumes or rng.random() < 0.7:
             for member in servers.servers:
                 member.config += 'dataLogDir=%s/datalog\n' % member.directory
