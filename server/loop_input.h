@@ -57,6 +57,9 @@ enum lineage_relation loop_relation(const struct loop *loop,
                                     bool same_cluster_id);
 /* Returns true if the servers in `slots`, a bitmask, form a quorum. */
 bool loop_is_quorum(const struct loop *loop, uint64_t slots);
+/* These functions keep ZooKeeper's last committed zxid across restarts. */
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid);
+zxid_t loop_load_zookeeper_committed(const struct loop *loop);
 
 /* Returns the digest of this server's operator credentials, for the handshake
  * between servers. The slice's ptr is NULL if there are no credentials. */

@@ -151,6 +151,16 @@ bool loop_is_quorum(const struct loop *loop, uint64_t slots)
     return inspect_is_quorum(loop->replica, slots);
 }
 
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
+{
+    takeover_save_committed(loop->config, zxid);
+}
+
+zxid_t loop_load_zookeeper_committed(const struct loop *loop)
+{
+    return takeover_load_committed(loop->config);
+}
+
 bool loop_has_migrated(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];

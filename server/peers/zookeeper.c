@@ -9,7 +9,6 @@
 #include "proto/apache/quorum.h"
 #include "proto/wait_reason.h"
 #include "server/config/config.h"
-#include "server/maintenance/takeover.h"
 #include "server/peers/peers_internal.h"
 
 /* The interval between probes of a member that has not replied to any. */
@@ -28,7 +27,7 @@ void peer_zookeeper_start(struct net_peer *net)
 {
     net->replaces_zookeeper = loop_lineage(net->loop).fresh;
     if (net->replaces_zookeeper) {
-        net->zookeeper_committed = takeover_load_committed(net->config);
+        net->zookeeper_committed = loop_load_zookeeper_committed(net->loop);
     }
     if (peer_is_voter(&net->members[net->self]) && has_no_data(net)) {
         net->identify_until_ms = clock_monotonic_ms() + IDENTIFY_MS_MAX;

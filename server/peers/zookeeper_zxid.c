@@ -12,7 +12,6 @@
 #include "io/resolver.h"
 #include "io/socket.h"
 #include "server/config/config.h"
-#include "server/maintenance/takeover.h"
 #include "server/peers/peers_internal.h"
 
 #define POLL_INTERVAL_MS 200
@@ -56,7 +55,7 @@ static void on_poll_event(struct bufferevent *poll, short what, void *arg)
     zxid = parse_committed_zxid(reply);
     if (zxid > net->zookeeper_committed && loop_lineage(net->loop).fresh) {
         net->zookeeper_committed = zxid;
-        takeover_save_committed(net->config, zxid);
+        loop_save_zookeeper_committed(net->loop, zxid);
     }
     peer_zookeeper_stop_poll(member);
 }

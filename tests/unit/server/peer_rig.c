@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -88,6 +89,19 @@ bool loop_is_quorum(const struct loop *loop, uint64_t slots)
 {
     return (size_t)__builtin_popcountll(slots) * 2 >
            loop->membership.servers_count;
+}
+
+/* The rig never has a fresh import. */
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
+{
+    (void)loop;
+    cr_assert_fail("saved the zxid %" PRIu64 " without an import", zxid);
+}
+
+zxid_t loop_load_zookeeper_committed(const struct loop *loop)
+{
+    (void)loop;
+    return 0;
 }
 
 struct slice loop_operator_digest(const struct loop *loop)
