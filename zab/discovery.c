@@ -73,7 +73,8 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
     }
     msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_NEW_EPOCH, effects);
     msg->epoch = zab->epoch;
-    msg->zxid = zab->log.base; /* A fresh import compares its last zxid. */
+    /* A fresh import uses this zxid to report discarded transactions. */
+    msg->zxid = zab->log.base;
     msg->new_epoch.members = members_record_zxid(zab);
     memcpy(msg->new_epoch.cluster_id, zab->cluster_id,
            sizeof(msg->new_epoch.cluster_id));

@@ -27,7 +27,7 @@ struct adaptor {
     bool closing; /* a callback has called zookeeper_close() */
     bool broken;  /* a socket has been closed since the last report */
     bool closed;  /* zh->client has been freed, but the handle has not */
-    /* Why that socket was closed, or else why the last attempt has failed. */
+    /* Why that socket was closed, or else why the last attempt failed. */
     struct outcome failure;
 };
 
@@ -269,8 +269,8 @@ static void free_handle(zhandle_t *zh)
     handle_free(zh);
 }
 
-/* Returns true if the events ask for a read that will find nothing. With
- * edge-triggered events, a program repeats zookeeper_process() until then. */
+/* Returns true if the events request a read, but there is no input. A program
+ * with edge-triggered events repeats zookeeper_process() until ZNOTHING. */
 static bool is_empty_read(const struct conn *conn, int events)
 {
     bool connects =

@@ -85,9 +85,9 @@ static bool parse_non_key_block(struct contents *contents,
     return ok;
 }
 
-/* Appends the lines to `out` without the byte order marks that concatenated
- * files leave at their starts. Returns the number of lines that have a BEGIN or
- * END marker and are not comments. */
+/* Copies the lines to `out`. Removes a byte order mark from each line, because
+ * files may have been concatenated. Returns the number of lines that have a
+ * BEGIN or END marker and are not comments. */
 static size_t copy_lines(struct slice text, struct buf *out)
 {
     struct slice line;

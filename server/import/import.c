@@ -91,8 +91,8 @@ static int find_logs_in_log_dir(const struct import_options *options,
 
 /* Returns true if no client may ever have connected, in which case ZooKeeper
  * has written no log. Its snapshot is then named after the start of an epoch.
- * A busy server has the same snapshot at first, so only an empty directory that
- * ZooKeeper has created for its logs shows that they are not elsewhere. */
+ * A server with clients starts with the same snapshot, so also require the
+ * empty log directory that ZooKeeper creates, to rule out a missing volume. */
 static bool may_be_unused(const struct import_options *options,
                           const struct apache_directory *directory)
 {
@@ -259,9 +259,9 @@ static int check_pending_reconfig(const struct import_options *options,
     return text[0] != '\0' ? ERR_INVALID : 0;
 }
 
-/* Returns true if the logs were found without ZooKeeper's dataDir. They then
- * omit what the server has received in snapshots. Even before its first
- * snapshot, ZooKeeper creates version-2, and in an ensemble the epoch files. */
+/* Returns true if ZooKeeper's dataDir is missing, and with it any data that the
+ * server received in snapshots. Even before the first snapshot, ZooKeeper
+ * creates version-2 there, and in an ensemble also the epoch files. */
 static bool lacks_data_dir(const struct import_options *options,
                            const struct apache_directory *directory)
 {
@@ -507,15 +507,14 @@ static bool is_free_for_import(const char *dir, char *text)
     return found == 0;
 }
 
-/* Returns the directory in which ZooKeeper may keep its logs apart from its
- * snapshots. */
+/* Returns the directory that may be ZooKeeper's separate dataLogDir. */
 static const char *source_log_dir(const struct import_options *options)
 {
     return options->from_log != NULL ? options->from_log : options->to.log_dir;
 }
 
-/* Returns true, and writes the reason to text, if Corral has already continued
- * from the files. */
+/* Returns true, and writes the reason to text, if ZooKeeper's files have a
+ * lockout. */
 static bool is_outdated(const struct import_options *options, char *text)
 {
     struct buf undo = {0};

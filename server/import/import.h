@@ -35,8 +35,8 @@ struct import_options {
     /* For in_place, true if the server can resynchronize instead of importing
      * files that are incomplete. */
     bool observer;
-    /* The import replaces Corral data that has acknowledged nothing, and keeps
-     * the epoch that this data has accepted. */
+    /* True if the import replaces the data of a server that has acknowledged
+     * nothing in Corral. The accepted epoch, replaced_epoch, is preserved. */
     bool replaces;
     uint32_t replaced_epoch;
     /* With `replaces`, a file in data_dir that shows that Corral has run.

@@ -39,7 +39,7 @@ void takeover_save_committed(const struct config *config, uint64_t zxid)
     char *path = text_printf("%s/" COMMITTED_FILE, config->data_dir);
     int fd = zxid != 0 ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
 
-    /* The length is fixed, so the file is never truncated or empty again. */
+    /* Overwrite the fixed-length text, because O_TRUNC could lose the zxid. */
     if (fd >= 0) {
         (void)dprintf(fd, "0x%016" PRIx64 "\n", zxid);
         (void)close(fd);
@@ -120,8 +120,8 @@ static int save_epoch_file(const char *dir)
     return err;
 }
 
-/* Returns false after a failure. The server then continues, because its data is
- * already the current data, but the status reports the failure. */
+/* Writes the lockout if one is needed. Returns false after a failure, which is
+ * not fatal because Corral has already taken over. The status reports it. */
 static bool lock_zookeeper_out(const struct config *config)
 {
     bool is_epoch;

@@ -27,24 +27,24 @@ struct takeover {
  * stamp read them. */
 bool takeover_is_outdated(const struct config *config, uint64_t stamp);
 
-/* These functions keep the last zxid that ZooKeeper has reported as committed
- * while a fresh import waits. Loading returns 0 if no zxid is stored, and
- * saving 0 deletes the zxid. Errors are ignored, because the running process
+/* These functions save and load the last zxid that ZooKeeper has reported as
+ * committed to a fresh import. Loading returns 0 if no zxid is stored, and
+ * saving 0 deletes the file. Errors are ignored, because the running process
  * still knows the zxid. */
 void takeover_save_committed(const struct config *config, uint64_t zxid);
 uint64_t takeover_load_committed(const struct config *config);
 
-/* Logs the reason and returns ERR_INVALID if this user could not write the
- * lockout. */
+/* Logs the reason and returns ERR_INVALID if this user lacks permission to
+ * write the lockout. */
 int takeover_check_permissions(const struct config *config);
 /* Checks the data with which the server starts. Call this function once the
- * server holds its ports, which shows that ZooKeeper has stopped. Logs the
- * reason and returns ERR_INVALID if the server must not start. */
+ * server has opened its ports, which a running ZooKeeper would still hold. Logs
+ * the reason and returns ERR_INVALID if the server must not start. */
 int takeover_begin(struct takeover *takeover, const struct config *config,
                    const struct durable_state *durable);
-/* These functions surround each STORE_EPOCHS operation, and `takeover` is a
- * struct takeover. takeover_before_epochs() logs the reason and returns false
- * if the process must exit without storing the epochs. */
+/* The disk thread calls these functions around each STORE_EPOCHS operation,
+ * with a struct takeover. takeover_before_epochs() logs the reason and returns
+ * false if the process must exit without storing the epochs. */
 bool takeover_before_epochs(void *takeover);
 void takeover_after_epochs(void *takeover, const struct store_op *op);
 

@@ -237,7 +237,7 @@ static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
 }
 
 /* Returns the earlier of `time` and the time at which a file of the lockout was
- * written. A ZooKeeper that was running at that time can keep writing. */
+ * written. The lockout does not stop a ZooKeeper that was already running. */
 static time_t before_lockout(const char *dir, const char *name, time_t time)
 {
     char *path = text_printf("%s/version-2/%s", dir, name);

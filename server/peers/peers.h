@@ -108,11 +108,11 @@ bool net_peer_has_remote_member(const struct net_peer *net);
 void net_peer_list_foreign(const struct net_peer *net,
                            struct wait_reason *reason);
 /* Moves the members that run ZooKeeper to the reason's WAIT_LIST_ZOOKEEPER, and
- * changes the code of a voter that should have imported ZooKeeper's data. */
+ * sets WAIT_CODE_NOTHING_IMPORTED if this voter lacks ZooKeeper's data. */
 void net_peer_report_zookeeper(const struct net_peer *net,
                                struct wait_reason *reason);
-/* Returns true during the first moments of a voter without data, while it does
- * not know yet whether the other voters run ZooKeeper. */
+/* Returns true while a voter that has just started without data is checking
+ * whether the other voters run ZooKeeper. */
 bool net_peer_is_identifying_voters(const struct net_peer *net);
 /* Returns the number of days until the quorum certificate expires, or INT_MAX
  * if TLS is not used. */

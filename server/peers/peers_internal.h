@@ -220,13 +220,14 @@ enum peer_probe { PEER_PROBE_NONE, PEER_PROBE_VOTE, PEER_PROBE_SASL };
 
 /* What is known about whether a member runs ZooKeeper (see zookeeper.c). */
 struct peer_zookeeper {
-    bool runs;       /* it has replied to a probe, and has not stopped since */
-    bool identified; /* the first attempts to reach it are complete */
+    bool runs;            /* replied to a probe, and has not stopped since */
+    bool identified;      /* the first connection attempts are complete */
     enum peer_probe next; /* what the next attempt sends in place of a hello */
     int64_t probe_due_ms;
-    /* When ZooKeeper first replied, or 0 once a hello has arrived since. */
+    /* When ZooKeeper first replied to a probe. A hello resets this to 0. */
     int64_t seen_ms;
-    /* ZooKeeper had time to catch up there after this server's import. */
+    /* True if the member's hello arrived at least one tick after seen_ms. Its
+     * ZooKeeper then had time to catch up with this server's import. */
     bool ran_later;
     zxid_t hello_zxid;        /* the last zxid in the member's hello, or 0 */
     struct bufferevent *poll; /* the srvr command in progress, or NULL */
@@ -333,7 +334,8 @@ struct net_peer {
     bool voter_ran_zookeeper;
     /* The last zxid that ZooKeeper has reported as committed, or 0. */
     zxid_t zookeeper_committed;
-    /* 0 unless this process started as a voter without data. */
+    /* The deadline for identifying the other voters, or 0 unless this process
+     * started as a voter without data. */
     int64_t identify_until_ms;
     bool changes; /* the membership has changed or may change (see table.c) */
     struct peer_port port;
@@ -477,7 +479,7 @@ void peer_hello_accept(struct peer_conn *conn);
 void peer_hello_refuse(struct peer_conn *conn, const char *why);
 
 /* zookeeper.c */
-/* Notes whether the server starts with a fresh import or without data. */
+/* Records whether the server starts with a fresh import or without data. */
 void peer_zookeeper_start(struct net_peer *net);
 /* Queues a probe and returns true, unless the connection must send a hello. */
 bool peer_zookeeper_send_probe(struct peer_conn *conn);

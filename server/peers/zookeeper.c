@@ -1,5 +1,5 @@
-/* Finds out which members still run ZooKeeper, for a server that has no data or
- * a fresh import.
+/* Finds out which members still run ZooKeeper. Only a fresh import or a server
+ * without data does this.
  *
  * ZooKeeper closes a connection that sends a hello, but so does a proxy whose
  * server is down. The next attempts therefore send probes instead of a hello,

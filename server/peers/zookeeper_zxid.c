@@ -29,7 +29,7 @@ void peer_zookeeper_stop_poll(struct peer_member *member)
 
 /* Returns the zxid of a committed transaction from a reply to srvr, or 0. A
  * read-only server also applies uncommitted transactions, and a new leader
- * reports the start of its epoch, which is no transaction. */
+ * reports the start of its epoch, which is not a transaction. */
 static zxid_t parse_committed_zxid(const char *reply)
 {
     static const char label[] = "\nZxid: ";
@@ -62,7 +62,7 @@ static void on_poll_event(struct bufferevent *poll, short what, void *arg)
 }
 
 /* Sends srvr, which ZooKeeper allows regardless of its whitelist. If the
- * member's line has no client port, the member probably uses ours. */
+ * member's line has no client port, assumes this server's port number. */
 static void start_poll(struct net_peer *net, struct peer_member *member)
 {
     uint16_t port = member->line.client_port != 0 ? member->line.client_port
@@ -103,8 +103,8 @@ void peer_zookeeper_poll(struct net_peer *net, struct peer_member *member,
     }
 }
 
-/* Returns true if the imports that this server knows are a quorum, and yet all
- * of them lack a transaction that ZooKeeper has committed. */
+/* Returns true if the known imports form a quorum, but all of them lack a
+ * transaction that ZooKeeper has committed. */
 static bool quorum_lacks_commit(const struct net_peer *net, zxid_t own_zxid)
 {
     uint64_t slots = 0;
@@ -144,7 +144,8 @@ bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
     if (!own->fresh || !other->fresh) {
         return false;
     }
-    /* A server that was replaced later cannot have polled ZooKeeper in time. */
+    /* Adopt the peer's zxid, because this server may have started too late to
+     * poll ZooKeeper itself. */
     if (theirs->zookeeper_committed > net->zookeeper_committed) {
         net->zookeeper_committed = theirs->zookeeper_committed;
     }

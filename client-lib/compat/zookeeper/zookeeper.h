@@ -369,10 +369,11 @@ ZOOAPI void zoo_deterministic_conn_order(int yesOrNo);
 #ifndef THREADED
 /* Reports what the event loop should wait for: the descriptor in *fd (-1 if
  * there is none), a mask of ZOOKEEPER_READ and ZOOKEEPER_WRITE in *interest,
- * and the timeout in *tv. Blocks while no server's name has been resolved yet.
- * Returns ZOK, ZBADARGUMENTS or ZINVALIDSTATE. If a connection has failed, sets
- * errno and returns ZCONNECTIONLOSS, ZOPERATIONTIMEOUT, ZSSLCONNECTIONERROR or
- * ZSYSTEMERROR. The next socket may have the same descriptor. */
+ * and the timeout in *tv. If no server's address is known, waits for the lookup
+ * for at most the session timeout. Returns ZOK, ZBADARGUMENTS or ZINVALIDSTATE.
+ * If a connection has failed, sets errno and returns ZCONNECTIONLOSS,
+ * ZOPERATIONTIMEOUT, ZSSLCONNECTIONERROR or ZSYSTEMERROR. The next socket may
+ * have the same descriptor. */
 ZOOAPI int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
                               struct timeval *tv);
 

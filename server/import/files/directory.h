@@ -34,9 +34,8 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
                           char text[APACHE_TEXT_SIZE]);
 void apache_directory_deinit(struct apache_directory *directory);
 
-/* Returns true if ZooKeeper has used log_dir as a dataLogDir apart from its
- * snapshots. ZooKeeper creates that directory's version-2 at its first start.
- */
+/* Returns true if log_dir/version-2 exists and contains no snapshots. ZooKeeper
+ * creates such a directory at its first start with a separate dataLogDir. */
 bool apache_directory_has_separate_logs(const char *log_dir);
 
 #define APACHE_STAMP_NO_FILES 1
@@ -48,10 +47,10 @@ uint64_t apache_directory_stamp(const char *data_dir, const char *log_dir);
  * running ZooKeeper does. Returns false if the file system cannot tell. */
 bool apache_directory_log_is_open(const char *log_dir);
 
-/* A lockout makes ZooKeeper exit at startup, because Corral has continued from
- * its files (server/maintenance/takeover.h). In an ensemble, currentEpoch then
- * begins with APACHE_LOCKOUT_TEXT. A standalone server does not read that file,
- * so it gets an unreadable log instead. */
+/* A lockout makes ZooKeeper exit at startup after Corral has taken over
+ * (server/maintenance/takeover.h). In an ensemble, currentEpoch then begins
+ * with APACHE_LOCKOUT_TEXT. A standalone server does not read that file, so the
+ * lockout is an invalid log instead. */
 #define APACHE_LOCKOUT_TEXT "Corral has replaced ZooKeeper"
 #define APACHE_LOCKOUT_LOG "log.7fffffffffffffff"
 #define APACHE_LOCKOUT_SAVED_EPOCH "currentEpoch.zookeeper"

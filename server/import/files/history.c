@@ -127,9 +127,10 @@ static int read_next_record(struct apache_history *history,
     return ERR_NOT_FOUND;
 }
 
-/* Returns true if the log that begins with zxid continues the empty snapshot.0,
- * which ZooKeeper purges before any log. A snapshot in between may have come
- * from a leader, in place of transactions that no local log contains. */
+/* Returns true if the log that begins with zxid directly follows the empty
+ * snapshot.0. ZooKeeper purges that snapshot before any log, so no log has been
+ * purged. A snapshot between the two may have come from a leader, and contain
+ * transactions that no local log has. */
 static bool continues_empty_snapshot(const struct apache_directory *directory,
                                      zxid_t zxid)
 {
