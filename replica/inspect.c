@@ -625,8 +625,3 @@ bool inspect_record_next(const struct replica *replica, const void **cursor,
     }
     return node != NULL;
 }
-
-bool inspect_is_quorum(const struct replica *r, uint64_t members)
-{
-    return zab_is_quorum(r->zab, members);
-}

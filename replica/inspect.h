@@ -250,8 +250,6 @@ struct lineage inspect_lineage(const struct replica *r);
 enum lineage_relation inspect_relation(const struct replica *r,
                                        const struct lineage *theirs,
                                        bool same_cluster_id);
-/* Returns true if `members`, a bitmask by member index, forms a quorum. */
-bool inspect_is_quorum(const struct replica *r, uint64_t members);
 
 /* Returns the digest ID of this machine's operator, or an absent slice. */
 struct slice inspect_operator_digest_id(const struct replica *replica);

@@ -55,8 +55,6 @@ struct lineage loop_lineage(const struct loop *loop);
 enum lineage_relation loop_relation(const struct loop *loop,
                                     const struct lineage *theirs,
                                     bool same_cluster_id);
-/* Returns true if the servers in `slots`, a bitmask, form a quorum. */
-bool loop_is_quorum(const struct loop *loop, uint64_t slots);
 /* These functions keep ZooKeeper's last committed zxid across restarts. */
 void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid);
 zxid_t loop_load_zookeeper_committed(const struct loop *loop);

@@ -6,11 +6,6 @@
 
 #include "client-lib/admin/diagnose_lag.h"
 
-const char advice_for_stopped_server[] =
-    "check that the server is running (systemctl status corral) and read the "
-    "end of its log; if the host is permanently lost, use 'corral server "
-    "replace'";
-
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
 /* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated
@@ -126,6 +121,9 @@ static const char *advice_for_wait(const struct server_state *state)
             return "replace the next ZooKeeper server, or start the other "
                    "imported servers; see docs/operate/migration.md, "
                    "\"Replacing one server at a time\"";
+        case WAIT_CODE_IMPORTS_OUTDATED:
+            return "start a server on ZooKeeper's original volumes; see "
+                   "docs/operate/migration.md, \"Missing or copied volumes\"";
         case WAIT_CODE_NOTHING_IMPORTED:
             return "mount ZooKeeper's volumes and correct dataDir and "
                    "dataLogDir, or start ZooKeeper on this server again; see "
@@ -664,6 +662,7 @@ static bool is_ensemble_member(const struct server_state *state)
         case WAIT_CODE_EMPTY_PEERS_JOINING:
         case WAIT_CODE_RESTART_WAIT:
         case WAIT_CODE_IMPORTED:
+        case WAIT_CODE_IMPORTS_OUTDATED:
         case WAIT_CODE_NOTHING_IMPORTED:
             return true;
         default:

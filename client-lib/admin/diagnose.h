@@ -15,9 +15,6 @@
 
 #define STATE_UNKNOWN (-1)
 
-/* The advice for a server that has not replied and is not seen running. */
-extern const char advice_for_stopped_server[];
-
 #define STATE_GAPS_MAX 15
 
 /* The status of a server's history, as reported by hlth. Times are milliseconds

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "client-lib/admin/failover.h"
+
 static void set_problem(struct server_state *state, const char *problem,
                         const char *advice)
 {
@@ -24,18 +26,27 @@ static bool has_taken_over(const struct server_state *state)
 }
 
 /* Returns true if ZooKeeper can accept writes. A leader that has lost its
- * quorum keeps its role, and its remaining followers, for a few ticks. If
- * `voters` is 0, votes may be weighted, so one server can be a quorum. */
+ * quorum keeps its role, and its remaining followers, for a few ticks. */
 static bool zookeeper_has_quorum(const struct server_state *states,
                                  size_t count, size_t voters)
 {
+    const struct members_votes *votes = NULL;
+    uint64_t bits = 0;
     size_t serving = 0;
 
     for (size_t i = 0; i < count; i++) {
-        serving +=
-            states[i].runs_zookeeper && diagnose_serves_as_voter(&states[i]);
+        votes = states[i].votes.count > 0 ? &states[i].votes : votes;
     }
-    return serving > voters / 2;
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].runs_zookeeper && diagnose_serves_as_voter(&states[i])) {
+            bits |=
+                votes != NULL ? members_vote_bit(votes, states[i].number) : 0;
+            serving++;
+        }
+    }
+    /* The ID of a ZooKeeper server may be unknown, so count the servers too. */
+    return (votes != NULL && quorum_reached(&votes->quorum, bits)) ||
+           serving > (voters > 0 ? voters : count) / 2;
 }
 
 /* Returns true if the switchover must wait for this server, and reports a lack
@@ -109,6 +120,13 @@ static void diagnose_zookeeper(struct server_state *state,
     }
 }
 
+static bool is_stopped(const struct server_state *states, size_t count,
+                       size_t index)
+{
+    return !states[index].answered &&
+           !failover_is_seen_running(states, count, states[index].number);
+}
+
 /* Stopping a running server could leave both systems without a quorum. */
 static void advise_stopped_servers_first(struct server_state *states,
                                          size_t count)
@@ -116,10 +134,10 @@ static void advise_stopped_servers_first(struct server_state *states,
     bool stopped = false;
 
     for (size_t i = 0; i < count; i++) {
-        stopped |= states[i].advice == advice_for_stopped_server;
+        stopped |= is_stopped(states, count, i);
     }
     for (size_t i = 0; i < count && stopped; i++) {
-        if (states[i].advice == advice_for_stopped_server) {
+        if (is_stopped(states, count, i)) {
             states[i].advice = "start ZooKeeper or Corral on this server "
                                "before you stop another server";
         } else if (states[i].wait_code == WAIT_CODE_IMPORTED) {

@@ -49,6 +49,11 @@ static bool send_four_letter_command(const struct status_query *query,
     return came;
 }
 
+static const char advice_for_stopped_server[] =
+    "check that the server is running (systemctl status corral) and read the "
+    "end of its log; if the host is permanently lost, use 'corral server "
+    "replace'";
+
 #define ADVICE_FOR_CUT_OFF                                                    \
     "look for the reason in the server's log, or run 'corral status' on the " \
     "server's machine as the server's user (or with sudo for the system "     \

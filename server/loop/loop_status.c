@@ -146,11 +146,6 @@ enum lineage_relation loop_relation(const struct loop *loop,
     return inspect_relation(loop->replica, theirs, same_cluster_id);
 }
 
-bool loop_is_quorum(const struct loop *loop, uint64_t slots)
-{
-    return inspect_is_quorum(loop->replica, slots);
-}
-
 void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
 {
     takeover_save_committed(loop->config, zxid);

@@ -156,10 +156,9 @@ static const char *check_same_ensemble(const struct peer_conn *conn,
         return "neither server has found ZooKeeper's data";
     }
     if (peer_zookeeper_import_is_stale(
-            conn->net, peer_table_find(conn->net, hello->sender), ours,
-            hello)) {
-        return "the server that was replaced later has imported older files "
-               "(check its volumes, or replace another server)";
+            conn, peer_table_find(conn->net, hello->sender), ours, hello)) {
+        return "a server has imported older files than ZooKeeper's (check the "
+               "volumes, or replace another server)";
     }
     if (!ours->has_cluster || !hello->has_cluster ||
         cluster_id_is_successor(ours->cluster_id, hello->cluster_id) ||
@@ -341,6 +340,7 @@ static void handle_incoming_hello(struct peer_conn *conn,
     if (refusal == NULL) {
         peer_table_save_announced(&net->members[member], hello->address,
                                   &conn->at);
+        peer_zookeeper_note_committed(net, hello->zookeeper_committed);
     }
     if (refusal == NULL &&
         (net->members[member].named ||
@@ -430,6 +430,7 @@ static void handle_hello_reply(struct peer_conn *conn,
     member->mismatch = PEER_MISMATCH_NONE;
     conn->version = hello_common_version(&ours, hello);
     peer_table_save_announced(member, hello->address, &conn->at);
+    peer_zookeeper_note_committed(conn->net, hello->zookeeper_committed);
     save_operator_digest(conn, hello);
     peer_link_set_events(conn, false, false);
     peer_link_set_stage(conn, PEER_AGREED);

@@ -229,8 +229,8 @@ struct peer_zookeeper {
     /* True if the member's hello arrived at least one tick after seen_ms. Its
      * ZooKeeper then had time to catch up with this server's import. */
     bool ran_later;
-    zxid_t hello_zxid;        /* the last zxid in the member's hello, or 0 */
-    struct bufferevent *poll; /* the srvr command in progress, or NULL */
+    struct sockaddr_storage at; /* the address that replied to the probe */
+    struct bufferevent *poll;   /* the srvr command in progress, or NULL */
     int64_t polled_ms;
 };
 
@@ -334,6 +334,7 @@ struct net_peer {
     bool voter_ran_zookeeper;
     /* The last zxid that ZooKeeper has reported as committed, or 0. */
     zxid_t zookeeper_committed;
+    bool imports_outdated; /* an elected leader has lacked that zxid */
     /* The deadline for identifying the other voters, or 0 unless this process
      * started as a voter without data. */
     int64_t identify_until_ms;
@@ -493,10 +494,12 @@ void peer_zookeeper_on_failed_dial(const struct peer_dial *dial);
 void peer_zookeeper_poll(struct net_peer *net, struct peer_member *member,
                          int64_t now_ms);
 void peer_zookeeper_stop_poll(struct peer_member *member);
-/* Returns true if the link must be refused because the sender, or a server that
- * forms a quorum with the sender, has imported an old copy of ZooKeeper's
- * files. `index` is the sender's entry in the member table, or SIZE_MAX. */
-bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
+/* Stores a zxid that ZooKeeper has committed, if the import is still fresh. */
+void peer_zookeeper_note_committed(struct net_peer *net, zxid_t zxid);
+/* Returns true if the link must be refused because a server has imported an old
+ * copy of ZooKeeper's files. `index` is the sender's entry in the member table,
+ * or SIZE_MAX. */
+bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
                                     const struct hello *ours,
                                     const struct hello *theirs);
 

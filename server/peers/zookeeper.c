@@ -54,6 +54,7 @@ void peer_zookeeper_on_probe_reply(const struct peer_conn *conn)
     struct peer_member *member = &net->members[conn->member];
 
     member->zookeeper.runs = true;
+    member->zookeeper.at = conn->at;
     if (member->zookeeper.seen_ms == 0) {
         member->zookeeper.seen_ms = clock_monotonic_ms();
     }
@@ -109,6 +110,10 @@ bool net_peer_is_identifying_voters(const struct net_peer *net)
 void net_peer_report_zookeeper(const struct net_peer *net,
                                struct wait_reason *reason)
 {
+    if (net != NULL && net->imports_outdated && loop_lineage(net->loop).fresh) {
+        *reason = (struct wait_reason){.code = WAIT_CODE_IMPORTS_OUTDATED};
+        return;
+    }
     if (net == NULL || reason->leader[0] != '\0') {
         return;
     }

@@ -1,16 +1,20 @@
-/* Keeps old copies of ZooKeeper's files from forming a quorum
+/* Keeps an old copy of ZooKeeper's files from becoming the leader
  * (docs/internals/zab.md#complete-and-final-imports).
  *
  * While a fresh import waits, it polls the voters that run ZooKeeper for the
- * last committed zxid. Every quorum of complete imports contains that zxid. */
+ * last committed zxid. If all imports are complete, the elected leader has
+ * that transaction. */
 #include <event2/bufferevent.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "io/resolver.h"
 #include "io/socket.h"
+#include "proto/address.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
@@ -43,20 +47,23 @@ static zxid_t parse_committed_zxid(const char *reply)
     return zxid_counter(zxid) != 0 ? zxid : 0;
 }
 
-static void on_poll_event(struct bufferevent *poll, short what, void *arg)
+void peer_zookeeper_note_committed(struct net_peer *net, zxid_t zxid)
 {
-    struct peer_member *member = arg;
-    struct net_peer *net = member->dial.net;
-    char reply[REPLY_SIZE_MAX + 1];
-    zxid_t zxid;
-
-    (void)what;
-    reply[bufferevent_read(poll, reply, REPLY_SIZE_MAX)] = '\0';
-    zxid = parse_committed_zxid(reply);
     if (zxid > net->zookeeper_committed && loop_lineage(net->loop).fresh) {
         net->zookeeper_committed = zxid;
         loop_save_zookeeper_committed(net->loop, zxid);
     }
+}
+
+static void on_poll_event(struct bufferevent *poll, short what, void *arg)
+{
+    struct peer_member *member = arg;
+    char reply[REPLY_SIZE_MAX + 1];
+
+    (void)what;
+    reply[bufferevent_read(poll, reply, REPLY_SIZE_MAX)] = '\0';
+    peer_zookeeper_note_committed(member->dial.net,
+                                  parse_committed_zxid(reply));
     peer_zookeeper_stop_poll(member);
 }
 
@@ -66,10 +73,16 @@ static void start_poll(struct net_peer *net, struct peer_member *member)
 {
     uint16_t port = member->line.client_port != 0 ? member->line.client_port
                                                   : net->config->client_port;
-    struct sockaddr_storage at = member->dial.address;
+    const char *host = member->line.client_host;
+    struct sockaddr_storage at = member->zookeeper.at;
     struct bufferevent *poll;
-    int fd;
+    int fd, size = sizeof(at);
 
+    /* A host name is not parsed, and probably has the election port's address.
+     */
+    if (host != NULL && !address_host_is_local(host)) {
+        (void)evutil_parse_sockaddr_port(host, (struct sockaddr *)&at, &size);
+    }
     resolver_set_port((struct sockaddr *)&at, port);
     fd = socket_connect(&at, sizeof(at), 0);
     if (fd < 0) {
@@ -102,39 +115,39 @@ void peer_zookeeper_poll(struct net_peer *net, struct peer_member *member,
     }
 }
 
-/* Returns true if the known imports form a quorum, but all of them lack a
+/* Returns true if the link leads to an elected leader whose import lacks a
  * transaction that ZooKeeper has committed. */
-static bool quorum_lacks_commit(const struct net_peer *net, zxid_t own_zxid)
+static bool leader_lacks_commit(const struct peer_conn *conn, zxid_t own_zxid,
+                                const struct hello *theirs)
 {
-    uint64_t slots = 0;
+    struct net_peer *net = conn->net;
+    zxid_t leader_zxid = conn->accepted ? own_zxid : theirs->lineage.zxid;
 
-    for (size_t i = 0; i < net->members_count; i++) {
-        const struct peer_member *member = &net->members[i];
-        zxid_t zxid = i == net->self ? own_zxid : member->zookeeper.hello_zxid;
-
-        if (!peer_is_voter(member) || member->slot >= 64 || zxid == 0) {
-            continue;
-        }
-        if (zxid >= net->zookeeper_committed) {
-            return false;
-        }
-        slots |= UINT64_C(1) << member->slot;
+    if (theirs->link != HELLO_QUORUM ||
+        leader_zxid >= net->zookeeper_committed) {
+        return false;
     }
-    return loop_is_quorum(net->loop, slots);
+    if (!net->imports_outdated) {
+        log_event(LOG_ERROR, "imports_outdated",
+                  "imported=0x%" PRIx64 " committed=0x%" PRIx64, leader_zxid,
+                  net->zookeeper_committed);
+    }
+    net->imports_outdated = true;
+    return true;
 }
 
-bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
+bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
                                     const struct hello *ours,
                                     const struct hello *theirs)
 {
     const struct lineage *own = &ours->lineage, *other = &theirs->lineage;
+    struct net_peer *net = conn->net;
     struct peer_zookeeper *state;
 
     if (index == SIZE_MAX || !peer_is_voter(&net->members[index])) {
         return false;
     }
     state = &net->members[index].zookeeper;
-    state->hello_zxid = other->zxid;
     if (state->seen_ms != 0) {
         state->ran_later =
             clock_monotonic_ms() - state->seen_ms >= net->config->tick_ms;
@@ -143,13 +156,8 @@ bool peer_zookeeper_import_is_stale(struct net_peer *net, size_t index,
     if (!own->fresh || !other->fresh) {
         return false;
     }
-    /* Adopt the peer's zxid, because this server may have started too late to
-     * poll ZooKeeper itself. */
-    if (theirs->zookeeper_committed > net->zookeeper_committed) {
-        net->zookeeper_committed = theirs->zookeeper_committed;
-    }
     /* The second test works even if the polls cannot reach a client port. */
-    return quorum_lacks_commit(net, own->zxid) ||
+    return leader_lacks_commit(conn, own->zxid, theirs) ||
            (state->ran_later &&
             (other->epoch < own->epoch ||
              (other->epoch == own->epoch && other->zxid < own->zxid)));

@@ -390,6 +390,11 @@ def wait_for_polls(member: Member) -> None:
     wait_for(lambda: received() >= goal, 'the polls')
 
 
+def wait_for_another_refusal(member: Member) -> None:
+    wait_for(lambda: 'event=imports_outdated' in member.log_text(
+        member.log_start), 'a refusal since the restart')
+
+
 def check_recent_copy(size: int) -> None:
     """The copy is newer than the imports of the waiting servers."""
     with SameClientPort(size, config=FAST).running() as servers:
@@ -412,14 +417,14 @@ def check_recent_copy(size: int) -> None:
         shutil.rmtree(stale.data_dir)
         os.rename(copy, stale.data_dir)
         servers.replace(stale)
-        stale.wait_log('has imported older files')
+        stale.wait_log('event=imports_outdated')
+        wait_for_status(servers, 'Missing or copied volumes')
         # Restarting everything, as an operator might, changes nothing.
         for member in *waiting, stale:
             member.stop()
         for member in *waiting, stale:
             member.start()
-        wait_for(lambda: any('older files' in member.log_text(member.log_start)
-                             for member in waiting), 'another refusal')
+        wait_for_another_refusal(stale)
         equal({member.mode() for member in [*waiting, stale]}, {None})
         for member in order[size // 2 + 1:]:
             servers.replace(member)
@@ -452,16 +457,52 @@ def test_copies_of_all_volumes_stop_the_switchover() -> None:
             servers.replace(member)
             if member is first:
                 wait_for_polls(last)
-            else:
-                member.wait_log('has imported older files')
+            elif member is second:
+                member.wait_log('event=imports_outdated')
+        # The servers that never polled ZooKeeper must remember its zxid too.
+        wait_for(Path(last.data_dir, 'zookeeper.committed').exists, 'the zxid')
+        for member in order:
+            member.stop()
+        second.start()
+        wait_for_another_refusal(last.start())
+        first.start()
         equal({member.mode() for member in order}, {None})
         assert 'Healthy' not in status(servers)
         last.stop()
         shutil.rmtree(last.data_dir)
         os.rename(last.data_dir + '.original', last.data_dir)
+        # The complete import is seen, but cannot take part in the election.
+        secret = Path(last.directory, 'secret')
+        secret.write_text('a secret that the others do not have\n')
+        secret.chmod(0o600)
+        config = servers.rewritten[last.id]
+        servers.rewritten[last.id] += 'quorumSecretFile=%s\n' % secret
+        last.start().wait_log('secret')
+        second.stop()
+        wait_for_another_refusal(second.start())
+        equal({member.mode() for member in order}, {None})
+        last.stop()
+        servers.rewritten[last.id] = config
         last.start()
         servers.wait_serving()
         equal(top_znodes(second), ['early', 'late'])
+
+
+def test_zookeeper_that_is_a_quorum_by_itself_is_a_split_brain() -> None:
+    weights = 'group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n'
+    with SameClientPort(config=FAST + weights).running() as servers:
+        heavy = servers.servers[0]
+        create(heavy, '/app')
+        wait_in_sync(servers.servers)
+        for member in reversed(servers.servers):
+            servers.replace(member)
+        servers.wait_serving()
+        heavy.stop()
+        files = Path(heavy.data_dir, 'version-2')
+        (files / 'currentEpoch.zookeeper').replace(files / 'currentEpoch')
+        servers.undo(heavy)
+        heavy.wait_serving()
+        wait_for_status(servers, 'Split brain')
 
 
 def test_idle_zookeeper_on_the_same_files_is_detected() -> None:

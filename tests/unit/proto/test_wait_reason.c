@@ -27,6 +27,7 @@ static const char *const released[] = {"electing",
                                        "removed",
                                        "restart_wait",
                                        "imported",
+                                       "imports_outdated",
                                        "nothing_imported"};
 
 Test(wait_reason, released_names_round_trip)

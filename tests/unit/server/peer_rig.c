@@ -85,12 +85,6 @@ enum lineage_relation loop_relation(const struct loop *loop,
     return same_cluster_id ? LINEAGE_RELATED : LINEAGE_UNRELATED;
 }
 
-bool loop_is_quorum(const struct loop *loop, uint64_t slots)
-{
-    return (size_t)__builtin_popcountll(slots) * 2 >
-           loop->membership.servers_count;
-}
-
 /* The rig never has a fresh import. */
 void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
 {
