@@ -37,9 +37,9 @@ from benchlib import Options, Table, shown, times
 from rig import CONFIG as RIG_CONFIG, Verdict, kinds
 from harness import zkwire
 from harness.checks import ServerFailed
-from harness.claim_agent import Agent
 from harness.ensemble import Ensemble
 from harness.programs import SHIM
+from harness.recipe_agent import Agent
 from harness.shim_disk import ShimDisk
 import netns  # rig adds its directory to the module path.
 
@@ -175,7 +175,7 @@ class Run:
             agents = []
             for server in servers if self.ensemble.kind == 'corral' else ():
                 agent = Agent(server.hosts, LOCK_SESSION_MS,
-                              self.args.deadline)
+                              deadline_s=self.args.deadline)
                 stack.callback(agent.kill)
                 agent.new('a', path='/lock-%d' % server.id)
                 agent.take('a')

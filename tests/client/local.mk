@@ -15,18 +15,16 @@ tests_client_worker_LDADD = $(client_libs)
 
 # What tests/harness/recipe_agent.py tells what to do.
 check_PROGRAMS += tests/client-recipes tests/client-recipes-base
-tests_client_recipes_SOURCES = tests/client/test_recipes.c
+tests_client_recipes_SOURCES = \
+	tests/client/test_recipes.c \
+	tests/client/test_recipes.h \
+	tests/client/test_recipes_locks.c
 tests_client_recipes_LDADD = $(client_libs)
 tests_client_recipes_base_SOURCES = tests/client/test_recipes_base.c
 tests_client_recipes_base_LDADD = $(client_libs)
 check_PROGRAMS += tests/client-pressed
 tests_client_pressed_SOURCES = tests/client/contention.c
 tests_client_pressed_LDADD = $(client_libs)
-
-# What tests/system/client/test_client_recipes.py drives.
-check_PROGRAMS += tests/client-claims
-tests_client_claims_SOURCES = tests/client/test_claims.c
-tests_client_claims_LDADD = $(client_libs)
 
 # Run by tests/system/client/test_cache_feed.py.
 check_PROGRAMS += tests/client-cache-copy

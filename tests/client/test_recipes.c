@@ -1,407 +1,346 @@
-/* One client that does what it is told: the C side of
- * tests/harness/recipe_agent.py.
+/* A client that uses the recipes on command, for tests/harness/recipe_agent.py.
  *
- * Usage: client-recipes HOSTS TIMEOUT_MS
+ * Usage: client-recipes HOSTS TIMEOUT_MS [base]
  *
- * Standard input: lines "ID COMMAND WORD...", each run in a thread of its own;
- * a thing made by a command is called by its ID later. Standard output: "ID
- * CODE WORD..." when a command has ended, "! ID WORD..." for what is told
- * meanwhile, and "state TEXT" for the session. Empty data is "-". */
+ * Each input line is "ID COMMAND ARG...", and gets the reply "ID CODE WORD...".
+ * If a command creates an object, its ID becomes the object's name. The
+ * argument "-" means empty data. Callbacks print events of the form
+ * "! WORD...". With "base", the program runs an event_base in its only thread.
+ *
+ * test_lock_contenders.py also builds it against the baseline release. */
+#include <event2/event.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include <corral/recipes.h>
+#include "tests/client/test_recipes.h"
 
-enum { WORDS = 8, THINGS = 4096, LINE_SIZE = 65536 };
+enum { OBJECTS_MAX = 65536, LINE_SIZE = 65536 };
 
-struct command {
-    char *line;
-    char *words[WORDS]; /* ID, COMMAND, ... */
-};
-
-static struct corral *client;
+struct corral *client;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct thing {
-    char name[32];
-    void *at;
-    void (*drop)(void *at);
-} things[THINGS];
-static char *labels[THINGS]; /* what events are told under */
+static pthread_cond_t counted = PTHREAD_COND_INITIALIZER;
+/* Slots are never reused, because callbacks can outlive their objects. */
+static struct object objects[OBJECTS_MAX];
+static _Atomic size_t objects_count;
 
-static void keep(const char *name, void *at, void (*drop)(void *at))
+void check(bool ok, const char *expectation)
 {
-    pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < THINGS; i++) {
-        if (things[i].at == NULL) {
-            snprintf(things[i].name, sizeof(things[i].name), "%s", name);
-            things[i].at = at;
-            things[i].drop = drop;
-            pthread_mutex_unlock(&mutex);
-            return;
-        }
-    }
-    abort();
-}
-
-static char *label(const char *name)
-{
-    char *text = strdup(name);
-
-    pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < THINGS; i++) {
-        if (labels[i] == NULL) {
-            labels[i] = text;
-            pthread_mutex_unlock(&mutex);
-            return text;
-        }
-    }
-    abort();
-}
-
-/* What one command did comes before what the next one does, also for the
- * thread sanitizer. */
-static void come_behind(void)
-{
-    pthread_mutex_lock(&mutex);
-    pthread_mutex_unlock(&mutex);
-}
-
-/* Under the mutex. */
-static struct thing *find(const char *name)
-{
-    struct thing *found = NULL;
-
-    for (size_t i = 0; i < THINGS && found == NULL; i++) {
-        if (things[i].at != NULL && strcmp(things[i].name, name) == 0) {
-            found = &things[i];
-        }
-    }
-    if (found == NULL) {
-        fprintf(stderr, "no thing %s\n", name);
+    if (!ok) {
+        fprintf(stderr, "client-recipes: expected %s\n", expectation);
         abort();
     }
+}
+
+void check_ok(int code, const char *operation)
+{
+    if (code != CORRAL_OK) {
+        fprintf(stderr, "client-recipes: %s failed: %s\n", operation,
+                corral_code_name(code));
+        abort();
+    }
+}
+
+static struct object *reserve(const char *name)
+{
+    struct object *object;
+
+    pthread_mutex_lock(&mutex);
+    check(objects_count < OBJECTS_MAX, "fewer objects");
+    object = &objects[objects_count++];
+    snprintf(object->name, sizeof(object->name), "%s", name);
+    pthread_mutex_unlock(&mutex);
+    return object;
+}
+
+/* Changes the object's type, and returns the previous type. */
+static enum type set_type(struct object *object, enum type type)
+{
+    enum type previous;
+
+    pthread_mutex_lock(&mutex);
+    previous = object->type;
+    object->type = type;
+    pthread_mutex_unlock(&mutex);
+    return previous;
+}
+
+struct object *target(const struct call *c)
+{
+    struct object *found = NULL;
+
+    pthread_mutex_lock(&mutex);
+    for (size_t i = 0; i < objects_count && found == NULL; i++) {
+        if (objects[i].type != NONE &&
+            strcmp(objects[i].name, c->args[0]) == 0) {
+            found = &objects[i];
+        }
+    }
+    pthread_mutex_unlock(&mutex);
+    check(found != NULL, "the name of an object");
     return found;
 }
 
-static void *look(const char *name)
+static void drop(struct object *object)
 {
-    void *at;
+    enum type type = set_type(object, NONE);
+
+    if (type == CLAIM) {
+        corral_claim_destroy(object->claim);
+    } else if (type == QUEUE) {
+        corral_queue_destroy(object->queue);
+    } else if (type == ITEM) {
+        (void)corral_item_return(object->item, NULL, NULL);
+    } else if (type == BARRIER) {
+        corral_double_barrier_destroy(object->barrier);
+    } else if (type == MEMBER) {
+        corral_member_leave(object->member);
+    } else if (type == GROUP) {
+        corral_group_destroy(object->group);
+    } else if (type == CACHE) {
+        corral_cache_destroy(object->cache);
+    }
+}
+
+void on_done(void *arg, int code)
+{
+    struct tally *tally = arg;
 
     pthread_mutex_lock(&mutex);
-    at = find(name)->at;
+    tally->done++;
+    tally->failed += code != CORRAL_OK;
+    pthread_cond_broadcast(&counted);
     pthread_mutex_unlock(&mutex);
-    return at;
 }
 
-static void *take(const char *name)
+void wait_done(const struct tally *tally, int count)
 {
-    struct thing *thing;
-    void *at;
-
     pthread_mutex_lock(&mutex);
-    thing = find(name);
-    at = thing->at;
-    thing->at = NULL;
+    while (tally->done < count) {
+        pthread_cond_wait(&counted, &mutex);
+    }
     pthread_mutex_unlock(&mutex);
-    return at;
 }
 
-static void say(const struct command *c, int code, const char *more)
+size_t size(const char *data)
 {
-    come_behind();
-    printf("%s %s%s%s\n", c->words[0], corral_code_name(code),
-           more[0] == 0 ? "" : " ", more);
+    return data == NULL || strcmp(data, "-") == 0 ? 0 : strlen(data);
 }
 
-static size_t size(const char *data)
+const char *text(const void *data)
 {
-    return strcmp(data, "-") == 0 ? 0 : strlen(data);
+    return data == NULL ? "" : data;
 }
 
-static void append(char *text, const char *name, const void *data, size_t len)
+static void append(struct call *c, const char *name, const void *data,
+                   size_t len)
 {
-    size_t used = strlen(text);
-
-    snprintf(text + used, LINE_SIZE - used, "%s%s=%.*s", used == 0 ? "" : " ",
-             name, (int)len, len == 0 ? "" : (const char *)data);
+    fprintf(c->out, " %s=%.*s", name, (int)len, text(data));
 }
 
-static void on_state(void *arg, const struct corral_event *event)
+void append_parts(struct call *c, struct corral_result *result)
 {
-    (void)arg;
-    printf("state %s\n", corral_state_text(event->state));
+    for (size_t i = 0; result != NULL && i < result->names_count; i++) {
+        append(c, result->names[i], result->parts[i].data,
+               result->parts[i].data_len);
+    }
+    corral_result_free(result);
+}
+
+enum corral_layout parse_layout(const char *name)
+{
+    if (strcmp(name, "kazoo-only") == 0) {
+        return CORRAL_LAYOUT_KAZOO_ONLY;
+    }
+    return strcmp(name, "kazoo") == 0 ? CORRAL_LAYOUT_KAZOO
+                                      : CORRAL_LAYOUT_CURATOR;
 }
 
 /* ---- queues -------------------------------------------------------------- */
 
-static void drop_queue(void *at)
+static int do_queue(struct call *c)
 {
-    corral_queue_destroy(at);
+    return corral_queue_create(client, c->args[0], &c->made->queue);
 }
 
-static void do_queue(struct command *c)
+static int do_put(struct call *c)
 {
-    struct corral_queue *queue;
-    int code = corral_queue_create(client, c->words[2], &queue);
-
-    if (code == CORRAL_OK) {
-        keep(c->words[0], queue, drop_queue);
-    }
-    say(c, code, "");
+    return corral_queue_put_wait(target(c)->queue, c->args[1], size(c->args[1]),
+                                 atoi(c->args[2]));
 }
 
-static void do_put(struct command *c)
+/* Replies with the number of failures. */
+static int do_put_many(struct call *c)
 {
-    say(c,
-        corral_queue_put_wait(look(c->words[2]), c->words[3], size(c->words[3]),
-                              atoi(c->words[4])),
-        "");
-}
+    struct tally tally = {0};
+    int count = atoi(c->args[2]);
 
-struct many {
-    pthread_mutex_t mutex;
-    pthread_cond_t cond;
-    int left, failed;
-};
-
-static void on_put(void *arg, int code)
-{
-    struct many *many = arg;
-
-    pthread_mutex_lock(&many->mutex);
-    many->left--;
-    many->failed += code != CORRAL_OK;
-    pthread_cond_signal(&many->cond);
-    pthread_mutex_unlock(&many->mutex);
-}
-
-/* put-many ID QUEUE PREFIX COUNT PRIORITY */
-static void do_put_many(struct command *c)
-{
-    struct many many = {.mutex = PTHREAD_MUTEX_INITIALIZER,
-                        .cond = PTHREAD_COND_INITIALIZER};
-    int count = atoi(c->words[4]);
-    char text[64];
-
-    many.left = count;
     for (int i = 0; i < count; i++) {
-        int len = snprintf(text, sizeof(text), "%s%d", c->words[3], i);
+        char data[64];
+        int len = snprintf(data, sizeof(data), "%s%d", c->args[1], i);
 
-        if (corral_queue_put(look(c->words[2]), text, (size_t)len,
-                             atoi(c->words[5]), on_put, &many) != CORRAL_OK) {
-            on_put(&many, CORRAL_CLOSING);
+        if (corral_queue_put(target(c)->queue, data, (size_t)len,
+                             atoi(c->args[3]), on_done, &tally) != CORRAL_OK) {
+            on_done(&tally, CORRAL_CLOSING);
         }
     }
-    pthread_mutex_lock(&many.mutex);
-    while (many.left > 0) {
-        pthread_cond_wait(&many.cond, &many.mutex);
-    }
-    pthread_mutex_unlock(&many.mutex);
-    snprintf(text, sizeof(text), "%d", many.failed);
-    say(c, CORRAL_OK, text);
+    wait_done(&tally, count);
+    fprintf(c->out, " %d", tally.failed);
+    return CORRAL_OK;
 }
 
-static void drop_item(void *at)
+static int do_take(struct call *c)
 {
-    (void)corral_item_return(at, NULL, NULL);
-}
-
-static void do_take(struct command *c)
-{
-    struct corral_item *item;
-    int code =
-        corral_queue_take_wait(look(c->words[2]), atoi(c->words[3]), &item);
-    char text[LINE_SIZE] = "";
+    int code = corral_queue_take_wait(target(c)->queue, atoi(c->args[1]),
+                                      &c->made->item);
 
     if (code == CORRAL_OK) {
         size_t len;
-        const void *data = corral_item_data(item, &len);
+        const void *data = corral_item_data(c->made->item, &len);
 
-        append(text, corral_item_name(item), data, len);
-        keep(c->words[0], item, drop_item);
+        append(c, corral_item_name(c->made->item), data, len);
     }
-    say(c, code, text);
+    return code;
 }
 
-static void on_taken(void *name, int code, struct corral_item *item)
+static void on_taken(void *arg, int code, struct corral_item *item)
 {
+    struct object *object = arg;
     size_t len;
     const char *data = corral_item_data(item, &len);
 
-    printf("! %s %s %.*s\n", (const char *)name, corral_code_name(code),
-           (int)len, data);
-    if (code == CORRAL_OK) {
-        keep(name, item, drop_item);
-    }
+    object->item = item;
+    set_type(object, code == CORRAL_OK ? ITEM : NONE);
+    printf("! %s %s %.*s\n", object->name, corral_code_name(code), (int)len,
+           text(data));
 }
 
-static void on_take_started(void *name)
+static void on_take_started(void *tally)
 {
-    printf("%s %s\n", (const char *)name, corral_code_name(CORRAL_OK));
+    on_done(tally, CORRAL_OK);
 }
 
 /* Completes once the client's thread has accepted the take, and reports the
  * result of the take as an event. */
-static void do_start_take(struct command *c)
+static int do_start_take(struct call *c)
 {
-    char *name = label(c->words[0]);
-    int code =
-        corral_queue_take(look(c->words[2]), atoi(c->words[3]), on_taken, name);
+    struct tally started = {0};
+    int code = corral_queue_take(target(c)->queue, atoi(c->args[1]), on_taken,
+                                 reserve(c->id));
 
     if (code == CORRAL_OK) {
-        corral_post(client, 0, on_take_started, name);
-    } else {
-        say(c, code, "");
+        corral_post(client, 0, on_take_started, &started);
+        wait_done(&started, 1);
     }
+    return code;
 }
 
-static void do_finish(struct command *c)
+/* Returns the item that the first argument names. The caller must end it. */
+static struct corral_item *remove_item(struct call *c)
 {
-    say(c, corral_item_finish_wait(take(c->words[2])), "");
+    struct object *object = target(c);
+
+    set_type(object, NONE);
+    return object->item;
 }
 
-static void do_return(struct command *c)
+static int do_finish(struct call *c)
 {
-    say(c, corral_item_return_wait(take(c->words[2])), "");
+    return corral_item_finish_wait(remove_item(c));
 }
 
-static void do_held(struct command *c)
+static int do_return(struct call *c)
 {
-    say(c, CORRAL_OK, corral_item_held(look(c->words[2])) ? "yes" : "no");
+    return corral_item_return_wait(remove_item(c));
 }
 
-static void do_count(struct command *c)
+static int do_held(struct call *c)
 {
-    char text[16];
-
-    snprintf(text, sizeof(text), "%d",
-             corral_queue_count_wait(look(c->words[2])));
-    say(c, CORRAL_OK, text);
+    fputs(corral_item_held(target(c)->item) ? " yes" : " no", c->out);
+    return CORRAL_OK;
 }
 
-static void do_drop_queue(struct command *c)
+static int do_count(struct call *c)
 {
-    corral_queue_destroy(take(c->words[2]));
-    say(c, CORRAL_OK, "");
+    fprintf(c->out, " %d", corral_queue_count_wait(target(c)->queue));
+    return CORRAL_OK;
 }
 
 /* ---- barriers ------------------------------------------------------------ */
 
-static void do_raise(struct command *c)
+static int do_raise(struct call *c)
 {
-    say(c, corral_barrier_raise_wait(client, c->words[2]), "");
+    return corral_barrier_raise_wait(client, c->args[0]);
 }
 
-static void do_lift(struct command *c)
+static int do_lift(struct call *c)
 {
-    say(c, corral_barrier_lift_wait(client, c->words[2]), "");
+    return corral_barrier_lift_wait(client, c->args[0]);
 }
 
-static void do_barrier(struct command *c)
+static int do_barrier(struct call *c)
 {
-    say(c, corral_barrier_wait(client, c->words[2], atoi(c->words[3])), "");
+    return corral_barrier_wait(client, c->args[0], atoi(c->args[1]));
 }
 
-static void drop_barrier(void *at)
+static int do_double(struct call *c)
 {
-    corral_double_barrier_destroy(at);
+    return corral_double_barrier_create(client, c->args[0], atoi(c->args[1]),
+                                        &c->made->barrier);
 }
 
-static void do_double(struct command *c)
+static int do_double_at_least(struct call *c)
 {
-    struct corral_double_barrier *barrier;
-    int count = atoi(c->words[3]);
-    int code =
-        strcmp(c->words[1], "double") == 0
-            ? corral_double_barrier_create(client, c->words[2], count, &barrier)
-            : corral_double_barrier_create_at_least(client, c->words[2], count,
-                                                    &barrier);
-
-    if (code == CORRAL_OK) {
-        keep(c->words[0], barrier, drop_barrier);
-    }
-    say(c, code, "");
+    return corral_double_barrier_create_at_least(
+        client, c->args[0], atoi(c->args[1]), &c->made->barrier);
 }
 
-static void do_enter(struct command *c)
+static int do_enter(struct call *c)
 {
-    say(c,
-        corral_double_barrier_enter_wait(look(c->words[2]), atoi(c->words[3])),
-        "");
+    return corral_double_barrier_enter_wait(target(c)->barrier,
+                                            atoi(c->args[1]));
 }
 
-static void do_leave(struct command *c)
+static int do_leave(struct call *c)
 {
-    say(c,
-        corral_double_barrier_leave_wait(look(c->words[2]), atoi(c->words[3])),
-        "");
-}
-
-static void do_drop_double(struct command *c)
-{
-    corral_double_barrier_destroy(take(c->words[2]));
-    say(c, CORRAL_OK, "");
+    return corral_double_barrier_leave_wait(target(c)->barrier,
+                                            atoi(c->args[1]));
 }
 
 /* ---- groups -------------------------------------------------------------- */
 
-static void on_member(void *arg, int code)
+static void on_member(void *name, int code)
 {
-    printf("! %s %s\n", (const char *)arg, corral_code_name(code));
+    printf("! %s %s\n", (const char *)name, corral_code_name(code));
 }
 
-static void drop_member(void *at)
+static int do_join(struct call *c)
 {
-    corral_member_leave(at);
+    return corral_member_join(client, c->args[0], c->args[1], c->args[2],
+                              size(c->args[2]), on_member, c->made->name,
+                              &c->made->member);
 }
 
-static void do_join(struct command *c)
+static int do_member_wait(struct call *c)
 {
-    struct corral_member *member;
-    char *name = label(c->words[0]);
-    int code = corral_member_join(client, c->words[2], c->words[3], c->words[4],
-                                  size(c->words[4]), on_member, name, &member);
-
-    if (code == CORRAL_OK) {
-        keep(c->words[0], member, drop_member);
-    }
-    say(c, code, "");
+    return corral_member_wait(target(c)->member, atoi(c->args[1]));
 }
 
-static void do_member_wait(struct command *c)
+static int do_member_set(struct call *c)
 {
-    say(c, corral_member_wait(look(c->words[2]), atoi(c->words[3])), "");
+    return corral_member_set_wait(target(c)->member, c->args[1],
+                                  size(c->args[1]));
 }
 
-static void do_member_set(struct command *c)
+static int do_members(struct call *c)
 {
-    say(c,
-        corral_member_set_wait(look(c->words[2]), c->words[3],
-                               size(c->words[3])),
-        "");
-}
+    struct corral_result *result = NULL;
+    int code = corral_members_wait(client, c->args[0], &result);
 
-static void do_member_leave(struct command *c)
-{
-    corral_member_leave(take(c->words[2]));
-    say(c, CORRAL_OK, "");
-}
-
-static void do_members(struct command *c)
-{
-    struct corral_result *result;
-    int code = corral_members_wait(client, c->words[2], &result);
-    char text[LINE_SIZE] = "";
-
-    for (size_t i = 0; code == CORRAL_OK && i < result->names_count; i++) {
-        append(text, result->names[i], result->parts[i].data,
-               result->parts[i].data_len);
-    }
-    say(c, code, text);
-    corral_result_free(result);
+    append_parts(c, result);
+    return code;
 }
 
 static void on_group(void *arg, enum corral_member_change change,
@@ -410,47 +349,26 @@ static void on_group(void *arg, enum corral_member_change change,
     static const char *const texts[] = {"joined", "left", "changed", "known"};
 
     printf("! %s %s %s %.*s\n", (const char *)arg, texts[change],
-           name == NULL ? "-" : name, (int)len,
-           len == 0 ? "" : (const char *)data);
+           name == NULL ? "-" : name, (int)len, text(data));
 }
 
-static void drop_group(void *at)
+static int do_group(struct call *c)
 {
-    corral_group_destroy(at);
-}
-
-static void do_group(struct command *c)
-{
-    struct corral_group *group;
-    int code = corral_group_subscribe(client, c->words[2], on_group, NULL,
-                                      label(c->words[0]), &group);
-
-    if (code == CORRAL_OK) {
-        keep(c->words[0], group, drop_group);
-    }
-    say(c, code, "");
-}
-
-static void do_drop_group(struct command *c)
-{
-    corral_group_destroy(take(c->words[2]));
-    say(c, CORRAL_OK, "");
+    return corral_group_subscribe(client, c->args[0], on_group, NULL,
+                                  c->made->name, &c->made->group);
 }
 
 /* ---- counters and caches ------------------------------------------------- */
 
-static void do_add(struct command *c)
+static int do_add(struct call *c)
 {
     int64_t value = 0;
-    enum corral_layout layout = strcmp(c->words[3], "kazoo") == 0
-                                    ? CORRAL_LAYOUT_KAZOO
-                                    : CORRAL_LAYOUT_CURATOR;
-    int code = corral_counter_add_wait(client, c->words[2], layout,
-                                       atoll(c->words[4]), &value);
-    char text[32];
+    int code =
+        corral_counter_add_wait(client, c->args[0], parse_layout(c->args[1]),
+                                atoll(c->args[2]), &value);
 
-    snprintf(text, sizeof(text), "%" PRId64, value);
-    say(c, code, text);
+    fprintf(c->out, " %" PRId64, value);
+    return code;
 }
 
 static void on_cache(void *arg, enum corral_cache_change change,
@@ -462,61 +380,42 @@ static void on_cache(void *arg, enum corral_cache_change change,
 
     (void)stat;
     printf("! %s %s %s %.*s\n", (const char *)arg, texts[change],
-           path == NULL ? "-" : path, (int)len,
-           len == 0 ? "" : (const char *)data);
+           path == NULL ? "-" : path, (int)len, text(data));
 }
 
-static void drop_cache(void *at)
+static int do_cache(struct call *c)
 {
-    corral_cache_destroy(at);
+    return corral_cache_create(client, c->args[0], on_cache, c->made->name,
+                               &c->made->cache);
 }
 
-static void do_cache(struct command *c)
+static int do_cache_wait(struct call *c)
 {
-    struct corral_cache *cache;
-    int code = corral_cache_create(client, c->words[2], on_cache,
-                                   label(c->words[0]), &cache);
-
-    if (code == CORRAL_OK) {
-        keep(c->words[0], cache, drop_cache);
-    }
-    say(c, code, "");
+    return corral_cache_wait(target(c)->cache, atoi(c->args[1]));
 }
 
-static void do_cache_wait(struct command *c)
-{
-    say(c, corral_cache_wait(look(c->words[2]), atoi(c->words[3])), "");
-}
-
-static void do_cache_get(struct command *c)
+static int do_cache_get(struct call *c)
 {
     struct corral_result *result;
-    int code = corral_cache_get(look(c->words[2]), c->words[3], &result);
-    char text[LINE_SIZE] = "";
+    int code = corral_cache_get(target(c)->cache, c->args[1], &result);
 
     if (code == CORRAL_OK) {
-        append(text, "data", result->data, result->data_len);
+        append(c, "data", result->data, result->data_len);
         for (size_t i = 0; i < result->names_count; i++) {
-            append(text, result->names[i], "", 0);
+            append(c, result->names[i], "", 0);
         }
     }
-    say(c, code, text);
     corral_result_free(result);
+    return code;
 }
 
-static void do_cache_count(struct command *c)
+static int do_cache_count(struct call *c)
 {
-    char text[32];
-
-    snprintf(text, sizeof(text), "%zu", corral_cache_count(look(c->words[2])));
-    say(c, CORRAL_OK, text);
+    fprintf(c->out, " %zu", corral_cache_count(target(c)->cache));
+    return CORRAL_OK;
 }
 
-static void do_drop_cache(struct command *c)
-{
-    corral_cache_destroy(take(c->words[2]));
-    say(c, CORRAL_OK, "");
-}
+/* ---- the client ---------------------------------------------------------- */
 
 static void on_watch_event(void *name, const struct corral_event *event)
 {
@@ -525,144 +424,222 @@ static void on_watch_event(void *name, const struct corral_event *event)
     }
 }
 
-/* ID watch-children PATH once|persistent */
-static void do_watch_children(struct command *c)
+static int do_watch_children(struct call *c)
 {
-    struct corral_watch watch = {.fn = on_watch_event,
-                                 .arg = label(c->words[0])};
+    struct corral_watch watch = {.fn = on_watch_event, .arg = c->made->name};
 
-    say(c,
-        strcmp(c->words[3], "once") == 0
-            ? corral_children_wait(client, c->words[2], &watch, NULL)
-            : corral_add_watch_wait(client, c->words[2],
-                                    CORRAL_WATCH_PERSISTENT, &watch),
-        "");
+    return strcmp(c->args[1], "once") == 0
+               ? corral_children_wait(client, c->args[0], &watch, NULL)
+               : corral_add_watch_wait(client, c->args[0],
+                                       CORRAL_WATCH_PERSISTENT, &watch);
 }
 
-static void do_session(struct command *c)
+static int do_create(struct call *c)
 {
-    char text[32];
-
-    snprintf(text, sizeof(text), "%" PRId64, corral_session(client).id);
-    say(c, CORRAL_OK, text);
+    return corral_create_wait(client, c->args[0], NULL, 0, NULL, NULL);
 }
 
-/* ---- what there is ------------------------------------------------------- */
+/* Replies with the ID and the password, both in hexadecimal. */
+static int do_session(struct call *c)
+{
+    struct corral_session session = corral_session(client);
 
-static const struct {
-    const char *name;
-    int words; /* behind the name */
-    void (*run)(struct command *c);
-} commands[] = {{"queue", 1, do_queue},
-                {"put", 3, do_put},
-                {"put-many", 4, do_put_many},
-                {"take", 2, do_take},
-                {"start-take", 2, do_start_take},
-                {"finish", 1, do_finish},
-                {"return", 1, do_return},
-                {"held", 1, do_held},
-                {"count", 1, do_count},
-                {"drop-queue", 1, do_drop_queue},
-                {"raise", 1, do_raise},
-                {"lift", 1, do_lift},
-                {"barrier", 2, do_barrier},
-                {"double", 2, do_double},
-                {"double-at-least", 2, do_double},
-                {"enter", 2, do_enter},
-                {"leave", 2, do_leave},
-                {"drop-double", 1, do_drop_double},
-                {"join", 3, do_join},
-                {"member-wait", 2, do_member_wait},
-                {"member-set", 2, do_member_set},
-                {"member-leave", 1, do_member_leave},
-                {"members", 1, do_members},
-                {"group", 1, do_group},
-                {"drop-group", 1, do_drop_group},
-                {"add", 3, do_add},
-                {"cache", 1, do_cache},
-                {"cache-wait", 2, do_cache_wait},
-                {"cache-get", 2, do_cache_get},
-                {"cache-count", 1, do_cache_count},
-                {"drop-cache", 1, do_drop_cache},
-                {"watch-children", 2, do_watch_children},
-                {"session", 0, do_session}};
+    fprintf(c->out, " %" PRIx64 " ", (uint64_t)session.id);
+    for (size_t i = 0; i < sizeof(session.password); i++) {
+        fprintf(c->out, "%02x", session.password[i]);
+    }
+    return CORRAL_OK;
+}
 
+static int do_drop(struct call *c)
+{
+    drop(target(c));
+    return CORRAL_OK;
+}
+
+static int do_close(struct call *c)
+{
+    (void)c;
+    corral_close(client);
+    client = NULL;
+    return CORRAL_OK;
+}
+
+/* ---- the command loop ---------------------------------------------------- */
+
+static const struct command commands[] = {
+    {"queue", 1, do_queue, THREAD, QUEUE},
+    {"put", 3, do_put, THREAD, NONE},
+    {"put-many", 4, do_put_many, THREAD, NONE}, /* QUEUE PREFIX N PRIORITY */
+    {"take", 2, do_take, THREAD, ITEM},
+    {"start-take", 2, do_start_take, THREAD, NONE},
+    {"finish", 1, do_finish, THREAD, NONE},
+    {"return", 1, do_return, THREAD, NONE},
+    {"held", 1, do_held, THREAD, NONE},
+    {"count", 1, do_count, THREAD, NONE},
+    {"raise", 1, do_raise, THREAD, NONE},
+    {"lift", 1, do_lift, THREAD, NONE},
+    {"barrier", 2, do_barrier, THREAD, NONE},
+    {"double", 2, do_double, THREAD, BARRIER},
+    {"double-at-least", 2, do_double_at_least, THREAD, BARRIER},
+    {"enter", 2, do_enter, THREAD, NONE},
+    {"leave", 2, do_leave, THREAD, NONE},
+    {"join", 3, do_join, THREAD, MEMBER},
+    {"member-wait", 2, do_member_wait, THREAD, NONE},
+    {"member-set", 2, do_member_set, THREAD, NONE},
+    {"member-leave", 1, do_drop, THREAD, NONE},
+    {"members", 1, do_members, THREAD, NONE},
+    {"group", 1, do_group, THREAD, GROUP},
+    {"add", 3, do_add, THREAD, NONE},
+    {"cache", 1, do_cache, THREAD, CACHE},
+    {"cache-wait", 2, do_cache_wait, THREAD, NONE},
+    {"cache-get", 2, do_cache_get, THREAD, NONE},
+    {"cache-count", 1, do_cache_count, THREAD, NONE},
+    {"watch-children", 2, do_watch_children, THREAD, WATCH},
+    {"create", 1, do_create, INLINE, NONE},
+    {"session", 0, do_session, INLINE, NONE},
+    {"drop", 1, do_drop, THREAD, NONE},
+    {"close", 0, do_close, INLINE, NONE},
+    {0}};
+
+static struct event_base *base;
+
+/* Runs the call, prints the reply, and frees the call. */
 static void *run(void *arg)
 {
-    struct command *c = arg;
-    bool known = false;
+    struct call *c = arg;
+    char *words;
+    size_t len;
+    int code;
 
-    come_behind();
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        if (strcmp(commands[i].name, c->words[1]) == 0 &&
-            c->words[commands[i].words + 1] != NULL) {
-            known = true;
-            commands[i].run(c);
-            come_behind();
-        }
+    c->out = open_memstream(&words, &len);
+    c->made = c->command->makes == NONE ? NULL : reserve(c->id);
+    code = c->command->run(c);
+    fclose(c->out);
+    /* The mutex also shows ThreadSanitizer that this command precedes the
+     * commands that are sent after its reply. */
+    pthread_mutex_lock(&mutex);
+    if (c->made != NULL && code == CORRAL_OK) {
+        c->made->type = c->command->makes;
     }
-    if (!known) {
-        fprintf(stderr, "no command %s, or too few words\n", c->words[1]);
-        abort();
-    }
-    free(c->line);
+    pthread_mutex_unlock(&mutex);
+    printf("%s %s%s\n", c->id, corral_code_name(code), words);
+    free(words);
     free(c);
     return NULL;
 }
 
-static void begin(const char *line)
+/* Returns the table's terminator if the name is unknown. */
+static const struct command *find_command(const struct command *row,
+                                          const char *name)
 {
-    struct command *c = calloc(1, sizeof(*c));
-    pthread_attr_t attr;
-    pthread_t thread;
-    char *rest = NULL;
-    size_t count = 0;
+    while (row->name != NULL && strcmp(row->name, name) != 0) {
+        row++;
+    }
+    return row;
+}
 
-    c->line = strdup(line);
-    for (char *word = strtok_r(c->line, " \n", &rest);
-         word != NULL && count < WORDS; word = strtok_r(NULL, " \n", &rest)) {
-        c->words[count++] = word;
+static struct call *parse(const char *line)
+{
+    struct call *c = calloc(1, sizeof(*c) + strlen(line) + 1);
+    char *name, *rest;
+    int count = 0;
+
+    c->id = strtok_r(strcpy(c->line, line), " \n", &rest);
+    name = strtok_r(NULL, " \n", &rest);
+    while (count < ARGS_MAX &&
+           (c->args[count] = strtok_r(NULL, " \n", &rest)) != NULL) {
+        count++;
     }
-    if (count < 2) {
-        abort();
+    c->command = find_command(commands, text(name));
+    if (c->command->name == NULL) {
+        c->command = find_command(lock_commands, text(name));
     }
-    pthread_attr_init(&attr);
-    pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
-    if (pthread_create(&thread, &attr, run, c) != 0) {
-        abort();
+    check(c->command->name != NULL && count >= c->command->args,
+          "a known command with all its arguments");
+    return c;
+}
+
+/* Starts the next command. At the end of the input, destroys all objects and
+ * returns false. */
+static bool start_next(void)
+{
+    static char line[LINE_SIZE];
+    pthread_t thread;
+    struct call *c;
+
+    if (fgets(line, sizeof(line), stdin) == NULL) {
+        for (size_t i = 0; i < objects_count; i++) {
+            drop(&objects[i]);
+        }
+        return false;
     }
-    pthread_attr_destroy(&attr);
+    c = parse(line);
+    if (c->command->mode == INLINE || base != NULL) {
+        run(c);
+    } else {
+        check(pthread_create(&thread, NULL, run, c) == 0, "a new thread");
+        pthread_detach(thread);
+    }
+    return true;
+}
+
+static void on_closed(void *arg)
+{
+    (void)arg;
+    event_base_loopbreak(base);
+}
+
+static void on_input(evutil_socket_t fd, short what, void *input)
+{
+    (void)fd;
+    (void)what;
+    if (!start_next()) {
+        event_del(input);
+        corral_close_notify(client, on_closed, NULL);
+    }
+}
+
+static void run_on_base(void)
+{
+    struct event *input = event_new(base, STDIN_FILENO, EV_READ | EV_PERSIST,
+                                    on_input, event_self_cbarg());
+
+    /* A buffer would hide the next line from the event loop. */
+    setvbuf(stdin, NULL, _IONBF, 0);
+    event_add(input, NULL);
+    event_base_dispatch(base);
+    event_free(input);
+    event_base_free(base);
+}
+
+static void on_state(void *arg, const struct corral_event *event)
+{
+    (void)arg;
+    printf("! state %s\n", corral_state_text(event->state));
 }
 
 int main(int argc, char **argv)
 {
-    struct corral_options options = {.listener = on_state, .keep_order = true};
-    static char line[LINE_SIZE];
+    /* Omit the warnings, because the tests break connections on purpose. */
+    struct corral_options options = {.listener = on_state,
+                                     .keep_order = true,
+                                     .log_level = CORRAL_LOG_ERROR};
 
-    if (argc != 3) {
-        fprintf(stderr, "usage: client-recipes HOSTS TIMEOUT_MS\n");
-        return 2;
-    }
+    check(argc == 3 || argc == 4, "the arguments HOSTS TIMEOUT_MS [base]");
     options.hosts = argv[1];
     options.timeout_ms = atoi(argv[2]);
+    options.base = base = argc == 4 ? event_base_new() : NULL;
     options.no_replay = getenv("NO_REPLAY") != NULL;
+    options.renew_session = getenv("RENEW_SESSION") != NULL;
     setvbuf(stdout, NULL, _IOLBF, 0);
-    if (corral_open(&options, &client) != CORRAL_OK) {
-        fprintf(stderr, "corral_open failed\n");
-        return 1;
+    check_ok(corral_open(&options, &client), "open");
+    if (base != NULL) {
+        run_on_base();
+        return 0;
     }
-    while (fgets(line, sizeof(line), stdin) != NULL) {
-        begin(line);
-    }
-    come_behind();
-    for (size_t i = 0; i < THINGS; i++) {
-        if (things[i].at != NULL) {
-            things[i].drop(things[i].at);
-        }
+    while (start_next()) {
     }
     corral_close(client);
-    for (size_t i = 0; i < THINGS; i++) {
-        free(labels[i]);
-    }
     return 0;
 }

@@ -8,10 +8,10 @@ from kazoo.exceptions import NoNodeError
 
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
 from harness.lock_names import without_companions
+from harness.recipe_agent import Agent
 
 TIMEOUT_MS = 6000  # of sessions whose end a test waits for
 PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
@@ -101,7 +101,7 @@ def servers(kind):
 
 
 class Contest:
-    """Marks and a counter as in test_claims.c, for kazoo's side."""
+    """Marks and a counter as in test_recipes_locks.c, for kazoo's side."""
 
     def __init__(self, s, leases=1):
         self.s = s
@@ -136,6 +136,11 @@ class Contest:
             zk.set(self.counter, b'%d %d' % (value + 1, token), stat.version)
         zk.delete(mark)
 
+    def start(self, agent, name, times):
+        """Makes an agent's lock contend, and returns the Call."""
+        return agent.start('contend', name, times, self.marks, self.leases,
+                           self.counter)
+
     def kazoo_thread(self, make, kind, times):
         def run():
             try:
@@ -155,15 +160,15 @@ class Contest:
         """ours: (kind, layout); theirs: (make, kind); others: kinds of whom
         before_count waits for."""
         agents = [self.s.agent(deadline_s=120) for _ in ours]
+        calls = []
         try:
             for agent, (kind, layout) in zip(agents, ours):
                 agent.new('c', kind, self.path, layout, self.leases)
-                agent.send('contend c %d %s %d %s' % (
-                    times, self.marks, self.leases, self.counter))
+                calls.append(self.start(agent, 'c', times))
             threads = [self.kazoo_thread(make, kind, times)
                        for make, kind in theirs]
-            for agent in agents:
-                equal(agent.wait('contended c'), '0', 'errors of ours')
+            for call in calls:
+                call.ok()
             for thread in threads:
                 thread.join(120)
                 assert not thread.is_alive(), "kazoo's work does not end"

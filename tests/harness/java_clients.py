@@ -7,9 +7,9 @@ import time
 from typing import Iterator, List
 
 from harness import SOURCE, apache_server, jvm, maven, named_tests
-from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
+from harness.checks import wait_for
 from harness.processes import LineProcess, capture
+from harness.recipe_agent import Agent
 
 JAVA_SOURCES = os.path.join(SOURCE, 'tests', 'interop', 'java')
 CURATOR_JARS = ['/usr/share/java/curator-%s.jar' % part for part in (
@@ -96,9 +96,3 @@ def curator_agent(hosts: str, *login: str, jars: str = '') -> Agent:
         *jvm.command(), '-Xmx128m',
         '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
         '-cp', class_path, 'CuratorAgent', hosts, *login])
-
-
-def curator_new(agent: Agent, name: str, kind: str, path: str,
-                leases: int = 1) -> None:
-    equal(agent.ask('new %s %s %s %d' % (name, kind, path, leases)),
-          'new %s CORRAL_OK' % name)

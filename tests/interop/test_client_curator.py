@@ -7,7 +7,7 @@ from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Contest, each_server
 from harness.corral_cli import Cli
-from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
+from harness.java_clients import CURATOR_JARS, curator_agent
 from harness.lock_names import companion
 from harness.padding import PADDING, pad
 
@@ -20,15 +20,13 @@ def contend(s, ours, theirs, leases=1, long_queue=False):
     if long_queue:
         pad(s.zk, contest.path)
     with curator_agent(s.hosts) as java:
+        calls = []
         for number, kind in enumerate(theirs):
-            curator_new(java, 'c%d' % number, kind, contest.path, leases)
-            java.send('contend c%d %d %s %d %s' % (
-                number, TIMES, contest.marks, leases, contest.counter))
+            java.new('c%d' % number, kind, contest.path, leases=leases)
+            calls.append(contest.start(java, 'c%d' % number, TIMES))
         contest.run(ours, [], TIMES, others=[kind for kind in theirs
                                              if kind in ('lock', 'write')],
-                    before_count=lambda: [equal(
-                        java.wait('contended c%d' % number), '0',
-                        'errors of Curator') for number in range(len(theirs))])
+                    before_count=lambda: [call.ok() for call in calls])
 
 
 @each_server
@@ -60,17 +58,17 @@ def test_who_holds_and_who_waits(s):
                            ('s', 'semaphore')):
             below = path + '/' + kind
             a.new(name, kind, below, 'curator')
-            curator_new(java, name, kind, below)
+            java.new(name, kind, below)
             a.take(name)
             equal(a.holders(below), [a.identity()], 'ours')
-            java.ask('acquire %s -1' % name)
+            java.acquire(name)
             # Of a semaphore their lease, too, before it is free.
-            wait_for(lambda: a.ask('line ' + below).count('_c_') ==
+            wait_for(lambda: ' '.join(a.ok('line', below)).count('_c_') ==
                      (3 if kind == 'semaphore' else 2), 'theirs')
             equal(a.holders(below), [a.identity()], 'ours')
             if kind == 'leader':
-                equal(java.ask('participants ' + below),
-                      'participants|%s|curator' % a.identity(), 'participants')
+                equal(' '.join(java.ok('participants', below)),
+                      '|%s|curator' % a.identity(), 'participants')
             a.give(name)
             equal(java.wait('acquired ' + name), 'CORRAL_OK', 'theirs')
             theirs = a.holders(below)
@@ -84,12 +82,11 @@ def test_our_leader_and_the_latch(s):
     path = s.path()
     with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('e', 'leader', path, 'curator', data='ours')
-        curator_new(java, 'e', 'leader', path)
+        java.new('e', 'leader', path)
         a.take('e')
-        java.ask('acquire e -1')
+        java.acquire('e')
         s.wait_children(path, 2)
-        line = a.ask('line ' + path)
-        equal([item.split('=')[1] for item in line.split(' ')[2:]],
+        equal([item.split('=')[1] for item in a.ok('line', path)],
               ['ours', 'curator'], 'data')
         equal(java.has('acquired'), False, 'theirs')
         a.give('e')
@@ -97,7 +94,7 @@ def test_our_leader_and_the_latch(s):
         a.acquire('e')
         s.wait_children(path, 2)
         equal(a.held('e')[0], False, 'ours')
-        java.ask('release e')
+        java.release('e')
         equal(a.wait('acquired e'), 'CORRAL_OK', 'ours')
 
 
@@ -109,12 +106,12 @@ def test_the_latch_follows_our_leader_in_a_long_queue(s):
     with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('e', 'leader', path, 'curator')
         for name in ('first', 'second'):
-            curator_new(java, name, 'leader', path)
+            java.new(name, 'leader', path)
             a.take('e')
-            java.ask('acquire %s -1' % name)
+            java.acquire(name)
             s.wait_children(path, PADDING + 2)
             # These round trips give the latch time to set its watch.
-            java.ask('participants ' + path)
+            java.ok('participants', path)
             a.give('e')
             equal(java.wait('acquired ' + name, 20), 'CORRAL_OK', name)
             java.give(name)
@@ -126,24 +123,24 @@ def test_each_is_revoked_by_the_other(s):
     with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('l', 'lock', path, 'curator')
         a.new('pair', 'lock', path)
-        curator_new(java, 'l', 'lock', path)
+        java.new('l', 'lock', path)
         a.take('pair')
-        java.ask('acquire l 200')
+        java.acquire('l', 200)
         equal(java.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT', 'theirs')
-        holder = java.ask('holder l').split(' ')[1]
+        holder = java.ok('holder', 'l')[0]
         equal(holder, path + '/' + companion(a.node('pair')), 'holder')
-        java.ask('revoke ' + holder)
+        java.ok('revoke', holder)
         equal(a.wait('changed pair'), 'CORRAL_REVOKED', 'the pair')
         a.give('pair')
         a.take('l')
-        java.ask('revoke %s/%s' % (path, a.node('l')))
+        java.ok('revoke', path + '/' + a.node('l'))
         equal(a.wait('changed l'), 'CORRAL_REVOKED', 'ours')
         a.give('l')
-        java.ask('acquire l -1')
+        java.acquire('l')
         equal(java.wait('acquired l'), 'CORRAL_OK', 'theirs')
-        equal(a.ask('revoke ' + path), 'revoke CORRAL_OK', 'revoke')
+        a.ok('revoke', path)
         equal(java.wait('changed l'), 'CORRAL_REVOKED', 'theirs')
-        java.ask('release l')
+        java.release('l')
         equal(java.wait('released l'), 'CORRAL_OK', 'theirs')
 
 
@@ -154,20 +151,20 @@ def test_an_election_with_a_latch_is_not_revoked(s):
         a.new('e', 'leader', path, 'curator')
         for _ in range(100):  # Each candidacy has another random name.
             a.take('e')
-            equal(a.ask('revoke ' + path), 'revoke CORRAL_OK', 'ours alone')
+            a.ok('revoke', path)
             equal(a.wait('changed e'), 'CORRAL_REVOKED', 'ours alone')
             a.give('e')
         a.take('e')
-        curator_new(java, 'e', 'leader', path)
-        java.ask('acquire e -1')
+        java.new('e', 'leader', path)
+        java.acquire('e')
         s.wait_children(path, 2)
         # These round trips give the latch time to set its watch.
-        java.ask('participants ' + path)
-        answer = a.ask('revoke ' + path)
+        java.ok('participants', path)
+        answer = a.call('revoke', path)[0]
         status, _, error = Cli(s.hosts).result('revoke', path)
         a.give('e')
         equal(java.wait('acquired e', 20), 'CORRAL_OK', 'theirs')
-        equal(answer, 'revoke CORRAL_INVALID_STATE')
+        equal(answer, 'CORRAL_INVALID_STATE')
         assert status == 1 and b'LeaderLatch' in error, (status, error)
 
 

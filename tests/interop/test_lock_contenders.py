@@ -12,16 +12,16 @@ import contextlib
 import os
 import tempfile
 import threading
-from typing import Any, Iterator, List, Optional, Tuple
+from typing import Any, Iterator, List, Optional
 
-from harness import apache_server, named_tests, releases
+from harness import SOURCE, apache_server, named_tests, releases
 from harness.checks import equal
-from harness.claim_agent import Agent
 from harness.claim_servers import (PATIENT_MS, Contest, Server,
                                    each_server_if_long)
-from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
+from harness.java_clients import CURATOR_JARS, curator_agent
 from harness.padding import pad
 from harness.processes import capture
+from harness.recipe_agent import Agent, Call
 
 # The contenders of each side, and the acquisitions of each contender.
 OURS, THEIRS, TIMES = (100, 30, 4) if os.environ.get('LONG') else (4, 2, 8)
@@ -31,13 +31,14 @@ DEADLINE_S = 300
 
 @named_tests.shared
 def released_agent() -> Iterator[str]:
-    """Builds the agent of the earlier release, and returns the program."""
+    """Builds the agent against the earlier release, and returns its path."""
     source = releases.tree(releases.BASELINE, 'libcorral.la')
     library = os.path.join(source, '.libs', 'libcorral.so')
     with tempfile.TemporaryDirectory() as directory:
-        program = os.path.join(directory, 'client-claims')
+        program = os.path.join(directory, 'client-recipes')
+        agent = os.path.join(SOURCE, 'tests', 'client', 'test_recipes')
         capture(['cc', '-o', program, '-I', os.path.join(source, 'client-lib'),
-                 os.path.join(source, 'tests', 'client', 'test_claims.c'),
+                 '-iquote', SOURCE, agent + '.c', agent + '_locks.c',
                  library, '-Wl,-rpath,' + os.path.dirname(library), '-levent',
                  '-lpthread'], 0, timeout=120)
         yield program
@@ -49,25 +50,23 @@ class Round(Contest):
     def __init__(self, s: Server, stack: contextlib.ExitStack) -> None:
         super().__init__(s)
         self.stack = stack
-        self.handles: List[Tuple[Agent, str]] = []
+        self.calls: List[Call] = []
         self.threads: List[threading.Thread] = []
 
-    def start(self, agent: Agent, name: str) -> None:
-        agent.send('contend %s %d %s 1 %s' % (name, TIMES, self.marks,
-                                              self.counter))
-        self.handles.append((agent, name))
+    def add(self, agent: Agent, name: str, layout: str) -> None:
+        agent.new(name, 'lock', self.path, layout)
+        self.calls.append(self.start(agent, name, TIMES))
 
     def add_libcorral(self, count: int, layout: str = 'kazoo',
                       command: Optional[List[str]] = None) -> None:
         for number in range(count):
             if number % PER_SESSION == 0:
                 agent = self.stack.enter_context(self.s.agent(command=command))
-            agent.new('c%d' % number, 'lock', self.path, layout)
-            self.start(agent, 'c%d' % number)
+            self.add(agent, 'c%d' % number, layout)
 
     def wait(self) -> None:
-        for agent, name in self.handles:
-            equal(agent.wait('contended ' + name, DEADLINE_S), '0', 'errors')
+        for call in self.calls:
+            call.ok(DEADLINE_S)
         for thread in self.threads:
             thread.join(DEADLINE_S)
             assert not thread.is_alive(), 'a kazoo contender is stuck'
@@ -101,9 +100,7 @@ def contend(s: Server, add_theirs: Any) -> None:
 def test_lock_is_exclusive_with_curator_contenders(s: Server) -> None:
     def add_curator(contest: Round) -> None:
         for number in range(THEIRS):
-            name = 'c%d-%d' % (s.paths, number)
-            curator_new(java, name, 'lock', contest.path)
-            contest.start(java, name)
+            contest.add(java, 'c%d-%d' % (s.paths, number), 'curator')
 
     if not apache_server.available() or not os.path.exists(CURATOR_JARS[2]):
         raise named_tests.Skip('needs java and libcurator-recipes-java')

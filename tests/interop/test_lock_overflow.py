@@ -7,8 +7,8 @@ import tempfile
 
 from harness import apache_server, jvm, named_tests
 from harness.checks import equal
-from harness.claim_agent import Agent
 from harness.java_clients import compiled
+from harness.recipe_agent import Agent
 
 LAYOUTS = 'kazoo', 'kazoo-only', 'curator'
 OK, AMBIGUOUS = 'CORRAL_OK', 'CORRAL_DATA_INCONSISTENCY'
@@ -27,9 +27,8 @@ def check_exclusive(agent: Agent, layout: str) -> None:
     agent.acquire(others[0])
     equal(agent.wait('acquired ' + others[0]), AMBIGUOUS)
     # Requests that overlap get negative numbers.
-    agent.send('\n'.join('acquire %s -1' % name for name in others))
+    agent.acquire_together(others)
     for name in others:
-        equal(agent.answers.get(timeout=30), 'ok')
         equal(agent.wait('acquired ' + name), AMBIGUOUS)
     equal(agent.held(holder)[0], True)
     agent.give(holder)

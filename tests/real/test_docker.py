@@ -21,7 +21,7 @@ import yaml  # type: ignore
 from harness import apache_server, certificates, named_tests, releases
 from harness.checks import wait_for
 from harness.guard_support import HOLDER, Program
-from harness.java_clients import curator_agent, curator_new, current_curator
+from harness.java_clients import curator_agent, current_curator
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import released_image, single
@@ -108,15 +108,15 @@ def test_curator_on_the_host_survives_restarts_of_the_bundled_file() -> None:
     try:
         run(*compose, 'up', '--detach', '--wait')
         with curator_agent(hosts, jars=current_curator()) as curator:
-            curator_new(curator, 'lock', 'lock', '/lock')
-            curator.send('acquire lock -1')
+            curator.new('lock', 'lock', '/lock')
+            curator.acquire('lock')
             assert curator.wait('acquired lock') == 'CORRAL_OK'
             holder = run(CORRAL, '--servers', hosts, 'ls', '/lock')
             for name in 'corral1', 'corral2', 'corral3':
                 run(*compose, 'restart', name)
                 run(*compose, 'up', '--detach', '--wait')
             assert run(CORRAL, '--servers', hosts, 'ls', '/lock') == holder
-            curator.send('release lock')
+            curator.release('lock')
             assert curator.wait('released lock') == 'CORRAL_OK'
         run(CORRAL, '--servers', hosts, 'status')
         status = run(*compose, 'exec', '-T', 'corral1', 'corral', 'status')

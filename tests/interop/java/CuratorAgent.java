@@ -1,11 +1,5 @@
-// Curator's locks, driven by lines, as tests/client/test_claims.c is:
-//
-//     new NAME KIND PATH LEASES              -> new NAME CORRAL_OK
-//     acquire NAME WAIT_MS                   -> ok; acquired NAME CODE
-//     release NAME                           -> ok; released NAME CODE
-//     contend NAME TIMES MARKS LIMIT COUNTER -> contended NAME ERRORS
-//     revoke NODE                            -> revoke CORRAL_OK
-//     quit
+// Runs Curator's locks on command, with the protocol of
+// tests/client/test_recipes.c. See run() for the commands.
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -56,7 +50,7 @@ public class CuratorAgent {
             if (kind.equals("lock")) {
                 mutex = new InterProcessMutex(curator, path);
                 mutex.makeRevocable(
-                    m -> say("changed " + name + " CORRAL_REVOKED"));
+                    m -> say("! changed " + name + " CORRAL_REVOKED"));
             } else if (kind.equals("read")) {
                 mutex = new InterProcessReadWriteLock(curator, path).readLock();
             } else if (kind.equals("write")) {
@@ -140,7 +134,8 @@ public class CuratorAgent {
         }
     }
 
-    static void later(Named named, String said, Callable<String> work) {
+    // Runs the work on the claim's thread, and prints its result.
+    static void later(Named named, String prefix, Callable<String> work) {
         named.thread.submit(() -> {
             String code;
             try {
@@ -148,49 +143,49 @@ public class CuratorAgent {
             } catch (Exception e) {
                 code = e.toString().replace('\n', ' ');
             }
-            say(said + " " + named.name + " " + code);
+            say(prefix + " " + code);
         });
     }
 
-    static void run(String[] words) throws Exception {
-        Named named = words.length > 1 ? all.get(words[1]) : null;
-        if (words[0].equals("new")) {
-            all.put(words[1], new Named(words[1], words[2], words[3],
-                                        Integer.parseInt(words[4])));
-            say("new " + words[1] + " CORRAL_OK");
+    static void run(String id, String[] words) throws Exception {
+        Named named = all.get(words[1]);
+        String ok = id + " CORRAL_OK";
+        if (words[0].equals("claim")) { // KIND PATH IGNORED_LAYOUT LEASES
+            all.put(id, new Named(id, words[1], words[2],
+                                  Integer.parseInt(words[4])));
+            say(ok);
         } else if (words[0].equals("acquire")) {
-            say("ok");
-            later(named, "acquired",
+            say(ok);
+            later(named, "! acquired " + named.name,
                   () -> named.acquire(Long.parseLong(words[2]))
                             ? "CORRAL_OK" : "CORRAL_OPERATION_TIMEOUT");
         } else if (words[0].equals("release")) {
-            say("ok");
-            later(named, "released", () -> {
+            say(ok);
+            later(named, "! released " + named.name, () -> {
                 named.release();
                 return "CORRAL_OK";
             });
         } else if (words[0].equals("contend")) {
-            later(named, "contended", () -> {
+            later(named, id, () -> {
                 int errors = 0;
                 for (int i = 0; i < Integer.parseInt(words[2]); i++) {
                     errors += named.holdOnce(
                         words[3], Integer.parseInt(words[4]), words[5]);
                 }
-                return "" + errors;
+                return errors == 0 ? "CORRAL_OK" : errors + " errors";
             });
         } else if (words[0].equals("participants")) {
-            StringBuilder ids = new StringBuilder("participants");
+            StringBuilder ids = new StringBuilder(ok + " ");
             for (Participant one :
                  new LeaderLatch(curator, words[1]).getParticipants()) {
                 ids.append("|").append(one.getId());
             }
             say(ids.toString());
         } else if (words[0].equals("holder")) {
-            say("holder " +
-                named.mutex.getParticipantNodes().iterator().next());
+            say(ok + " " + named.mutex.getParticipantNodes().iterator().next());
         } else if (words[0].equals("revoke")) {
             Revoker.attemptRevoke(curator, words[1]);
-            say("revoke CORRAL_OK");
+            say(ok);
         }
     }
 
@@ -207,8 +202,9 @@ public class CuratorAgent {
         BufferedReader in =
             new BufferedReader(new InputStreamReader(System.in));
         String line;
-        while ((line = in.readLine()) != null && !line.equals("quit")) {
-            run(line.split(" "));
+        while ((line = in.readLine()) != null) {
+            String[] parts = line.split(" ", 2);
+            run(parts[0], parts[1].split(" "));
         }
         for (Named named : all.values()) {
             named.thread.shutdownNow();

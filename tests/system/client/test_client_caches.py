@@ -52,7 +52,7 @@ def test_cache_tracks_subtree_changes(address: Address, zk: Kazoo,
         a.wait_for(lambda: picture(a.told(cache)) == {}, 'nothing')
         zk.create(path + '/x', b'5', makepath=True)
         a.wait_for(lambda: len(picture(a.told(cache))) == 2, 'the new tree')
-        a.ok('drop-cache', cache)
+        a.ok('drop', cache)
         told = len(a.told(cache))
         zk.set(path + '/x', b'6')
         a.ok('members', path)

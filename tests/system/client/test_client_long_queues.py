@@ -176,7 +176,7 @@ def test_a_consumer_removes_its_watch_when_it_stops_taking_items(
         wait_for(lambda: c.proxy.requests[REMOVE_WATCHES], 'removeWatches')
         c.check_not_notified(lambda: fill(address, path, LONG))
         equal(c.consume(3), items(2, 5))
-        c.client.ok('drop-queue', c.queue)
+        c.client.ok('drop', c.queue)
         c.queue = c.client.make('queue', path)
         c.check_not_notified(lambda: fill(address, path, 10))
 
@@ -237,7 +237,7 @@ def test_cache_and_consumer_share_a_watch(
         c.subscribe()
         cache = c.client.make('cache', path + '/entries')
         c.client.ok('cache-wait', cache, 20000)
-        c.client.ok('drop-queue', c.queue)
+        c.client.ok('drop', c.queue)
         c.queue = c.client.make('queue', path)
         c.traffic()
         c.traffic()
@@ -245,10 +245,10 @@ def test_cache_and_consumer_share_a_watch(
         c.client.wait_for(
             lambda: ['added', last, 'last'] in c.client.told(cache), last)
         c.subscribe()
-        c.client.ok('drop-cache', cache)
+        c.client.ok('drop', cache)
         equal(c.consume(3), items(4, 7))
         equal(c.proxy.requests[ADD_WATCH], 3, 'addWatch requests')
-        c.client.ok('drop-queue', c.queue)
+        c.client.ok('drop', c.queue)
         c.queue = c.client.make('queue', path)
         c.check_not_notified(lambda: zk.delete(last))
 
@@ -262,7 +262,7 @@ def test_other_recipes_remove_their_recursive_watches(
             handle = c.client.make(recipe, path)
             wait_for(lambda: c.proxy.requests[ADD_WATCH], 'addWatch')
             c.traffic()
-            c.client.ok('drop-' + recipe, handle)
+            c.client.ok('drop', handle)
             c.check_not_notified(lambda: zk.create(path + '/' + recipe))
 
 
@@ -369,7 +369,7 @@ def test_a_consumer_uses_pagination_if_the_listing_exceeds_the_reply_limit(
             c.put('urgent', 1)
             equal(c.consume(3), ['urgent'] + items(1, 3))
             equal(c.proxy.requests[CHILDREN_PAGE], pages, 'pages')
-            c.client.ok('drop-queue', c.queue)
+            c.client.ok('drop', c.queue)
             # The locked items fill the first page, but fit into one listing.
             c.queue = c.client.make('queue', path)
             for first in range(3, 2723, 160):

@@ -176,7 +176,7 @@ def test_group_watch_reports_every_change(address: Address, zk: KazooClient,
         a.wait_for(lambda: len(a.told(group)) == 17, 'all to go')
         zk.create(path + '/f', b'', makepath=True)
         a.wait_for(lambda: a.told(group)[-1] == ['joined', 'f'], 'f')
-        a.ok('drop-group', group)
+        a.ok('drop', group)
         zk.create(path + '/g')
         a.ok('members', path)
         equal(a.told(group)[-1], ['joined', 'f'])

@@ -326,7 +326,7 @@ def test_destroying_a_queue_cancels_its_takes(
         item, _ = take(a, queue)
         late = a.start('take', queue, -1)
         wait_for(lambda: children(zk, path + '/waiting'), 'the line')
-        a.ok('drop-queue', queue)
+        a.ok('drop', queue)
         equal(late.result()[0], 'CORRAL_CLOSING')
         wait_for(lambda: not children(zk, path + '/waiting'), 'no line')
         wait_for(lambda: not children(zk, path + '/puts'), 'no ledger')

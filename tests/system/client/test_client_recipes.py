@@ -11,11 +11,11 @@ import time
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
                                    Server, each_server)
 from harness.programs import built_test
 from harness.proxy import Proxy
+from harness.recipe_agent import Agent
 from harness.recipe_servers import pressed
 
 
@@ -32,7 +32,7 @@ def test_a_lock_is_fair_and_its_tokens_grow(s):
         for number, agent in enumerate((b, c)):
             agent.acquire('l')
             s.wait_children(path, number + 2)
-        equal(a.ask('line ' + path).count('__lock__'), 3, 'line')
+        equal(' '.join(a.ok('line', path)).count('__lock__'), 3, 'line')
         for agent, following in ((a, b), (b, c)):
             equal(following.held('l')[0], False, 'others hold')
             agent.give('l')
@@ -45,7 +45,7 @@ def test_a_lock_is_fair_and_its_tokens_grow(s):
             equal(s.zk.get(path + '/' + node)[0], b'me', 'data')
         c.give('l')
         equal(s.children(path), [], 'line')
-        equal(c.ask('release l'), 'CORRAL_INVALID_STATE', 'again')
+        equal(c.call('release', 'l')[0], 'CORRAL_INVALID_STATE', 'again')
 
 
 @each_server
@@ -104,8 +104,8 @@ def test_a_release_wakes_only_the_next(s):
 def test_callbacks_and_threads(s):
     path = s.path()
     with s.agent() as a:
-        equal(a.ask('callbacks ' + path), 'callbacks 0', 'callbacks')
-        asked, called = a.ask('storm %s 1500' % path).split(' ')[1:]
+        a.ok('callbacks', path)
+        asked, called = a.ok('storm', path, 1500)
         equal(called, asked, 'callbacks of the storm')
         assert int(asked) > 100, asked
         # Destroying the handle does not wait for the server, which may still
@@ -133,7 +133,7 @@ def test_wait_ms_leaves_nothing_behind(s):
             took_ms = 1000 * (time.monotonic() - began)
             assert wait_ms - 1 <= took_ms, took_ms
             s.wait_children(path, 1)
-            equal(b.ask('release l'), 'CORRAL_INVALID_STATE', 'state')
+            equal(b.call('release', 'l')[0], 'CORRAL_INVALID_STATE', 'state')
         b.acquire('l', 20000)
         s.wait_children(path, 2)
         a.give('l')
@@ -152,14 +152,14 @@ def test_who_stops_waiting_leaves_the_line(s):
         b.new('l', path=path)
         a.take('l')
         b.acquire('l')
-        equal(b.ask('acquire l -1'), 'CORRAL_INVALID_STATE', 'twice')
+        equal(b.call('acquire', 'l', -1)[0], 'CORRAL_INVALID_STATE', 'twice')
         s.wait_children(path, 2)
         b.give('l')
         equal(b.wait('acquired l'), 'CORRAL_REVOKED', 'acquire')
         equal(len(s.children(path)), 1, 'line')
         b.acquire('l')
         s.wait_children(path, 2)
-        b.ask('destroy l')
+        b.ok('drop', 'l')
         equal(b.wait('acquired l'), 'CORRAL_CLOSING', 'acquire')
         s.wait_children(path, 1)
         a.give('l')
@@ -225,20 +225,19 @@ def test_a_leader_is_known_by_its_data(s):
             a.take('e')
             b.acquire('e')
             s.wait_children(path, 2)
-            line = a.ask('line ' + path).split(' ')
-            equal(line[1], 'CORRAL_OK', 'code')
-            equal([item.split('=')[1] for item in line[2:]], ['alice', 'bob'],
+            line = a.ok('line', path)
+            equal([item.split('=')[1] for item in line], ['alice', 'bob'],
                   'data')
-            assert all(word in item for item in line[2:]), line
-            a.ask('destroy e')
+            assert all(word in item for item in line), line
+            a.ok('drop', 'e')
             equal(b.wait('acquired e'), 'CORRAL_OK', 'next')
-    equal(s_line(s, s.path()), 'line CORRAL_OK', 'nobody')
+    equal(s_line(s, s.path()), [], 'nobody')
 
 
 def s_line(s, path):
     with s.agent() as a:
-        equal(a.ask('revoke ' + path), 'revoke CORRAL_NO_NODE', 'revoke')
-        return a.ask('line ' + path)
+        equal(a.call('revoke', path)[0], 'CORRAL_NO_NODE', 'revoke')
+        return a.ok('line', path)
 
 
 @each_server
@@ -250,7 +249,7 @@ def test_revoked_is_told_and_still_held(s):
         a.take('l')
         node = path + '/' + a.node('l')
         s.zk.set(node, b'something else')
-        equal(b.ask('revoke ' + path), 'revoke CORRAL_OK', 'revoke')
+        b.ok('revoke', path)
         equal(a.wait('changed l'), 'CORRAL_REVOKED', 'told')
         equal(s.zk.get(node)[0], b'__REVOKE__', 'data')  # Curator's form
         equal(a.held('l')[0], True, 'held')
@@ -287,22 +286,21 @@ def test_numbers_below_zero_are_later(s):
 @each_server
 def test_on_an_event_base(s):
     path = s.path()
-    command = [built_test('client-claims'), s.hosts, str(TIMEOUT_MS), 'base']
+    command = [built_test('client-recipes'), s.hosts, str(TIMEOUT_MS), 'base']
     with s.agent(command=command) as a, s.agent() as b:
         a.new('l', path=path)
         b.new('l', path=path)
         a.take('l')
         b.acquire('l')
         s.wait_children(path, 2)
-        equal(a.ask('revoke ' + path), 'revoke CORRAL_WOULD_DEADLOCK',
-              'a wait')
+        equal(a.call('revoke', path)[0], 'CORRAL_WOULD_DEADLOCK', 'a wait')
         a.give('l')
         equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
         a.acquire('l', 50)
         equal(a.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT', 'time')
         a.acquire('l')
         s.wait_children(path, 2)
-        a.ask('destroy l')
+        a.ok('drop', 'l')
         equal(a.wait('acquired l'), 'CORRAL_CLOSING', 'destroyed')
         s.wait_children(path, 1)
         a.new('m', path=path)
@@ -473,7 +471,7 @@ def test_our_leader_and_kazoos_election(s):
 def end_session(s, agent):
     """As another client that resumes it and closes it; the agent, which is cut
     off by that, may be back before the close."""
-    number, password = agent.ask('session').split(' ')[1:]
+    number, password = agent.ok('session')
 
     def ended():
         with zkwire.Conn(s.address) as raw:
@@ -505,7 +503,7 @@ def test_a_session_that_ends_takes_the_claim(s):
         end_session(s, a)
         equal(a.wait('changed l'), 'CORRAL_LOST', 'holding')
         equal(a.held('l'), (False, 0, ''), 'held')
-        equal(a.ask('release l'), 'CORRAL_INVALID_STATE', 'release')
+        equal(a.call('release', 'l')[0], 'CORRAL_INVALID_STATE', 'release')
         a.acquire('l')
         equal(a.wait('acquired l'), 'CORRAL_SESSION_EXPIRED', 'again')
         equal(c.wait('acquired l'), 'CORRAL_OK', 'next')
@@ -588,9 +586,9 @@ def test_a_process_that_was_stopped_does_not_hold(s):
         finally:
             # Asked before it wakes: the thread that answers may be the first
             # to run, ahead of the client's.
-            a.send('held l')
+            held = a.start('claim-held', 'l')
             os.kill(a.process.pid, signal.SIGCONT)
-        equal(a.answers.get(timeout=30)[:10], 'held l 0 0', 'held')
+        equal(held.ok()[:2], ['0', '0'], 'held')
         equal(a.wait('changed l'), 'CORRAL_LOST', 'told')
 
 
@@ -605,7 +603,7 @@ def test_a_client_closed_before_its_claims(s):
         a.take('l')
         a.acquire('m')
         s.wait_children(path, 2)
-        a.send('late')
+        a.ok('close')
         # LOST where the server told of our nodes' end first.
         code = a.wait('acquired m')
         assert code in ('CORRAL_CLOSING', 'CORRAL_LOST'), code

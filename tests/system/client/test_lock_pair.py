@@ -9,7 +9,6 @@ from typing import Callable, List
 
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.claim_servers import (PATIENT_MS, Server, each_server_if_long,
                                    servers)
 from harness.corral_cli import Cli
@@ -17,6 +16,7 @@ from harness.lock_names import companion
 from harness.padding import pad
 from harness.processes import freeze
 from harness.proxy import Proxy
+from harness.recipe_agent import Agent
 
 OK = 'CORRAL_OK'
 # Functions that select one znode of a pair, given the main znode.
@@ -36,7 +36,7 @@ def test_lock_znodes_are_created_and_deleted_atomically(s: Server) -> None:
         for name in names:
             data, stat = s.zk.get(path + '/' + name)
             equal((data, stat.czxid), (b'me', token))
-        equal(a.ask('line ' + path), 'line %s %s=me' % (OK, names[0]))
+        equal(a.ok('line', path), [names[0] + '=me'])
         seen = []
         s.zk.exists(path + '/' + names[1],
                     watch=lambda _: seen.append(s.zk.get_children(path)))
@@ -105,8 +105,7 @@ def test_deleting_the_znode_of_a_frozen_holder_frees_the_lock(
                     equal(a.wait('acquired w', 10), OK)
                     assert a.held('w')[1] > token
                     equal(a.held('x')[0], False, 'the last waiter')
-                    assert a.ask('line ' + path).startswith(
-                        'line %s %s=' % (OK, a.node('w')))
+                    assert a.ok('line', path)[0].startswith(a.node('w') + '=')
                 finally:
                     holder.process.send_signal(signal.SIGCONT)
                 equal(holder.wait('changed h'), 'CORRAL_LOST')

@@ -6,6 +6,7 @@ ZooKeeper and a server of the baseline release."""
 import contextlib
 import ctypes
 import os
+import random
 import socket
 import threading
 import time
@@ -16,12 +17,12 @@ from kazoo.security import make_acl
 
 from harness import libcorral, named_tests, releases
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.claim_servers import KINDS, PATIENT_MS, Contest, Server
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.proxy import Proxy
+from harness.recipe_agent import Agent
 
 CREATE_CONTAINER = (19).to_bytes(4, 'big')
 KAZOO_RECIPES = {'lock': 'Lock', 'read': 'WriteLock', 'write': 'WriteLock',
@@ -401,7 +402,8 @@ def test_an_ensemble_keeps_the_paths_after_a_restart() -> None:
         old.binary = releases.baseline_if_long()
         old.start()
         old.wait_serving()
-        with Kazoo(old.hosts) as zk, Agent(servers.hosts, PATIENT_MS) as a:
+        any_server = random.choice(servers.servers)
+        with Kazoo(old.hosts) as zk, Agent(any_server.hosts, PATIENT_MS) as a:
             for path in paths:
                 a.new(path, path=path)
                 a.take(path)

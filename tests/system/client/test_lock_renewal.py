@@ -14,7 +14,6 @@ from typing import Any, Iterator, List, Tuple
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.claim_servers import Server, each_server_if_long
 from harness.corral_cli import Cli, Follower
 from harness.libcorral import (CONNECTION_LOSS, LOST, NO_NODE, OK,
@@ -22,6 +21,7 @@ from harness.libcorral import (CONNECTION_LOSS, LOST, NO_NODE, OK,
                                call, check, library)
 from harness.programs import built_test
 from harness.proxy import Interrupter
+from harness.recipe_agent import Agent
 
 KINDS = 'lock', 'read', 'write', 'semaphore', 'leader'
 CREATE2, MULTI, SET_DATA = 15, 14, 5
@@ -65,7 +65,7 @@ class Link(Interrupter):
 def renewing(s: Server, timeout_ms: int = 30000
              ) -> Iterator[Tuple[Agent, Link]]:
     with contextlib.closing(Link(s.address)) as link, Agent('', command=[
-            'env', 'RENEW_SESSION=1', built_test('client-claims'), link.hosts,
+            'env', 'RENEW_SESSION=1', built_test('client-recipes'), link.hosts,
             str(timeout_ms)]) as agent:
         agent.wait('state connected')
         yield agent, link
@@ -176,31 +176,35 @@ def test_a_paused_holder_cannot_use_its_guard(s: Server) -> None:
         with renewing(s) as (agent, link):
             agent.new('a', path=path)
             token = agent.take('a')
-            equal(agent.ask('guarded a ' + s.path()), 'guarded CORRAL_OK')
+            agent.ok('guarded', 'a', s.path())
             held = znodes(s, path)
             if whole_process:
                 agent.process.send_signal(signal.SIGSTOP)
             else:
-                equal(agent.ask('guarded a %s pause' % data), 'paused')
+                guarded = agent.start('guarded', 'a', data, 'pause')
+                agent.wait('paused')
             link.close_session()
             for name in held:
                 s.zk.create(name)
             if whole_process:
                 link.allow()
-                agent.send('guarded a ' + data)
+                guarded = agent.start('guarded', 'a', data)
                 agent.process.send_signal(signal.SIGCONT)
-                assert agent.answers.get(timeout=DEADLINE_S) in (
-                    'guarded CORRAL_LOST', 'guarded CORRAL_CONNECTION_LOSS')
+                assert guarded.result()[0] in ('CORRAL_LOST',
+                                               'CORRAL_CONNECTION_LOSS')
             link.allow()
             agent.wait('state connected')
-            equal(agent.ask('guarded a ' + data if whole_process else ''),
-                  'guarded CORRAL_LOST')
+            if whole_process:
+                guarded = agent.start('guarded', 'a', data)
+            else:
+                agent.send('')  # Resumes the paused call.
+            equal(guarded.result()[0], 'CORRAL_LOST')
             equal(agent.wait('changed a'), 'CORRAL_LOST')
-            equal(agent.ask('create ' + data), 'create CORRAL_OK')
+            agent.ok('create', data)
             for name in held:
                 s.zk.delete(name)
             assert agent.take('a') > token
-            equal(agent.ask('guarded a ' + s.path()), 'guarded CORRAL_OK')
+            agent.ok('guarded', 'a', s.path())
 
 
 @each_server_if_long

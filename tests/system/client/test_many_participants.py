@@ -12,13 +12,13 @@ from typing import Dict, List, Optional, Set
 
 from kazoo.security import make_acl
 
-from harness import libcorral, named_tests, recipe_agent, zkwire
+from harness import libcorral, named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.claim_servers import PATIENT_MS, Contest, Server, each_server
 from harness.kazoo_client import Kazoo
 from harness.padding import PADDING, pad
 from harness.proxy import Proxy
+from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, Address, agent, children, on_each,
                                     proxied)
 
@@ -65,7 +65,7 @@ def settle(client: Agent) -> None:
     """Waits until the client has handled the events that it is owed, and the
     replies to the requests that those events cause."""
     for _ in range(4):
-        client.ask('line /missing')
+        client.call('line', '/missing')
 
 
 def enqueue(client: Agent, name: str, path: str, kind: str = 'lock') -> str:
@@ -177,9 +177,7 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
                 for name in 'xy':
                     a.new(name, path=path)
                 proxy.lose_reply(*reply)
-                a.send('acquire x -1\nacquire y -1')
-                for _ in 'xy':
-                    a.answers.get(timeout=30)
+                a.acquire_together('xy')
                 other.acquire('w')
                 nodes |= {a.node('x'), a.node('y'), other.node('w')}
                 wait_for(lambda: proxy.cuts, 'the reply to be lost')
@@ -201,9 +199,7 @@ def test_recovery_from_a_lost_create_reply_keeps_the_znodes_of_other_handles(
         for name in 'xy':
             a.new(name, path=path)
         proxy.lose_reply('multi', 2)
-        a.send('acquire x -1\nacquire y -1')
-        for _ in 'xy':
-            a.answers.get(timeout=30)
+        a.acquire_together('xy')
         x, y = a.node('x'), a.node('y')
         assert re.match('f0{15}', x), x
         equal(contenders(s, path), {holder, x, y})
@@ -234,7 +230,7 @@ def test_an_orphaned_lock_znode_is_deleted_despite_an_unreadable_contender(
     proxy.close()
 
 
-def wait_for_events(client: recipe_agent.Agent, group: str,
+def wait_for_events(client: Agent, group: str,
                     events: List[List[str]]) -> None:
     client.wait_for(lambda: all(event in client.told(group)
                                 for event in events), repr(events))

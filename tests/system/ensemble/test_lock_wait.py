@@ -12,7 +12,6 @@ from typing import Callable, Iterator
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.ensemble import Ensemble
@@ -21,6 +20,7 @@ from harness.lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
                                recover)
 from harness.processes import capture
 from harness.programs import CORRAL, CORRAL_DUMP
+from harness.recipe_agent import Agent
 
 
 def holders_overlap(timeout_ms: int, *words: str) -> bool:

@@ -16,7 +16,7 @@ from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.fenced import SHOP, Team
-from harness.java_clients import JavaClient, curator_agent, curator_new
+from harness.java_clients import JavaClient, curator_agent
 from harness.kazoo_client import Kazoo
 
 from kazoo.recipe.cache import TreeCache
@@ -126,13 +126,13 @@ def test_curator_works_under_a_subtree_acl_and_a_full_quota() -> None:
 
         for kind in kinds:
             for name in (kind + '0', kind + '1'):
-                curator_new(curator, name, kind, '/shop/recipes/' + kind)
-            curator.ask('acquire %s0 -1' % kind)
+                curator.new(name, kind, '/shop/recipes/' + kind)
+            curator.acquire(kind + '0')
             equal(curator.wait('acquired %s0' % kind), 'CORRAL_OK')
             # A waiter for a semaphore also holds the semaphore's internal
             # lock.
             wanted = nodes() + (2 if kind == 'semaphore' else 1)
-            curator.ask('acquire %s1 -1' % kind)
+            curator.acquire(kind + '1')
             wait_for(lambda: nodes() == wanted, 'the second in line')
 
         # From the second use of a lock on, its znode contains an address.
@@ -140,11 +140,11 @@ def test_curator_works_under_a_subtree_acl_and_a_full_quota() -> None:
         for i in team.failovers():
             old, next = i % 2, (i + 1) % 2
             for kind in kinds:
-                curator.ask('release %s%d' % (kind, old))
+                curator.release('%s%d' % (kind, old))
                 equal(curator.wait('released %s%d' % (kind, old)), 'CORRAL_OK')
                 equal(curator.wait('acquired %s%d' % (kind, next)),
                       'CORRAL_OK')
-                curator.ask('acquire %s%d -1' % (kind, old))
+                curator.acquire('%s%d' % (kind, old))
                 wait_for(lambda: nodes() == wanted, 'the first in line again')
 
 
