@@ -109,7 +109,7 @@ void net_peer_list_foreign(const struct net_peer *net,
                            struct wait_reason *reason);
 /* Moves the members that run ZooKeeper to the reason's WAIT_LIST_ZOOKEEPER, and
  * sets WAIT_CODE_NOTHING_IMPORTED if this voter lacks ZooKeeper's data, or
- * WAIT_CODE_IMPORTS_OUTDATED if an elected leader has lacked writes. */
+ * WAIT_CODE_IMPORTS_OUTDATED if an outdated import blocks the election. */
 void net_peer_report_zookeeper(const struct net_peer *net,
                                struct wait_reason *reason);
 /* Returns true while a voter that has just started without data is checking

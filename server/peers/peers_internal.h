@@ -334,7 +334,7 @@ struct net_peer {
     bool voter_ran_zookeeper;
     /* The last zxid that ZooKeeper has reported as committed, or 0. */
     zxid_t zookeeper_committed;
-    bool imports_outdated; /* an elected leader has lacked that zxid */
+    bool imports_outdated; /* an outdated import has been refused */
     /* The deadline for identifying the other voters, or 0 unless this process
      * started as a voter without data. */
     int64_t identify_until_ms;

@@ -110,9 +110,13 @@ bool net_peer_is_identifying_voters(const struct net_peer *net)
 void net_peer_report_zookeeper(const struct net_peer *net,
                                struct wait_reason *reason)
 {
-    if (net != NULL && net->imports_outdated && loop_lineage(net->loop).fresh) {
-        *reason = (struct wait_reason){.code = WAIT_CODE_IMPORTS_OUTDATED};
-        return;
+    /* The election repeats, so these codes alternate. */
+    if (net != NULL && net->imports_outdated && loop_lineage(net->loop).fresh &&
+        (reason->code == WAIT_CODE_ELECTING ||
+         reason->code == WAIT_CODE_ELECTED ||
+         reason->code == WAIT_CODE_SYNCING)) {
+        reason->code = WAIT_CODE_IMPORTS_OUTDATED;
+        reason->leader[0] = reason->phase[0] = '\0';
     }
     if (net == NULL || reason->leader[0] != '\0') {
         return;

@@ -115,34 +115,15 @@ void peer_zookeeper_poll(struct net_peer *net, struct peer_member *member,
     }
 }
 
-/* Returns true if the link leads to an elected leader whose import lacks a
- * transaction that ZooKeeper has committed. */
-static bool leader_lacks_commit(const struct peer_conn *conn, zxid_t own_zxid,
-                                const struct hello *theirs)
-{
-    struct net_peer *net = conn->net;
-    zxid_t leader_zxid = conn->accepted ? own_zxid : theirs->lineage.zxid;
-
-    if (theirs->link != HELLO_QUORUM ||
-        leader_zxid >= net->zookeeper_committed) {
-        return false;
-    }
-    if (!net->imports_outdated) {
-        log_event(LOG_ERROR, "imports_outdated",
-                  "imported=0x%" PRIx64 " committed=0x%" PRIx64, leader_zxid,
-                  net->zookeeper_committed);
-    }
-    net->imports_outdated = true;
-    return true;
-}
-
 bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
                                     const struct hello *ours,
                                     const struct hello *theirs)
 {
     const struct lineage *own = &ours->lineage, *other = &theirs->lineage;
     struct net_peer *net = conn->net;
+    zxid_t leader_zxid = conn->accepted ? own->zxid : other->zxid;
     struct peer_zookeeper *state;
+    bool is_older;
 
     if (index == SIZE_MAX || !peer_is_voter(&net->members[index])) {
         return false;
@@ -153,12 +134,22 @@ bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
             clock_monotonic_ms() - state->seen_ms >= net->config->tick_ms;
         state->seen_ms = 0;
     }
-    if (!own->fresh || !other->fresh) {
+    /* Election links stay up, because their hellos spread the zxid. */
+    if (!own->fresh || !other->fresh || theirs->link != HELLO_QUORUM) {
         return false;
     }
-    /* The second test works even if the polls cannot reach a client port. */
-    return leader_lacks_commit(conn, own->zxid, theirs) ||
-           (state->ran_later &&
-            (other->epoch < own->epoch ||
-             (other->epoch == own->epoch && other->zxid < own->zxid)));
+    /* This test works even if the polls cannot reach a client port. */
+    is_older = state->ran_later &&
+               (other->epoch < own->epoch ||
+                (other->epoch == own->epoch && other->zxid < own->zxid));
+    if (!is_older && leader_zxid >= net->zookeeper_committed) {
+        return false;
+    }
+    if (!net->imports_outdated) {
+        log_event(LOG_ERROR, "imports_outdated",
+                  "own=0x%" PRIx64 " peer=0x%" PRIx64 " committed=0x%" PRIx64,
+                  own->zxid, other->zxid, net->zookeeper_committed);
+    }
+    net->imports_outdated = true;
+    return true;
 }

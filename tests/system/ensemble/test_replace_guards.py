@@ -488,6 +488,38 @@ def test_copies_of_all_volumes_stop_the_switchover() -> None:
         equal(top_znodes(second), ['early', 'late'])
 
 
+def test_two_copies_do_not_outvote_the_server_that_polled() -> None:
+    """The copies are older than the first import, and the servers have a
+    secret, so a refusal must not keep them from learning the zxid."""
+    with SameClientPort(config=FAST).running() as servers:
+        first, second, last = servers.in_order(1)
+        create(second, '/early')
+        wait_in_sync(servers.servers)
+        for member in second, last:
+            shutil.copytree(member.data_dir, member.data_dir + '.clone')
+        create(second, '/middle')
+        wait_in_sync(servers.servers)
+        secret = Path(servers.directory, 'secret')
+        secret.write_text('a secret of the ensemble\n')
+        secret.chmod(0o600)
+        for member in servers.servers:
+            member.config += 'quorumSecretFile=%s\n' % secret
+        start_corral(servers, first).wait_log('servers that run ZooKeeper')
+        create(second, '/late')
+        wait_for_polls(second)
+        for member in second, last:
+            member.stop()
+            shutil.rmtree(member.data_dir)
+            os.rename(member.data_dir + '.clone', member.data_dir)
+            start_corral(servers, member)
+            wait_for(Path(member.data_dir, 'zookeeper.committed').exists,
+                     'the zxid')
+        first.stop()
+        for member in second, last:
+            member.wait_log('event=imports_outdated')
+        equal([second.mode(), last.mode()], [None, None])
+
+
 def test_zookeeper_that_is_a_quorum_by_itself_is_a_split_brain() -> None:
     weights = 'group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n'
     with SameClientPort(config=FAST + weights).running() as servers:
