@@ -25,6 +25,7 @@ static const char *const labels[WAIT_LISTS_COUNT] = {
     [WAIT_LIST_ZOOKEEPER] = "servers that run ZooKeeper",
     [WAIT_LIST_ABSENT] = "absent voters",
     [WAIT_LIST_FOREIGN] = "servers with data from a different ensemble",
+    [WAIT_LIST_OTHER_SIDE] = "servers on the other side",
 };
 
 const char *wait_code_name(enum wait_code code)

@@ -29,6 +29,7 @@ enum wait_list {
     WAIT_LIST_ZOOKEEPER,
     WAIT_LIST_ABSENT,
     WAIT_LIST_FOREIGN, /* servers whose data belongs to another ensemble */
+    WAIT_LIST_OTHER_SIDE,
     WAIT_LISTS_COUNT
 };
 

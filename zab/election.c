@@ -476,7 +476,12 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
 {
     size_t leader;
 
-    if (!zab_ready_for_election(zab) || health_disk_has_failed(zab)) {
+    /* The conflict outlasts a leader change on the other side. */
+    if (members_peers_with_later_record(zab) == 0) {
+        zab->competing_leader = 0;
+    }
+    if (!zab_ready_for_election(zab) || health_disk_has_failed(zab) ||
+        zab->competing_leader != 0) {
         zab->election.vote = (struct zab_vote){0};
         return;
     }

@@ -651,6 +651,19 @@ bool zab_member_is_listed(const struct zab *zab, size_t index)
     return index < zab->peers_count && zab->peers[index].named;
 }
 
+uint64_t members_peers_with_later_record(const struct zab *zab)
+{
+    uint64_t peers = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (zab->peers[i].known &&
+            zab->peers[i].vote.members > members_record_zxid(zab)) {
+            peers |= zab_bit(i);
+        }
+    }
+    return peers;
+}
+
 bool zab_is_quorum(const struct zab *zab, uint64_t members)
 {
     return quorum_reached(&zab->quorum, members);

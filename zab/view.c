@@ -148,20 +148,7 @@ bool zab_may_be_missing_voters(const struct zab *zab)
 
 uint64_t zab_competing_leader(const struct zab *zab)
 {
-    if (zab->role != ZAB_LEADING || !members_has_single_voter(zab)) {
-        return 0;
-    }
-    /* A later record alone proves nothing, because this server may have
-     * proposed that record and crashed before logging it. */
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        const struct zab_peer *peer = &zab->peers[i];
-
-        if (peer->known && peer->vote.state == PEER_ESTABLISHED &&
-            peer->vote.members > members_record_zxid(zab)) {
-            return peer->id;
-        }
-    }
-    return 0;
+    return zab->competing_leader;
 }
 
 /* Adds the servers in the bitmask to one of the reason's lists. */
@@ -316,6 +303,10 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
     }
     if (zab->phase == ZAB_PHASE_DAMAGED) {
         reason->code = WAIT_CODE_CORRUPT;
+    } else if (zab->competing_leader != 0) {
+        reason->code = WAIT_CODE_COMPETING_LEADER;
+        list_servers(zab, members_peers_with_later_record(zab),
+                     WAIT_LIST_OTHER_SIDE, reason);
     } else if (!zab->peers[zab->self].named && !awaits_admission(zab) &&
                !zab_uses_observer_master(zab)) {
         reason->code = WAIT_CODE_REMOVED;

@@ -392,9 +392,9 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason);
  * all voters, either because a link is down or because it has no data that
  * lists the voters. */
 bool zab_may_be_missing_voters(const struct zab *zab);
-/* If this server leads as the only voter, returns the ID of another leader that
- * has a later membership record, and otherwise 0. Either this server's data has
- * reverted, or the other leader's data descends from an old copy. */
+/* Returns the ID of the leader because of which this sole voter has stopped
+ * leading, or 0. That leader has a later membership record, so either this
+ * server's data has reverted, or that leader's data comes from an old copy. */
 uint64_t zab_competing_leader(const struct zab *zab);
 /* Returns true if replica/ may exchange messages with the peer. On the leader,
  * the peer must be a synchronized learner. On a learner, the peer must be the

@@ -105,6 +105,9 @@ bool members_accept_vote(const struct zab *zab, size_t peer);
  * only for a member list that has the sender's data ID. Otherwise, an election
  * could choose a leader that cannot complete discovery. */
 bool members_votes_are_quorum(const struct zab *zab, uint64_t voters);
+/* Returns the bitmask of the connected peers whose last membership record is
+ * later than this server's. */
+uint64_t members_peers_with_later_record(const struct zab *zab);
 /* Returns true if the ensemble has only one voter, so that no other server can
  * have a copy of the data. */
 bool members_has_single_voter(const struct zab *zab);

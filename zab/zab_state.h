@@ -556,6 +556,9 @@ struct zab {
     /* True after ZAB_IN_RESIGN without a successor. The server never leads
      * again. */
     bool resigning;
+    /* See zab_competing_leader(). While this ID is set, the server neither
+     * leads nor follows, because following would discard its data. */
+    uint64_t competing_leader;
     /* ID of the server to transfer leadership to, or 0. Cleared when the
      * leadership ends. */
     uint64_t successor;

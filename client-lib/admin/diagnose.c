@@ -6,6 +6,10 @@
 
 #include "client-lib/admin/diagnose_lag.h"
 
+static const char advice_for_split_brain[] =
+    "stop the side that was started from an older copy of the data; see "
+    "docs/operate/recovery.md, \"Recover from a reverted data directory\"";
+
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
 /* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated
@@ -128,6 +132,8 @@ static const char *advice_for_wait(const struct server_state *state)
             return "mount ZooKeeper's volumes and correct dataDir and "
                    "dataLogDir, or start ZooKeeper on this server again; see "
                    "docs/operate/migration.md, \"Undoing a replacement\"";
+        case WAIT_CODE_COMPETING_LEADER:
+            return advice_for_split_brain;
         case WAIT_CODE_RESTART_WAIT:
             return "start the absent voters; if they will not return and the "
                    "time left is too long, set restartWaitMs=0 on the running "
@@ -245,9 +251,7 @@ static void diagnose_problem(struct server_state *state,
         set_problem(state,
                     "split brain: this server is the only voter, but another "
                     "server also leads",
-                    "stop the side that was started from an older copy of the "
-                    "data; see docs/operate/recovery.md, \"Recover from a "
-                    "reverted data directory\"");
+                    advice_for_split_brain);
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);

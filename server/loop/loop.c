@@ -220,8 +220,8 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
-/* Logs when another leader competes with this server. The server continues,
- * because only the operator knows which of the two has the current data. */
+/* Logs when this server stops serving because another leader competes with it.
+ * Only the operator knows which of the two has the current data. */
 static void report_competing_leader(struct loop *loop)
 {
     uint64_t leader = inspect_competing_leader(loop->replica);

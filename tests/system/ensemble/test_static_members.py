@@ -449,6 +449,9 @@ def check_reverted_voter_rejoins(has_observer: bool) -> None:
         one.wait_log('event=competing_leader')
         for member in one, two:
             wait_for_status(member, 'split brain')
+        wait_for_status(one, 'servers on the other side: ')
+        equal(one.mode(), None)
+        one.corral('-t', '1s', 'set', '/a', 'lost', status=7)
         one.stop()
         e.alone, one.config = False, e.config  # List server 2 in zoo.cfg.
         one.write_files()
@@ -493,10 +496,14 @@ def test_removed_servers_with_old_data_do_not_displace_a_sole_voter() -> None:
         two.resume()
         three.resume()
         one.wait_log('event=competing_leader')
-        equal(one.corral('get', '/a'), 'kept')
+        equal(one.mode(), None)
+        # The other side loses its leader, but could elect another one.
         two.stop()
+        wait_for_status(one, 'servers on the other side: 3')
         three.stop()
         assert 'split brain' not in one.corral('status', '--wait', '30s')
+        equal(one.corral('get', '/a'), 'kept')
+        one.corral('set', '/a', 'written')
 
 
 def test_recovery_accepts_data_older_than_the_dynamic_config() -> None:
