@@ -2,8 +2,10 @@
  * applications use zxids as fencing tokens.
  *
  * The lost servers may have held elections that are not recorded in the
- * recovered data, so a recovery skips many epochs. If the lost servers may have
- * advanced even further, the operator can specify a zxid that they issued. */
+ * recovered data, so a recovery skips many epochs. The same data may also have
+ * been recovered before, so the number grows with the age of the data. If the
+ * lost servers may have advanced even further, the operator can specify a zxid
+ * that they issued. */
 #ifndef CORRAL_PROTO_RECOVERY_H
 #define CORRAL_PROTO_RECOVERY_H
 
@@ -26,6 +28,15 @@ static inline uint32_t recovery_epoch(uint32_t epoch)
                ? epoch + RECOVERY_SKIPPED_EPOCHS
                : epoch;
 }
+
+/* Sets *epochs to the number of additional epochs to skip for data that was
+ * last changed at data_ms. Returns false if now_ms is implausible for that
+ * data. Both times are in milliseconds since the Unix epoch. */
+bool recovery_epochs_for_age(int64_t data_ms, int64_t now_ms, uint32_t *epochs);
+#define RECOVERY_WRONG_CLOCK                                                   \
+    "this machine's clock is more than a day before the time of the data, or " \
+    "more than 20 years after it, so fencing tokens could repeat; correct "    \
+    "the clock, or pass the greatest token in use with --min-zxid"
 
 /* Returns the ID of the placeholder session that a recovery creates at this
  * zxid (replica/clients/lock_wait.c). No client's session has such an ID,

@@ -18,6 +18,7 @@
 #include "client-lib/admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
+#include "proto/recovery.h"
 #include "proto/server_id.h"
 #include "proto/txn.h"
 #include "server/config/config.h"
@@ -193,6 +194,20 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
     }
     store_result_release_blobs(&result);
     return time_ms;
+}
+
+/* Makes this recovery overtake any earlier recovery of the same data. */
+static int add_age_to_plan(struct recovery_run *recovery)
+{
+    struct new_ensemble_plan *plan = &recovery->plan;
+    int64_t data_ms = plan->may_lose_writes ? last_txn_time_ms(recovery) : 0;
+
+    return data_ms == 0 ||
+                   recovery_epochs_for_age(data_ms, clock_wall_ms(),
+                                           &plan->epochs_for_age) ||
+                   plan->min_zxid != 0
+               ? 0
+               : report_failure(RECOVERY_WRONG_CLOCK);
 }
 
 /* ---- informing the operator ---- */
@@ -495,6 +510,7 @@ int new_ensemble_run(const struct config *config,
     as_owner_begin(config->data_dir);
     err = open_existing_store(&recovery);
     err = err != 0 ? err : prepare_plan(&recovery);
+    err = err != 0 ? err : add_age_to_plan(&recovery);
     if (err == 0 && recovery.plan.may_lose_writes) {
         print_plan(&recovery);
         err = confirm_recovery(&recovery);

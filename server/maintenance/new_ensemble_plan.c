@@ -134,10 +134,11 @@ static uint32_t epoch_to_accept(const struct new_ensemble_plan *plan)
 {
     uint32_t accepted = plan->durable.epoch_accepted;
     uint32_t named = zxid_epoch(plan->min_zxid);
+    uint32_t aged =
+        accepted + (accepted < RECOVERY_EPOCH_MAX ? plan->epochs_for_age : 0);
 
-    return plan->may_lose_writes
-               ? recovery_epoch(named > accepted ? named : accepted)
-               : accepted;
+    return plan->may_lose_writes ? recovery_epoch(named > aged ? named : aged)
+                                 : accepted;
 }
 
 /* Writes the new cluster id and epochs, and advances *last if epochs are

@@ -22,6 +22,7 @@ struct new_ensemble_plan {
     int32_t lock_wait_ms;
     uint8_t placeholder_password[16];
     zxid_t min_zxid; /* new zxids must be greater than this; 0: unknown */
+    uint32_t epochs_for_age; /* see recovery_epochs_for_age() */
     struct arena *arena;
 
     /* new_ensemble_plan_prepare() sets these fields. */

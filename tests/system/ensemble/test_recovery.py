@@ -7,7 +7,7 @@ import os
 import re
 import shutil
 import urllib.request
-from typing import Any
+from typing import Any, List
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
@@ -15,10 +15,14 @@ from harness.corral_server import CorralServer
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.keep_going import keep_going
 from harness.processes import capture
-from harness.programs import CORRAL, CORRALD
+from harness.programs import CORRAL, CORRALD, SHIM
 from harness.server_process import ServerProcess
+from harness.shim_disk import ShimDisk
 
 TOO_OLD = 11  # the exit status of corral subscribe
+DAY = 24 * 3600
+AGES = [-3600, 40, 80, 31 * DAY, 31 * DAY + 600, 19 * 365 * DAY]
+WRONG_AGES = [-2 * DAY, 21 * 365 * DAY]
 
 
 def recover(server: ServerProcess, *words: str, status: int = 0) -> str:
@@ -232,6 +236,52 @@ def test_fencing_tokens_keep_rising_after_a_restore_on_another_server(
         newer.corral('restore', '--yes', '--no-lock-wait', '--min-zxid',
                      hex(first), backup)
         assert token(newer) > first
+
+
+def run_later(server: CorralServer, seconds: int, command: List[str],
+              status: int = 0) -> str:
+    """Runs a command with a clock that is ahead of this machine's."""
+    shim = ShimDisk(SHIM, os.path.join(server.directory, 'unused'), False)
+    try:
+        shim.shift_clock(seconds * 1000)
+        variables = ['%s=%s' % item for item in shim.env.items()]
+        return str(capture(['env', *variables, *command], status).stderr)
+    finally:
+        shim.close()
+
+
+def test_each_restore_of_one_backup_issues_greater_tokens() -> None:
+    with CorralServer() as old:
+        backup = os.path.join(old.directory, 'backup')
+        old.corral('backup', backup)
+        tokens = [token(old)]
+        for age in AGES:
+            with CorralServer() as new:
+                command = [CORRAL, '-s', new.hosts, '--auth-file',
+                           new.operator_file, 'restore', '--yes',
+                           '--no-lock-wait', backup]
+                for wrong in WRONG_AGES:
+                    assert 'clock' in run_later(new, wrong, command, 1)
+                run_later(new, age, command)
+                tokens.append(token(new))
+                run_later(new, WRONG_AGES[0], command + ['--min-zxid', '1'])
+        assert tokens == sorted(set(tokens)) and tokens[-1] < 2 ** 53, tokens
+
+
+def test_each_recovery_of_one_copy_issues_greater_tokens() -> None:
+    with CorralServer() as server:
+        tokens = [token(server)]
+        copy = copy_data(server)
+        command = [CORRALD, '--new-ensemble', '--yes', '--no-lock-wait',
+                   os.path.join(server.directory, 'zoo.cfg')]
+        for age in AGES:
+            put_back(server, copy)
+            for wrong in WRONG_AGES:
+                assert 'clock' in run_later(server, wrong, command, 1)
+            run_later(server, age, command)
+            server.start()
+            tokens.append(token(server))
+        assert tokens == sorted(set(tokens)) and tokens[-1] < 2 ** 53, tokens
 
 
 def wait_for_a_checkpoint(server: CorralServer) -> None:

@@ -102,17 +102,19 @@ static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
     return CLI_OK;
 }
 
-/* Appends a record that tells the leader the last zxid that the old ensemble is
- * known to have issued, so that the leader issues only higher zxids after the
- * restore. That zxid may be later than the zxids of all znodes. It is sent as
- * the mzxid of the config znode, which the leader does not otherwise
- * restore. */
+/* Appends a record that tells the leader the last zxid that the old ensemble or
+ * an earlier restore may have issued, so that the leader issues only higher
+ * zxids after the restore. That zxid may be later than the zxids of all znodes.
+ * It is sent as the mzxid of the config znode, which the leader does not
+ * otherwise restore. */
 static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
                                    const struct backup_file *file,
                                    struct buf *records)
 {
     const char *text = cli_opt_value(args, OPTION_MIN_ZXID);
     struct znode_record record = {.path = SLICE_LITERAL(CONFIG_PATH)};
+    uint32_t epochs;
+    zxid_t last;
 
     if (text != NULL && !recovery_parse_zxid(text, &record.mzxid)) {
         return cli_error_about(cli, CLI_USAGE,
@@ -120,8 +122,17 @@ static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
                                "0x-prefixed number below 2^62",
                                text);
     }
-    if (record.mzxid < file->head.zxid) {
-        record.mzxid = file->head.zxid;
+    if (!recovery_epochs_for_age(file->head.time_ms, clock_wall_ms(),
+                                 &epochs) &&
+        text == NULL) {
+        return cli_error(cli, CLI_FAILED, "restore: " RECOVERY_WRONG_CLOCK);
+    }
+    last = file->head.zxid;
+    if (zxid_epoch(last) < RECOVERY_EPOCH_MAX) {
+        last += zxid_make(epochs, 0);
+    }
+    if (record.mzxid < last) {
+        record.mzxid = last;
     }
     record_put_znode(records, &record);
     return CLI_OK;
