@@ -4,9 +4,10 @@
 #include "base/parse.h"
 
 #define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
+#define SKEW_MS_MAX INT64_C(600000)
 #define AGE_MS_MAX (20 * 365 * DAY_MS)
-/* One epoch passes within the default wait for locks, so a recovery that has
- * granted a lock is always overtaken by the next recovery. */
+/* One epoch passes within the default wait for locks, so the next recovery
+ * overtakes a recovery that has granted a lock. */
 #define RECENT_MS_PER_EPOCH INT64_C(30000)
 #define RECENT_AGE_MS (30 * DAY_MS)
 /* The rate drops for older data, so that zxids stay below 2^53, above which
@@ -18,7 +19,7 @@ bool recovery_epochs_for_age(int64_t data_ms, int64_t now_ms, uint32_t *epochs)
     int64_t age_ms, recent_ms;
 
     *epochs = 0;
-    if (data_ms > now_ms + DAY_MS || data_ms < now_ms - AGE_MS_MAX) {
+    if (data_ms > now_ms + SKEW_MS_MAX || data_ms < now_ms - AGE_MS_MAX) {
         return false;
     }
     age_ms = now_ms > data_ms ? now_ms - data_ms : 0;

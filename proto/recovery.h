@@ -33,9 +33,10 @@ static inline uint32_t recovery_epoch(uint32_t epoch)
  * last changed at data_ms. Returns false if now_ms is implausible for that
  * data. Both times are in milliseconds since the Unix epoch. */
 bool recovery_epochs_for_age(int64_t data_ms, int64_t now_ms, uint32_t *epochs);
-#define RECOVERY_WRONG_CLOCK                                                   \
-    "this machine's clock is more than a day before the time of the data, or " \
-    "more than 20 years after it, so fencing tokens could repeat; correct "    \
+#define RECOVERY_WRONG_CLOCK                                                 \
+    "this machine's clock is more than ten minutes before the time of the "  \
+    "data, or more than 20 years after it, so fencing tokens could repeat; " \
+    "correct "                                                               \
     "the clock, or pass the greatest token in use with --min-zxid"
 
 /* Returns the ID of the placeholder session that a recovery creates at this

@@ -85,25 +85,6 @@ static bool other_leader_is_established(const struct zab *zab)
     return false;
 }
 
-/* If this server leads as the only voter, returns the ID of an established
- * leader with a later membership record, and otherwise 0. A later record alone
- * proves nothing, because this server may have proposed that record and crashed
- * before logging it. */
-static uint64_t find_competing_leader(const struct zab *zab)
-{
-    uint64_t later = zab->role == ZAB_LEADING && members_has_single_voter(zab)
-                         ? members_peers_with_later_record(zab)
-                         : 0;
-
-    for (size_t i = 0; i < zab->peers_count && later != 0; i++) {
-        if ((later & zab_bit(i)) != 0 &&
-            zab->peers[i].vote.state == PEER_ESTABLISHED) {
-            return zab->peers[i].id;
-        }
-    }
-    return 0;
-}
-
 /* Returns the time for each phase of an epoch change without an election. The
  * time is short because clients are waiting, but a learner needs two syncs
  * after any sync in progress. */
@@ -136,10 +117,6 @@ const char *leader_step_down_reason(struct zab *zab)
                                  : other_leader_is_established(zab)) {
         ZAB_MARK(zab, OUTVOTED);
         return "another leader has established a newer epoch";
-    }
-    zab->competing_leader = find_competing_leader(zab);
-    if (zab->competing_leader != 0) {
-        return "another leader has a later membership";
     }
     if ((leads || since > timeouts_silence(zab)) &&
         !leader_has_quorum_contact(zab, 0)) {

@@ -612,6 +612,17 @@ static void restore_votes_for(struct zab *zab, size_t candidate)
     }
 }
 
+/* Returns true if this server is the only voter, and the peer is an established
+ * leader with a later membership record. A later record alone proves nothing,
+ * because this server may have proposed it and crashed before logging it. */
+static bool is_competing_leader(const struct zab *zab, size_t peer)
+{
+    return zab->peers[peer].vote.state == PEER_ESTABLISHED &&
+           members_has_single_voter(zab) && zab->peers[zab->self].voter &&
+           !zab_is_recovering(zab) && !zab_is_learner(zab) &&
+           (members_peers_with_later_record(zab) & zab_bit(peer)) != 0;
+}
+
 void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                       struct zab_effects *effects)
 {
@@ -649,7 +660,14 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     if (health_on_vote(zab, peer, msg)) {
         zab_probe_disk(zab, effects);
     }
-    if (zab->phase == ZAB_PHASE_ELECTION) {
+    if (is_competing_leader(zab, peer)) {
+        zab->competing_leader = from->id;
+    }
+    /* Step down at once, because the other side may try to follow us. */
+    if (zab->competing_leader != 0 && zab_is_leader(zab)) {
+        zab_return_to_election(zab, "another leader has a later membership",
+                               effects);
+    } else if (zab->phase == ZAB_PHASE_ELECTION) {
         evaluate_votes(zab, effects);
     }
 }

@@ -29,6 +29,10 @@
 #include "server/membership/membership.h"
 #include "store/store.h"
 
+/* The assumed time of data without a log: 2026-01-01T00:00:00Z. Any fixed time
+ * in the past orders the recoveries of that data. */
+#define UNKNOWN_TIME_MS INT64_C(1767225600000)
+
 struct recovery_run {
     const struct config *config;
     const struct new_ensemble_options *options;
@@ -200,12 +204,12 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
 static int add_age_to_plan(struct recovery_run *recovery)
 {
     struct new_ensemble_plan *plan = &recovery->plan;
-    int64_t data_ms = plan->may_lose_writes ? last_txn_time_ms(recovery) : 0;
+    int64_t data_ms = last_txn_time_ms(recovery);
+    bool plausible =
+        recovery_epochs_for_age(data_ms != 0 ? data_ms : UNKNOWN_TIME_MS,
+                                clock_wall_ms(), &plan->epochs_for_age);
 
-    return data_ms == 0 ||
-                   recovery_epochs_for_age(data_ms, clock_wall_ms(),
-                                           &plan->epochs_for_age) ||
-                   plan->min_zxid != 0
+    return plausible || plan->min_zxid != 0 || !plan->may_lose_writes
                ? 0
                : report_failure(RECOVERY_WRONG_CLOCK);
 }

@@ -21,8 +21,8 @@ from harness.shim_disk import ShimDisk
 
 TOO_OLD = 11  # the exit status of corral subscribe
 DAY = 24 * 3600
-AGES = [-3600, 40, 80, 31 * DAY, 31 * DAY + 600, 19 * 365 * DAY]
-WRONG_AGES = [-2 * DAY, 21 * 365 * DAY]
+AGES = [-300, 40, 80, 31 * DAY, 31 * DAY + 600, 19 * 365 * DAY]
+WRONG_AGES = [-3600, 21 * 365 * DAY]
 
 
 def recover(server: ServerProcess, *words: str, status: int = 0) -> str:

@@ -452,6 +452,16 @@ def check_reverted_voter_rejoins(has_observer: bool) -> None:
         wait_for_status(one, 'servers on the other side: ')
         equal(one.mode(), None)
         one.corral('-t', '1s', 'set', '/a', 'lost', status=7)
+        # Server 1 loses its links, and elects itself in a later epoch.
+        for _ in range(3):
+            two.pause()
+            three.pause()
+            one.wait_serving()
+            two.resume()
+            three.resume()
+            wait_for(lambda: one.mode() is None, 'server 1 to stop')
+            wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader')
+            equal(two.corral('get', '/a'), 'new')
         one.stop()
         e.alone, one.config = False, e.config  # List server 2 in zoo.cfg.
         one.write_files()
@@ -497,6 +507,13 @@ def test_removed_servers_with_old_data_do_not_displace_a_sole_voter() -> None:
         three.resume()
         one.wait_log('event=competing_leader')
         equal(one.mode(), None)
+        # The sole voter does not follow a leader with a later epoch either.
+        one.stop()
+        for _ in range(3):
+            two.stop()
+            two.start().wait_serving()
+        one.start()
+        wait_for_status(one, 'servers on the other side: ')
         # The other side loses its leader, but could elect another one.
         two.stop()
         wait_for_status(one, 'servers on the other side: 3')

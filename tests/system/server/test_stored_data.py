@@ -209,7 +209,8 @@ def check_restore(version: str, name: str) -> None:
         str(unpacked(version) / 'archive')]
     with empty_server() as server:
         cli(server)('backup', 'verify', backup)
-        cli(server)('restore', '--yes', *options, backup)
+        # With --min-zxid, the backup's age does not matter.
+        cli(server)('restore', '--yes', '--min-zxid', '1', *options, backup)
         wait_for(server.mode, 'the server to serve')
         compare(frozen.read_tree(server), expected['tree'], restored_part)
         equal(cli(server)('ls', '/ephemerals'), '')
