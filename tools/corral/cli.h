@@ -432,6 +432,10 @@ const char *cli_subcommand_name(const struct cli_command *command,
 /* Reports an unknown command. If the first word names a group such as "queue",
  * lists the group's commands. Otherwise suggests a similar name. */
 int cli_report_unknown_command(struct cli *cli, char *const *words, int count);
+/* Flushes stdout, and reports and clears any write error. Such an error also
+ * ends the shell. Returns status, or CLI_FAILED if status was CLI_OK and output
+ * has been lost. */
+int cli_check_output(struct cli *cli, int status);
 /* Runs the command line in words, which starts with the command's name. Returns
  * the exit status. */
 int cli_run_command(struct cli *cli, char **words, int count);

@@ -39,6 +39,19 @@ static int apply_settings(struct cli *cli, const struct cli_command *command,
                                        : CLI_SETTINGS_ALL);
 }
 
+int cli_check_output(struct cli *cli, int status)
+{
+    if (cli_flush_output()) {
+        return status;
+    }
+    clearerr(stdout);
+    /* The next line of a script may delete what this command failed to save. */
+    cli->leaving = true;
+    return cli_error(cli, status == CLI_OK ? CLI_FAILED : status,
+                     "cannot write to standard output, so the output is "
+                     "incomplete (check for a full disk or a closed pipe)");
+}
+
 /* Runs the command, through the operator socket if that applies. */
 static int connect_and_run(struct cli *cli, const struct cli_command *command,
                            const struct cli_args *args)
@@ -57,7 +70,7 @@ static int connect_and_run(struct cli *cli, const struct cli_command *command,
     }
     if (status == CLI_OK && ((command->flags & CLI_CLIENT) == 0 ||
                              cli_get_client(cli, &status) != NULL)) {
-        status = command->run(cli, args);
+        status = cli_check_output(cli, command->run(cli, args));
     }
     if (!cli->operator_requested) {
         cli_operator_end(cli);

@@ -91,11 +91,7 @@ static int shut_down_cli(struct cli *cli, int status)
     cli_discard_events(cli);
     mailbox_deinit(&cli->mailbox);
     (void)pthread_mutex_destroy(&cli->failures_mutex);
-    if (fflush(stdout) != 0 || ferror(stdout)) {
-        return cli_error(cli, status == CLI_OK ? CLI_FAILED : status,
-                         "cannot write to standard output");
-    }
-    return status;
+    return cli_check_output(cli, status);
 }
 
 /* Opens /dev/null on any closed standard descriptor, so that a socket cannot

@@ -126,6 +126,13 @@ void cli_ensure_newline(void)
     }
 }
 
+bool cli_flush_output(void)
+{
+    /* A large write bypasses the buffer, so the flush can succeed although that
+     * write has failed. */
+    return fflush(stdout) == 0 && !ferror(stdout);
+}
+
 static void write_escaped(struct slice text, enum cli_escape how)
 {
     struct buf out = {0};

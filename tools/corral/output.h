@@ -81,6 +81,10 @@ void cli_print_data(const struct cli *cli, struct slice data);
 /* Prints a newline if the preceding znode data did not end with one. Code that
  * writes to stdout must call this function first. */
 void cli_ensure_newline(void);
+/* Flushes stdout. Returns false if any output of the current command could not
+ * be written. A command that receives false must stop, but need not report the
+ * error, because cli_check_output() runs after every command. */
+bool cli_flush_output(void);
 /* Prints each name in a result on its own line, followed by the data of the
  * corresponding part. key is the JSON key for the name, and first is the color
  * of the first name. */

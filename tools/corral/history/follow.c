@@ -204,7 +204,7 @@ static int print_events(struct subscription *subscription)
     while (status == CLI_OK && !cli_is_interrupted(cli)) {
         if (corral_follow_next(subscription->follower, 0, &event) !=
             CORRAL_OK) {
-            if (fflush(stdout) != 0) {
+            if (!cli_flush_output()) {
                 return CLI_FAILED;
             }
             cli_discard_events(cli);
@@ -228,7 +228,8 @@ static int print_events(struct subscription *subscription)
                 subscription->untried = cli->hosts;
             }
             print_event(subscription, event);
-            if (should_stop_after_event(subscription, event)) {
+            if (ferror(stdout) ||
+                should_stop_after_event(subscription, event)) {
                 break;
             }
         }
@@ -273,7 +274,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     cli_ensure_newline();
     status = print_events(&subscription);
     corral_follow_stop(subscription.follower);
-    if (fflush(stdout) == 0 && !cli->json && subscription.id[0] != '\0') {
+    if (cli_flush_output() && !cli->json && subscription.id[0] != '\0') {
         cli_notice(cli, "to resume%s, use --from %s",
                    subscription.at_id ? ""
                                       : " from before the last transaction",

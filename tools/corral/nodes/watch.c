@@ -195,6 +195,10 @@ static int print_events_until_done(struct cli *cli, int64_t events,
             }
             cli_event_free(message);
         }
+        if (!cli_flush_output()) {
+            status = CLI_FAILED;
+            go_on = false;
+        }
         if (go_on) {
             (void)cli_wait(cli, -1, -1);
         }

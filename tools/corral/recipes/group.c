@@ -75,6 +75,9 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
                         : "authentication failed (check the credentials)");
             }
         }
+        if (!cli_flush_output()) {
+            return CLI_FAILED;
+        }
         (void)cli_wait(cli, -1, -1);
     }
     return stop_when_in ? cli_signal_exit_status(cli, cli->signal) : CLI_OK;

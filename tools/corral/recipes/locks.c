@@ -366,6 +366,9 @@ static int hold_until_interrupted(struct lock_command *hold)
             }
             cli_event_free(mail);
         }
+        if (!cli_flush_output()) {
+            return CLI_FAILED;
+        }
         if (!revoked) {
             (void)cli_wait(cli, -1, left);
         }

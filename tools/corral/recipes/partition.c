@@ -217,6 +217,9 @@ static void run_partition_loop(struct partition_runner *parts)
         if (cli->signal != 0 && !parts->stopping) {
             stop_all_commands(parts, CLI_OK);
         }
+        if (!parts->stopping && !cli_flush_output()) {
+            stop_all_commands(parts, CLI_FAILED);
+        }
         for (int i = 0; i < parts->count; i++) {
             update_partition(parts, i);
         }

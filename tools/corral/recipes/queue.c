@@ -240,10 +240,10 @@ static int print_item(struct cli *cli, const struct corral_item *item)
     } else {
         cli_print_data(cli, bytes);
     }
-    if (fflush(stdout) != 0) {
+    if (!cli_flush_output()) {
         return cli_error(
             cli, CLI_FAILED,
-            "queue take: cannot write the item to standard output");
+            "queue take: cannot print the item, so it stays in the queue");
     }
     return CLI_OK;
 }
