@@ -1,6 +1,7 @@
 /* Parses and validates the JSON in request bodies and in export files. */
 #include "http/gateway/input.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/array_size.h"
@@ -54,27 +55,41 @@ static const struct key {
 
 #define BASE64 "_base64"
 
-/* Returns true if the JSON text contains a literal or escaped NUL. cJSON would
- * silently truncate the string at that point. */
-static bool contains_nul(struct slice body)
+static bool starts_with_four_hex_digits(const char *at, size_t left)
+{
+    size_t digits = 0;
+
+    while (digits < 4 && digits < left && isxdigit((unsigned char)at[digits])) {
+        digits++;
+    }
+    return digits == 4;
+}
+
+/* Returns an error message if cJSON would silently truncate a string of the
+ * JSON text, and otherwise NULL. cJSON ends a string at a literal or escaped
+ * NUL, and decodes a \u escape with invalid digits as a NUL. */
+static const char *find_truncation(struct slice body)
 {
     const char *at = (const char *)body.ptr;
     size_t left = body.len;
 
     for (; left > 0; at++, left--) {
-        if (*at == '\0') {
-            return true;
+        if (*at == '\0' || (left >= 6 && memcmp(at, "\\u0000", 6) == 0)) {
+            return "JSON strings must not contain NUL (\\u0000); for binary "
+                   "data, use data_base64";
         }
         if (*at == '\\' && left > 1) {
-            if (left >= 6 && memcmp(at, "\\u0000", 6) == 0) {
-                return true;
+            if (at[1] == 'u' &&
+                !starts_with_four_hex_digits(at + 2, left - 2)) {
+                return "malformed JSON: \\u must be followed by four "
+                       "hexadecimal digits (write a backslash as \\\\)";
             }
             /* Skip the escaped character, which may be another backslash. */
             at++;
             left--;
         }
     }
-    return false;
+    return NULL;
 }
 
 static bool is_blank(const char *at, const char *end)
@@ -88,11 +103,11 @@ static bool is_blank(const char *at, const char *end)
 cJSON *input_parse_text(struct slice text, const char **why)
 {
     const char *start = (const char *)text.ptr, *end = NULL;
+    const char *truncation = find_truncation(text);
     cJSON *json;
 
-    if (text.len > 0 && contains_nul(text)) {
-        *why = "JSON strings must not contain NUL (\\u0000); for binary data, "
-               "use data_base64";
+    if (truncation != NULL) {
+        *why = truncation;
         return NULL;
     }
     json = text.len == 0

@@ -226,6 +226,23 @@ def test_an_export_fails_if_password_hashes_are_hidden() -> None:
     assert '/hidden/child' in last['message'], last
 
 
+def test_an_invalid_unicode_escape_is_rejected() -> None:
+    cli('create', '/escape', 'old')
+    for text in r'C:\users', r'a\u12', r'\u123g', r'\\\u 12', r'\ud83d\uzzzz':
+        body = '[{"op":"set","path":"/escape","data":"%s"}]' % text
+        equal(web('POST', '/v1/multi', body).status, 400, text)
+        cli('import', '--overwrite', status=2,
+            stdin=b'{"path":"/escape","data":"%s"}\n' % text.encode())
+    reply = web('POST', '/v1/multi',
+                r'[{"op":"delete","path":"/escape\upload"}]')
+    assert 'four hexadecimal digits' in reply.json['message'], reply
+    equal(cli('get', '/escape'), 'old')
+    for text in r'C:\\users', r'\u00e9\u00C9', r'\ud83d\ude00', r'\\u0000':
+        body = '[{"op":"set","path":"/escape","data":"%s"}]' % text
+        equal(web('POST', '/v1/multi', body).status, 200, text)
+        equal(cli('get', '/escape'), json.loads('"%s"' % text))
+
+
 def test_a_long_list_of_children_is_paginated() -> None:
     equal(web('POST', '/v1/node/list').status, 201)
     creates = ','.join('{"op":"create","path":"/list/n%04d"}' % n
