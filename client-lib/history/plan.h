@@ -34,6 +34,8 @@ struct plan_row {
     int64_t sequence;
     bool searched; /* the deletion of this missing parent has been searched for
                     */
+    /* The znode was restored earlier, and a client has deleted it again. */
+    bool deleted_again;
     /* The following fields are computed by plan_steps.c. */
     bool was_unfinished; /* an interrupted plan left temporary ACL entries */
     bool only_finishes;  /* no other step would remove those entries */
@@ -97,6 +99,9 @@ struct plan *plan_create(void);
 /* Returns the row for path, or NULL if there is none. */
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);
+/* Returns true if the path ends in ten digits, like that of a sequential znode.
+ */
+bool plan_path_is_numbered(const char *path);
 bool plan_row_has_action(const struct plan_row *row, enum corral_action action);
 /* Computes the plan's steps and work list from the rows. All states of the rows
  * must be known. Performs no I/O. */

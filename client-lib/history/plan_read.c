@@ -32,6 +32,7 @@ struct plan_reader {
      * of rows whose deletions are still to be found. */
     const char *counters_path;
     size_t deletions_wanted;
+    bool searched_later; /* an undo has searched for later deletions */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
@@ -130,21 +131,78 @@ static void handle_state_page(struct plan_reader *job,
 static void handle_counters_page(struct plan_reader *job,
                                  const struct corral_page *page);
 
-/* Searches for the deletions of missing znodes, whose sequence counters may
- * have risen between the earlier state and the deletion. */
-static void search_counters(struct plan_reader *job, const char *path,
-                            int depth, int64_t until)
+/* Returns true if the plan must not re-create the row's znode after a client
+ * has deleted a restored copy, as a consumer does with a queue item. An undo
+ * keeps all later changes. An undelete is asked for the znodes of a point in
+ * time, and therefore keeps only the deletions of sequential znodes. */
+static bool keeps_later_deletion(const struct plan_reader *job,
+                                 const struct plan_row *row)
 {
-    job->question =
-        (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
-                                        .moment = CORRAL_AT_ZXID,
-                                        .at = until,
-                                        .since_zxid = job->plan->out.zxid,
-                                        .depth = depth,
-                                        .flags = CORRAL_HISTORY_ONLY_DELETED};
+    return is_missing(row) && !row->only_parent &&
+           (job->options.kind == CORRAL_PLAN_UNDO ||
+            (job->options.kind == CORRAL_PLAN_UNDELETE &&
+             plan_path_is_numbered(row->path)));
+}
+
+/* Searches for the deletions of missing znodes after the zxid `since`. The
+ * sequence counters of those znodes may have risen before the deletion. flags
+ * must include CORRAL_HISTORY_VALUES to recognize restored copies. */
+static void search_deletions(struct plan_reader *job, const char *path,
+                             int depth, int64_t since, int64_t until, int flags)
+{
+    job->question = (struct corral_history_options){
+        .question = CORRAL_HISTORY_LOG,
+        .moment = CORRAL_AT_ZXID,
+        .at = until,
+        .since_zxid = since,
+        .depth = depth,
+        .flags = CORRAL_HISTORY_ONLY_DELETED | flags};
     job->counters_path = path;
     job->handle_page = handle_counters_page;
     send_query(job, path, NULL);
+}
+
+/* Returns the deepest path that covers all rows for which
+ * keeps_later_deletion() is true, or NULL if there is no such row. */
+static const char *find_later_deletions_path(const struct plan_reader *job)
+{
+    struct plan *plan = job->plan;
+    struct slice top = {0};
+    char *text;
+
+    for (struct map_link *link = map_first(&plan->rows); link != NULL;
+         link = map_next(&plan->rows, link)) {
+        if (keeps_later_deletion(job, MAP_ENTRY(link, struct plan_row, link))) {
+            top = slice_is_absent(top) ? link->key.bytes : top;
+            while (top.len > 1 && !path_is_within(link->key.bytes, top)) {
+                top = path_parent(top);
+            }
+        }
+    }
+    if (slice_is_absent(top)) {
+        return NULL;
+    }
+    text = memcpy(ARENA_NEW(plan->arena, char, top.len + 1), top.ptr, top.len);
+    text[top.len] = '\0';
+    return text;
+}
+
+/* Starts the search for deletions after the transaction that is being undone.
+ * Returns false if no search is needed. */
+static bool search_later_deletions(struct plan_reader *job)
+{
+    const char *path =
+        job->options.kind == CORRAL_PLAN_UNDO && !job->searched_later
+            ? find_later_deletions_path(job)
+            : NULL;
+
+    if (path != NULL) {
+        job->searched_later = true;
+        job->deletions_wanted = SIZE_MAX;
+        search_deletions(job, path, CORRAL_ALL_DEPTHS, job->options.at,
+                         job->plan->out.base, CORRAL_HISTORY_VALUES);
+    }
+    return path != NULL;
 }
 
 /* Queries the next unknown state of a row. Once all states are known, builds
@@ -176,13 +234,16 @@ static void fetch_missing_states(struct plan_reader *job)
         if (row->only_parent && is_missing(row) && !row->searched) {
             row->searched = true;
             job->deletions_wanted = 1;
-            search_counters(job, row->path, 0, plan->out.base);
+            search_deletions(job, row->path, 0, plan->out.zxid, plan->out.base,
+                             0);
             return;
         }
         add_parent_row(plan, row);
     }
-    plan_build_steps(plan);
-    plan_dry_run(plan);
+    if (!search_later_deletions(job)) {
+        plan_build_steps(plan);
+        plan_dry_run(plan);
+    }
 }
 
 static void handle_state_page(struct plan_reader *job,
@@ -206,6 +267,15 @@ static void handle_state_page(struct plan_reader *job,
     fetch_missing_states(job);
 }
 
+/* Returns true if the deleted znode may have been a restored copy of `then`. A
+ * znode with other data merely reused the name. */
+static bool is_restored_copy(const struct corral_entry *then,
+                             const struct corral_entry *deleted)
+{
+    return deleted->stat.czxid > then->stat.czxid &&
+           (entries_difference_mask(then, deleted) & CORRAL_DIFFERS_DATA) == 0;
+}
+
 static void handle_counters_page(struct plan_reader *job,
                                  const struct corral_page *page)
 {
@@ -221,6 +291,8 @@ static void handle_counters_page(struct plan_reader *job,
         if (entry_sequence(entry) > row->sequence) {
             row->sequence = entry_sequence(entry);
         }
+        row->deleted_again |= keeps_later_deletion(job, row) &&
+                              is_restored_copy(row->states[PLAN_THEN], entry);
         job->deletions_wanted -=
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }
@@ -339,6 +411,7 @@ static void on_compared(void *arg, struct corral_diff *diff)
 {
     struct plan_reader *job = arg;
     struct plan *plan = job->plan;
+    bool later;
 
     plan->diff = diff;
     plan->out.notes = diff->notes;
@@ -396,9 +469,12 @@ static void on_compared(void *arg, struct corral_diff *diff)
         return;
     }
     add_replaced_rows(plan, diff);
-    search_counters(
+    later = find_later_deletions_path(job) != NULL;
+    search_deletions(
         job, job->path, job->options.depth == 0 ? 0 : CORRAL_ALL_DEPTHS,
-        job->last_deletion != 0 ? job->last_deletion : plan->out.base);
+        plan->out.zxid,
+        job->last_deletion != 0 && !later ? job->last_deletion : plan->out.base,
+        later ? CORRAL_HISTORY_VALUES : 0);
 }
 
 static void begin_revert(struct plan_reader *job, enum corral_moment moment,

@@ -241,14 +241,12 @@ static void add_row_steps(const struct plan *plan, struct plan_row *row)
     }
 }
 
-/* Records whether a child that the plan creates has a sequence number. */
-static void record_child_number(struct plan_row *parent, const char *path)
+bool plan_path_is_numbered(const char *path)
 {
     size_t len = strlen(path);
     const char *digits = path + len - min_size(len, SEQUENCE_DIGITS);
 
-    parent->has_numbered_child |=
-        strspn(digits, "0123456789") == SEQUENCE_DIGITS;
+    return strspn(digits, "0123456789") == SEQUENCE_DIGITS;
 }
 
 /* Adjusts a row's steps according to what happens to its children, for example
@@ -268,10 +266,14 @@ static void adjust_steps_for_children(struct plan_row *row)
                row->only_parent) {
         row->steps_count = row->children_created > 0;
         step->why = CORRAL_WHY_PARENT;
+    } else if (plan_row_has_action(row, CORRAL_STEP_CREATE) &&
+               row->deleted_again && row->children_created == 0) {
+        step->action = CORRAL_STEP_STAYS;
+        step->why = CORRAL_WHY_CHANGED;
     }
     if (parent != NULL && plan_row_has_action(row, CORRAL_STEP_CREATE)) {
         parent->children_created++;
-        record_child_number(parent, row->path);
+        parent->has_numbered_child |= plan_path_is_numbered(row->path);
     } else if (parent != NULL && plan_row_has_action(row, CORRAL_STEP_DELETE)) {
         parent->children_deleted++;
     }

@@ -135,11 +135,11 @@ def test_restore_does_not_reuse_later_sequence_numbers() -> None:
     with served('') as (conn, cli):
         create(conn, '/jobs')
         create(conn, '/jobs/a')
-        early = last_zxid(conn)
-        conn.must('delete', path='/jobs/a')
-        deletion = last_zxid(conn)
-        for words in (['revert', '/jobs', '-R', '--at', early],
-                      ['undo', deletion]):
+        for undoes in False, True:
+            early = last_zxid(conn)
+            conn.must('delete', path='/jobs/a')
+            words = ['undo', last_zxid(conn)] if undoes else \
+                ['revert', '/jobs', '-R', '--at', early]
             raise_counter(conn, '/jobs', counter(conn, '/jobs') + 10)
             used = counter(conn, '/jobs')
             cli('deleteall', '/jobs')

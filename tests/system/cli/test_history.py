@@ -461,7 +461,7 @@ def test_undo_of_a_large_deleteall_uses_several_transactions() -> None:
         cli('deleteall', '/large')
         plan = cli('undo', hex(zk.exists('/').pzxid), '-y')
         assert 'in 3 transactions' in plan, plan
-        assert 'first stop the consumers' in plan, plan
+        assert 'run the same command again.' in plan, plan
         assert nodes(zk, '/large') == before
 
 

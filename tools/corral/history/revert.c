@@ -208,9 +208,11 @@ static void print_plan(const struct plan_job *job)
         if (job->options.kind != CORRAL_PLAN_UNDO) {
             (void)printf(" with --at 0x%" PRIx64, (uint64_t)plan->zxid);
         }
-        (void)puts(".\nThe second run also re-creates znodes that clients "
-                   "have deleted in the meantime, so first stop the consumers "
-                   "of any restored queue.");
+        (void)puts(
+            job->options.kind == CORRAL_PLAN_REVERT
+                ? ".\nThe second run also reverts the changes that clients "
+                  "have made in the meantime."
+                : ".");
     }
     if (acls > 0) {
         (void)printf("ACLs to set: %zu.\n", acls);

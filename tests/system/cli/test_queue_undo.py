@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""The recovery of a deleted queue does not repeat finished jobs."""
+
+from typing import Iterator, List
+
+from harness import named_tests, zkwire
+from harness.checks import equal
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
+
+server: CorralServer = named_tests.UNSET
+owner: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    """The owner of the queue is no administrator."""
+    global server, owner
+    with CorralServer() as server:
+        owner = Cli(server.hosts, CORRAL_AUTH='digest:owner:secret')
+        with zkwire.open_session(server.address, 'owner:secret') as conn:
+            acl = [(31, 'auth', '')]
+            for path in '/app', '/app/q', '/app/q/entries', '/app/q/taken':
+                conn.must('create', path=path, acl=acl)
+            for job in range(10):
+                conn.must('create', path='/app/q/entries/entry-100-', flags=2,
+                          data=b'%d' % job, acl=acl)
+        yield
+
+
+def work(count: int) -> List[int]:
+    return [int(owner('queue', 'take', '--attempts', '3', '/app/q', '--',
+                      'cat')) for _ in range(count)]
+
+
+def expect_jobs(first: int) -> None:
+    equal(int(owner('queue', 'count', '/app/q')), 10 - first)
+    equal(work(10 - first), list(range(first, 10)))
+
+
+def last_change(path: str) -> int:
+    return int(owner.json('log', '-n', '1', path)[0]['zxid'], 16)
+
+
+def test_a_repeated_undo_skips_the_jobs_that_have_finished_since() -> None:
+    owner('deleteall', '/app/q')
+    undo = 'undo', '--yes', hex(last_change('/app/q'))
+    owner(*undo)
+    work(2)
+    equal(owner(*undo, status=5).count('has changed since then'), 2)
+    expect_jobs(2)
+
+
+def test_a_repeated_revert_skips_the_jobs_that_have_finished_since() -> None:
+    owner('deleteall', '/app/q')
+    before = hex(last_change('/app/q') - 1)
+    owner('revert', '--yes', '--deleted', '/app/q')
+    work(2)
+    owner('revert', '--yes', '--deleted', '/app/q', status=5)
+    owner('revert', '--yes', '--deleted', '--at', before, '/app/q', status=5)
+    expect_jobs(2)
+    owner('revert', '--yes', '-R', '--at', before, '/app/q')
+    expect_jobs(0)
+
+
+def test_jobs_are_restored_although_new_jobs_have_reused_their_names() -> None:
+    owner('deleteall', '/app/q')
+    deletion = hex(last_change('/app/q'))
+    for _ in range(3):
+        owner('queue', 'put', '/app/q', '9')
+    work(3)
+    owner('deleteall', '/app/q')
+    owner('undo', '--yes', deletion)
+    expect_jobs(0)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
