@@ -65,6 +65,7 @@ client_sources = \
 	client-lib/net/names.c client-lib/net/names.h \
 	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \
 	client-lib/history/plan.h client-lib/history/plan_batch.c \
+	client-lib/history/deletion.c client-lib/history/deletion.h \
 	client-lib/history/plan_apply.c client-lib/history/plan_read.c \
 	client-lib/history/plan_steps.c \
 	client-lib/acl_text.c client-lib/acl_text.h \

@@ -105,7 +105,9 @@ enum corral_plan_kind {
      * before the most recent deletion of the path. To cover a whole recursive
      * delete, the plan also includes the preceding deletions in the subtree
      * that were at most 5 seconds apart. For an administrator, they must also
-     * come from the same session. */
+     * come from the same session. The search skips finished queue items, and,
+     * if one transaction deleted the path together with descendants, all
+     * deletions of single znodes. */
     CORRAL_PLAN_UNDELETE
 };
 

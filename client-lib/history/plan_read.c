@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/history/deletion.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "client-lib/sized.h"
@@ -12,9 +13,6 @@
 #include "proto/path.h"
 
 #define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
-/* The longest pause between two deletions that are considered part of the same
- * recursive deletion. */
-#define DELETION_PAUSE_MAX_MS 5000
 
 struct plan_reader {
     struct plan *plan;
@@ -26,8 +24,8 @@ struct plan_reader {
                         const struct corral_page *page);
     struct map_link *row;  /* the next row whose states must be fetched */
     enum plan_state state; /* the state that the current query fetches */
-    /* The latest deletion that the plan reverses, or 0 if it is unknown. */
-    int64_t last_deletion;
+    struct deletion
+        deletion; /* the recursive deletion that the plan reverses */
     /* The path at or below which deletions are being searched, and the number
      * of rows whose deletions are still to be found. */
     const char *counters_path;
@@ -473,7 +471,8 @@ static void on_compared(void *arg, struct corral_diff *diff)
     search_deletions(
         job, job->path, job->options.depth == 0 ? 0 : CORRAL_ALL_DEPTHS,
         plan->out.zxid,
-        job->last_deletion != 0 && !later ? job->last_deletion : plan->out.base,
+        job->deletion.last_zxid != 0 && !later ? job->deletion.last_zxid
+                                               : plan->out.base,
         later ? CORRAL_HISTORY_VALUES : 0);
 }
 
@@ -501,38 +500,6 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
 
 /* ---- finding the last deletion ------------------------------------------- */
 
-/* Checks whether entry, the next older change in the history, belongs to the
- * recursive deletion that is being traced back. If so, moves the start of the
- * deletion (plan->out.cause) back to entry. Returns false if the deletion began
- * after entry.
- *
- * A non-atomic recursive deletion consists of one transaction per znode,
- * children first. The session IDs in the entries are 0 unless the client is an
- * administrator. */
-static bool trace_back_recursive_deletion(struct plan *plan,
-                                          const struct corral_entry *entry)
-{
-    const struct corral_entry *first = plan->out.cause;
-
-    if (first != NULL) {
-        if (entry->kind == CORRAL_ENTRY_GAP ||
-            first->time - entry->time > DELETION_PAUSE_MAX_MS) {
-            return false;
-        }
-        if (entry->session != first->session) {
-            return true;
-        }
-        if (entry->kind == CORRAL_ENTRY_CREATED && entry->zxid < first->zxid &&
-            entry->node_kind != CORRAL_EPHEMERAL) {
-            return false;
-        }
-    }
-    if (entry->kind == CORRAL_ENTRY_DELETED) {
-        plan->out.cause = entry_copy(plan->arena, entry);
-    }
-    return true;
-}
-
 /* Handles a page of the search for the last deletion. The search first reads
  * the log of the znode itself back to its last deletion, and then the log of
  * the subtree backward from that point. If the znode was never deleted, the
@@ -541,25 +508,27 @@ static void handle_deletions_page(struct plan_reader *job,
                                   const struct corral_page *page)
 {
     struct plan *plan = job->plan;
+    struct deletion *deletion = &job->deletion;
     bool alone = job->question.depth == 0, more = true;
     const struct corral_entry *cause;
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
-        more = trace_back_recursive_deletion(plan, &page->entries[i]) &&
-               !(alone && plan->out.cause != NULL);
-        if (job->last_deletion == 0 && plan->out.cause != NULL) {
-            job->last_deletion = plan->out.cause->zxid;
-        }
+        more = deletion_trace_back(deletion, &page->entries[i], plan->arena) &&
+               !(alone && deletion->first != NULL);
     }
-    cause = plan->out.cause;
     if (more && page->next != NULL &&
-        (cause == NULL || job->question.since_time != 0)) {
+        (deletion->first == NULL || job->question.since_time != 0)) {
         send_query(job, job->path, page->next);
-    } else if (alone ? job->options.depth != 0
-                     : more && cause != NULL &&
-                           (cause->zxid < job->question.at ||
-                            job->question.since_time == 0)) {
+        return;
+    }
+    deletion_end_transaction(deletion);
+    cause = plan->out.cause = deletion->first;
+    deletion->has_root |= alone && cause != NULL;
+    if (alone ? job->options.depth != 0
+              : more && cause != NULL &&
+                    (cause->zxid < job->question.at ||
+                     job->question.since_time == 0)) {
         /* Search the subtree for earlier deletions. Limit the search with
          * since_time if a deletion has already been found, because the server
          * would otherwise scan its entire history. */

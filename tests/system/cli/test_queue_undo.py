@@ -41,6 +41,40 @@ def last_change(path: str) -> int:
     return int(owner.json('log', '-n', '1', path)[0]['zxid'], 16)
 
 
+def delete_in_batches(size: int) -> None:
+    """Deletes the queue as ZooKeeper's clients do, children first."""
+    paths = owner('ls', '-R', '/app/q').split()[::-1]
+    for start in range(0, len(paths), size):
+        owner('multi', stdin=''.join(
+            'delete %s\n' % path
+            for path in paths[start:start + size]).encode())
+
+
+def test_revert_omits_the_jobs_that_finished_before_a_deleteall() -> None:
+    work(5)
+    # A consumer of a queue without locks deletes only the item.
+    owner('delete', '/app/q/entries/entry-100-0000000005')
+    owner('deleteall', '/app/q')
+    owner('revert', '--yes', '--deleted', '/app/q')
+    expect_jobs(6)
+
+
+def test_revert_of_a_parent_omits_the_finished_jobs() -> None:
+    work(6)
+    owner('deleteall', '/app/q')
+    owner('revert', '--yes', '--deleted', '/app')
+    expect_jobs(6)
+
+
+def test_revert_covers_all_batches_but_not_the_finished_jobs() -> None:
+    for round, size in enumerate((1, 3, 4, 5), 1):
+        work(1)
+        delete_in_batches(size)
+        owner('revert', '--yes', '--deleted', '/app/q')
+        equal(int(owner('queue', 'count', '/app/q')), 10 - round, size)
+    expect_jobs(4)
+
+
 def test_a_repeated_undo_skips_the_jobs_that_have_finished_since() -> None:
     owner('deleteall', '/app/q')
     undo = 'undo', '--yes', hex(last_change('/app/q'))

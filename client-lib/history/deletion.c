@@ -1,0 +1,83 @@
+/* Decides which transactions belong to a recursive deletion. The session IDs in
+ * the entries are 0 unless the client is an administrator, so the decision also
+ * uses what each transaction deleted. This file performs no I/O. */
+#include "client-lib/history/deletion.h"
+
+#include "client-lib/history/entries.h"
+#include "client-lib/history/plan.h"
+
+/* Returns true if the pending transaction is an application's ordinary work. */
+static bool is_unrelated(const struct deletion *deletion)
+{
+    const struct deletion_txn *txn = &deletion->pending;
+
+    /* A deletion that ends in a batch consists only of batches. */
+    if (deletion->ends_in_batch) {
+        return txn->others <= 1;
+    }
+    /* A queue consumer deletes a finished item together with its lock. */
+    return txn->others == 1 && txn->numbered && txn->ephemerals > 0;
+}
+
+void deletion_end_transaction(struct deletion *deletion)
+{
+    const struct deletion_txn *txn = &deletion->pending;
+
+    if (txn->entry == NULL) {
+        return;
+    }
+    if (txn->entry->zxid == deletion->last_zxid) {
+        deletion->ends_in_batch =
+            deletion->has_root && txn->ephemerals + txn->others > 1;
+        deletion->first = txn->entry;
+    } else if (!is_unrelated(deletion)) {
+        deletion->first = txn->entry;
+    }
+    deletion->pending = (struct deletion_txn){0};
+}
+
+static void add_entry(struct deletion *deletion,
+                      const struct corral_entry *entry)
+{
+    struct deletion_txn *txn = &deletion->pending;
+
+    txn->entry = entry;
+    if (entry->node_kind == CORRAL_EPHEMERAL) {
+        txn->ephemerals++;
+    } else {
+        txn->others++;
+        txn->numbered |= plan_path_is_numbered(entry->path);
+    }
+    if (deletion->first == NULL) {
+        deletion->first = entry;
+        deletion->last_zxid = entry->zxid;
+    }
+}
+
+bool deletion_trace_back(struct deletion *deletion,
+                         const struct corral_entry *entry, struct arena *arena)
+{
+    const struct corral_entry *pending = deletion->pending.entry, *first;
+
+    if (pending != NULL && pending->zxid != entry->zxid) {
+        deletion_end_transaction(deletion);
+    }
+    first = deletion->first;
+    if (first != NULL) {
+        if (entry->kind == CORRAL_ENTRY_GAP ||
+            first->time - entry->time > DELETION_PAUSE_MAX_MS) {
+            return false;
+        }
+        if (entry->session != first->session) {
+            return true;
+        }
+        if (entry->kind == CORRAL_ENTRY_CREATED && entry->zxid < first->zxid &&
+            entry->node_kind != CORRAL_EPHEMERAL) {
+            return false;
+        }
+    }
+    if (entry->kind == CORRAL_ENTRY_DELETED) {
+        add_entry(deletion, entry_copy(arena, entry));
+    }
+    return true;
+}

@@ -1,0 +1,40 @@
+/* Finds the start of a recursive deletion, which may consist of one
+ * transaction, of several batches, or of one transaction per znode. */
+#ifndef CORRAL_CLIENT_DELETION_H
+#define CORRAL_CLIENT_DELETION_H
+
+#include <corral/history.h>
+
+#include "base/arena.h"
+
+/* The longest pause between two deletions that are considered part of the same
+ * recursive deletion. */
+#define DELETION_PAUSE_MAX_MS 5000
+
+/* The deletions of one transaction. */
+struct deletion_txn {
+    const struct corral_entry *entry; /* NULL if there is no deletion */
+    size_t ephemerals, others;
+    bool numbered; /* one of the others is a sequential znode */
+};
+
+/* The state of a search. The caller zeroes it before the first entry. */
+struct deletion {
+    /* The earliest change that is known to belong to the deletion, or NULL. */
+    const struct corral_entry *first;
+    int64_t last_zxid; /* the last transaction of the deletion, or 0 */
+    /* The caller sets this field if last_zxid deleted the searched path. */
+    bool has_root;
+    bool ends_in_batch; /* last_zxid deleted that path with descendants */
+    struct deletion_txn pending; /* the transaction that is being read */
+};
+
+/* Examines the next older change in the history. Returns false if the deletion
+ * began after that change. Copies entries into arena. */
+bool deletion_trace_back(struct deletion *deletion,
+                         const struct corral_entry *entry, struct arena *arena);
+/* Updates deletion->first with the transaction that was being read. Must be
+ * called after the last entry of each query. */
+void deletion_end_transaction(struct deletion *deletion);
+
+#endif
