@@ -251,6 +251,7 @@ struct cli_option {
     /* The description, which is wrapped automatically. NULL hides the option,
      * and "" lists the option together with the next one. */
     const char *help;
+    bool overwrites; /* the option has the effect of CLI_OVERWRITES */
 };
 
 enum {
@@ -367,6 +368,9 @@ enum cli_flags {
        that server is not at the default address. */
     CLI_INSPECTS = 1024,
     CLI_NO_SESSION = 2048, /* Opens no session, and so sends no password. */
+    /* Deletes or overwrites what is at its path, and therefore rejects a path
+     * with a trailing slash. */
+    CLI_OVERWRITES = 4096,
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =

@@ -10,19 +10,42 @@
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 
+static bool overwrites_path(const struct cli_command *command,
+                            const struct cli_args *args)
+{
+    for (size_t i = 0; i < CLI_OPTIONS_MAX; i++) {
+        if (args->values[i] != NULL && args->options[i].overwrites) {
+            return true;
+        }
+    }
+    return (command->flags & CLI_OVERWRITES) != 0;
+}
+
 /* Removes the trailing slash that completion leaves on a path, as in "ls /a/".
  * The create command is exempt, because a sequential znode's name prefix may be
- * empty. */
-static void strip_trailing_slash(const struct cli_command *command,
+ * empty. A destructive command fails instead, because "/tenants/$NAME" with an
+ * empty variable would select all tenants. The interactive shell has no
+ * variables. Returns the exit status. */
+static int handle_trailing_slash(const struct cli *cli,
+                                 const struct cli_command *command,
                                  struct cli_args *args)
 {
     char *path = args->count > 0 ? args->words[0] : NULL;
     size_t len = path == NULL ? 0 : strlen(path);
 
-    if (len > 2 && path[0] == '/' && path[len - 1] == '/' &&
-        path[len - 2] != '/' && strcmp(command->name, "create") != 0) {
-        path[len - 1] = '\0';
+    if (len <= 2 || path[0] != '/' || path[len - 1] != '/' ||
+        path[len - 2] == '/' || strcmp(command->name, "create") == 0) {
+        return CLI_OK;
     }
+    if (!cli->prompt && overwrites_path(command, args)) {
+        return cli_error(
+            cli, CLI_USAGE,
+            "%s: invalid path %.512s: the path ends with a slash (check "
+            "for an empty shell variable, or remove the slash)",
+            command->name, path);
+    }
+    path[len - 1] = '\0';
+    return CLI_OK;
 }
 
 static int apply_settings(struct cli *cli, const struct cli_command *command,
@@ -112,7 +135,8 @@ static int dispatch_command(struct cli *cli, char **words, int count)
             "%s: --release-delay requires a command to run (add -- COMMAND)",
             command->name);
     }
-    status = apply_settings(cli, command, &args);
+    status = handle_trailing_slash(cli, command, &args);
+    status = status == CLI_OK ? apply_settings(cli, command, &args) : status;
     if (status != CLI_OK) {
         return status;
     }
@@ -120,7 +144,6 @@ static int dispatch_command(struct cli *cli, char **words, int count)
     cli->color = cli->color && !cli->json;
     args.dash_is_stdin = !cli->shell;
     reason_set(""); /* Clear the error reason of an earlier command. */
-    strip_trailing_slash(command, &args);
     cli->wants_helper = args.command != NULL;
     cli->release_delay_ms = args.delay_ms;
     status = connect_and_run(cli, command, &args);

@@ -109,6 +109,42 @@ def test_a_backup_is_not_replaced_by_its_own_export() -> None:
     root('backup', 'verify', 'only')
 
 
+def test_an_empty_variable_does_not_select_the_parent_of_a_subtree() -> None:
+    cli('create', '-p', '/app/tenant/znode')
+    root('quota', 'set', '/app', '-N', '100')
+    root('export', '/app/tenant', 'tenant')
+    zxid = root.json('log', '-n', '1', '/app')[0]['zxid']
+    before = root('log', '-R', '/')
+    for line in ('deleteall /app/', 'rmr /app/', 'delete /app/tenant/znode/',
+                 'set /app/ x', 'setacl -R /app/ world:anyone:r',
+                 'revert -y -R --at %s /app/' % zxid,
+                 'undo -y %s /app/' % zxid,
+                 'log --redact -y -R /app/', 'quota set /app/ -N 1',
+                 'quota delete /app/', 'subtree-acl set /app/ world:anyone:r',
+                 'subtree-acl dry-run /app/ world:anyone:r',
+                 'subtree-acl remove /app/',
+                 'import --overwrite --to /app/ tenant'):
+        root(*line.split(), status=2)
+        root(stdin=line.encode(), status=2)
+    assert b'empty shell variable' in cli.result('deleteall', '/app/')[2]
+    equal(root('log', '-R', '/'), before)
+
+
+def test_a_trailing_slash_from_completion_is_accepted_where_it_is_safe(
+) -> None:
+    cli('create', '/app/child')
+    for command in 'ls', 'get', 'tree', 'log', 'export', 'getacl':
+        equal(root(command, '/app/'), root(command, '/app'))
+    equal(cli('create', '-s', '/app/'), '/app/0000000001\n')
+    cli('set', '/', 'root')
+    terminal = Terminal(cli, home=server.directory)
+    terminal.see('> ')
+    terminal.type('deleteall /app/\n')
+    terminal.see('znodes deleted: 3')
+    terminal.type('quit\n')
+    equal(terminal.end(), 0)
+
+
 def test_a_server_address_as_data_is_rejected_if_stdin_has_data() -> None:
     for words in (('set', '/app', '-s', 'prod:2181'),
                   ('set', '/app', '-s', 'a:2181,[::1]:2182/chroot'),

@@ -325,7 +325,7 @@ static int run_list(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_fence_commands[] = {
     {"subtree-acl set", "PATH [ACL...]", "Restrict access to a whole subtree.",
-     NULL, 1, -1, run_set, CLI_ADMIN,
+     NULL, 1, -1, run_set, CLI_ADMIN | CLI_OVERWRITES,
      .example = "subtree-acl set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
      "\n"
@@ -334,7 +334,7 @@ const struct cli_command cli_fence_commands[] = {
      "ACL.\n"},
     {"subtree-acl dry-run", "PATH ACL...",
      "Test a subtree ACL without denying requests.", NULL, 2, -1,
-     run_fence_dry_run, CLI_ADMIN,
+     run_fence_dry_run, CLI_ADMIN | CLI_OVERWRITES,
      .example = "subtree-acl dry-run /shop ip:10.0.1.0/24:cdrwa",
      .notes = "The servers store the ACL and count the requests that it would "
               "deny. To see the counts, run 'corral subtree-acl list'. To "
@@ -348,5 +348,6 @@ const struct cli_command cli_fence_commands[] = {
               "status is 3. If a server did not respond, the status is 1.\n"},
     {"subtree-acl remove", "[--dry-run-acl] PATH",
      "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,
-     run_remove, CLI_ADMIN, .example = "subtree-acl remove /shop"},
+     run_remove, CLI_ADMIN | CLI_OVERWRITES,
+     .example = "subtree-acl remove /shop"},
     {0}};

@@ -403,7 +403,8 @@ static int run_web(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_admin_commands[] = {
     {"quota set", "PATH [-n COUNT] [-b BYTES] [-N COUNT] [-B BYTES]",
      "Set a quota on a subtree's znode count or data size.", cli_quota_options,
-     1, 1, cli_quota_set, CLI_ADMIN, .example = "quota set /app -N 10000",
+     1, 1, cli_quota_set, CLI_ADMIN | CLI_OVERWRITES,
+     .example = "quota set /app -N 10000",
      .notes = "Exceeding a soft limit logs a warning. A write that would "
               "exceed a hard limit is rejected. BYTES accepts suffixes, as in "
               "100k or 50M. The value -1 removes a limit. The servers enforce "
@@ -412,8 +413,8 @@ const struct cli_command cli_admin_commands[] = {
      cli_quota_list, CLI_ADMIN | CLI_INSPECTS, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
      "Remove some or all limits of a subtree's quota.",
-     cli_quota_delete_options, 1, 1, cli_quota_delete, CLI_ADMIN,
-     .example = "quota delete /app"},
+     cli_quota_delete_options, 1, 1, cli_quota_delete,
+     CLI_ADMIN | CLI_OVERWRITES, .example = "quota delete /app"},
     {"status", "[--wait DURATION]",
      "Show the role, lag and health of each server.", status_options, 0, 0,
      status_show, CLI_ADMIN | CLI_INSPECTS, .example = "status -s alpha:2181",

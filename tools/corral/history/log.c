@@ -47,7 +47,8 @@ static const struct cli_option log_options[] = {
      .excludes = {'p', 'n', OPTION_SINCE, CLI_OPTION_AT, OPTION_USER,
                   OPTION_DELETED},
      .help = "permanently redact the earlier values of PATH from the\n"
-             "history of all servers"},
+             "history of all servers",
+     .overwrites = true},
     {'y', "yes",
      .help = "with --redact, do not ask for confirmation on a terminal"},
     {0}};

@@ -504,5 +504,5 @@ const struct cli_command cli_revert_commands[] = {
          "before you confirm, the command fails with exit status 5.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
-     run_revert, .example = "revert --deleted /app"},
+     run_revert, CLI_OVERWRITES, .example = "revert --deleted /app"},
     {0}};

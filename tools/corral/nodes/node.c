@@ -554,12 +554,12 @@ const struct cli_command cli_node_commands[] = {
               "receives the data unchanged. If other output follows, such as "
               "that of --stat, it starts on a new line.\n"},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
-     "Replace the data of a znode.", set_options, 1, 2, run_set,
+     "Replace the data of a znode.", set_options, 1, 2, run_set, CLI_OVERWRITES,
      .example = "set -v 3 /app/color green",
      .notes = "In this command, -s means --stat. To select a server, use "
               "--servers.\n"},
     {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
-     version_options, 1, 1, run_delete, CLI_CLIENT,
+     version_options, 1, 1, run_delete, CLI_CLIENT | CLI_OVERWRITES,
      .notes = "You can break a lock by deleting the holder's znode. In the "
               "default layout, each holder or waiter of an exclusive lock has "
               "two znodes, one in kazoo's format and one in Curator's. If PATH "
@@ -576,6 +576,7 @@ const struct cli_command cli_node_commands[] = {
      getacl_options, 1, 1, run_getacl, CLI_CLIENT, .example = "getacl /app"},
     {"setacl", "[-v ACL-VERSION | -R] [-s] PATH ACL",
      "Replace the ACL of a znode.", setacl_options, 2, 2, run_setacl,
+     CLI_OVERWRITES,
      .example = "--auth digest:bob:secret setacl -R /app creator",
      .notes = ACL_NOTES},
     {0}};

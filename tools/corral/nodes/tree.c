@@ -422,7 +422,8 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_tree_commands[] = {
     {"deleteall", "PATH", "Delete a znode and all of its descendants.",
-     deleteall_options, 1, 1, run_deleteall, .example = "deleteall /app",
+     deleteall_options, 1, 1, run_deleteall, CLI_OVERWRITES,
+     .example = "deleteall /app",
      .notes = "A subtree of up to 10,000 znodes is deleted in one transaction. "
               "If you lack permission to delete one of its znodes, nothing is "
               "deleted. Larger subtrees, and subtrees on ZooKeeper, are "
