@@ -16,7 +16,6 @@
 #include "tools/corral/text_file.h"
 
 #define FILE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
-#define STDIN_WAIT_MS 2000        /* how long to wait for data from a pipe */
 
 FILE *cli_open_input(const struct cli *cli, const char *name)
 {
@@ -141,24 +140,15 @@ static bool is_server_address(const char *word, bool needs_port)
     return true;
 }
 
-/* Returns true if a file or a pipe on standard input has data. It does not
- * consume the data. */
-static bool stdin_has_data(void)
-{
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    int bytes = 0;
-
-    return isatty(STDIN_FILENO) != 1 && poll(&input, 1, STDIN_WAIT_MS) > 0 &&
-           ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
-}
-
 bool cli_stdin_may_have_data(void)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     struct stat status;
+    int bytes = 0;
 
     if (poll(&input, 1, 0) > 0) {
-        return stdin_has_data();
+        return isatty(STDIN_FILENO) != 1 &&
+               ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
     }
     /* The program that writes to the pipe may not have begun its output. */
     return fstat(STDIN_FILENO, &status) == 0 && S_ISFIFO(status.st_mode);
@@ -166,8 +156,7 @@ bool cli_stdin_may_have_data(void)
 
 /* Detects "set PATH -s HOST:PORT", where -s is an option of the command and the
  * address is therefore taken as the data. Asks a user at a terminal, even if
- * the port is missing. In a script, fails if standard input also has data, and
- * otherwise only warns, because the address may be the intended data. */
+ * the port is missing, and fails in a script. */
 static int check_data_is_not_address(struct cli *cli,
                                      const struct cli_args *args,
                                      const char *word)
@@ -179,26 +168,16 @@ static int check_data_is_not_address(struct cli *cli,
         !is_server_address(word, !asks)) {
         return CLI_OK;
     }
-    if (args->dash_is_stdin && stdin_has_data()) {
-        return cli_error(
-            cli, CLI_USAGE,
-            "%s: -s does not select a server here, so %.300s would be stored "
-            "as the znode's data and standard input would be ignored (use "
-            "--servers to select a server, and - to read stdin)",
-            args->name, word);
+    (void)snprintf(text, sizeof(text),
+                   "%s: -s does not select a server here, so %.300s would be "
+                   "stored as the znode's data (use --servers to select a "
+                   "server, or put -- before the data)",
+                   args->name, word);
+    if (!asks) {
+        return cli_error(cli, CLI_USAGE, "%s", text);
     }
-    (void)snprintf(
-        text, sizeof(text),
-        "warning: -s does not select a server here, so %.300s is "
-        "written as the data (use --servers to select a server, or put "
-        "-s before the path to avoid this warning)",
-        word);
-    if (asks) {
-        cli_warn(cli, text);
-        return cli_ask_confirmation(cli, args->name);
-    }
-    cli_notice(cli, "%s", text);
-    return CLI_OK;
+    cli_warn(cli, text);
+    return cli_ask_confirmation(cli, args->name);
 }
 
 int cli_read_data(struct cli *cli, const struct cli_args *args,

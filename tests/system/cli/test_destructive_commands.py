@@ -159,15 +159,16 @@ def test_a_server_address_as_data_is_rejected_if_stdin_has_data() -> None:
     assert 'new' not in cli('ls', '/')
 
 
-def test_a_server_address_as_data_gets_a_warning() -> None:
-    cli('create', '/address')
-    status, _, err = cli.result('set', '/address', '-s', 'prod:2181')
-    equal((status, b'--servers' in err), (0, True))
+def test_a_server_address_as_data_needs_a_separator_in_a_script() -> None:
+    cli('create', '/address', 'old')
+    for line in 'set /address -s prod:2181', 'create /new -s prod:2181':
+        status, _, err = cli.result('-q', *line.split())
+        equal((status, b'--servers' in err), (2, True))
+        cli(stdin=line.encode(), status=2)
+    equal(cli('get', '/address'), 'old')
+    assert 'new' not in cli('ls', '/')
+    cli('set', '/address', '-s', '--', 'prod:2181')
     equal(cli('get', '/address'), 'prod:2181')
-    # A pipe that stays open without data must not block the command.
-    idle = cli.start('-q', 'set', '/address', '-s', 'other:2181',
-                     stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
-    equal(idle.wait(60), 0)
     for words in (('-s', '/address', 'prod:2181'), ('/address', '-s', '12:30'),
                   ('/address', '-s', 'text'), ('/address', 'prod:2181', '-s')):
         status, _, err = cli.result('set', *words, stdin=b'unrelated')
