@@ -539,9 +539,11 @@ def test_data_and_what_follows() -> None:
         assert re.fullmatch(r'[xz]\nchanged /d 0x\w+\n', out), out
         for item in ('one', 'two'):
             cli('queue', 'put', '/q', '-', stdin=item.encode())
-        code, out, _ = cli.result('queue', 'take', '--repeat', '--wait', '0',
-                                  '/q')
-        equal((code, out), (121, b'one\ntwo'))
+        with tempfile.TemporaryFile() as file:
+            code = cli.start('-q', 'queue', 'take', '--repeat', '--wait', '0',
+                             '/q', stdout=file).wait(60)
+            file.seek(0)
+            equal((code, file.read()), (121, b'one\ntwo'))
 
 
 def quotas(cli):

@@ -47,6 +47,16 @@ def test_an_item_that_cannot_be_written_stays_in_the_queue() -> None:
             equal(cli('queue', 'count', path), '1\n')
 
 
+def test_repeated_takes_do_not_fill_a_pipe() -> None:
+    take = 'queue', 'take', '--wait', '0', '/jobs'
+    for item in 'abc':
+        cli('queue', 'put', '/jobs', item)
+    status, out, errors = cli.result(*take, '--repeat')
+    equal((status, out, b'-- COMMAND' in errors), (2, b'', True))
+    equal(cli(*take), 'a')
+    equal(cli(*take, '--repeat', '--', 'cat', status=121), 'bc')
+
+
 def test_a_subscriber_gets_no_cursor_after_a_lost_change() -> None:
     def limit_file_size() -> None:
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)

@@ -430,6 +430,16 @@ static bool is_executable(const char *name)
     return found;
 }
 
+/* Returns true if a write to stdout can succeed although nobody will read the
+ * data. Some shells build their pipelines from sockets. */
+static bool is_stdout_pipe(void)
+{
+    struct stat status;
+
+    return fstat(STDOUT_FILENO, &status) == 0 &&
+           (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+}
+
 int cli_queue_take(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
@@ -452,6 +462,14 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
         .failed_arg = &worker};
     int status;
 
+    if (args->command == NULL && cli_has_opt(args, CLI_OPTION_REPEAT) &&
+        is_stdout_pipe()) {
+        return cli_error(
+            cli, CLI_USAGE,
+            "queue take: --repeat cannot write to a pipe, because the "
+            "items that the reader does not process would be lost "
+            "(add -- COMMAND, or redirect the output to a file)");
+    }
     /* Check the command first. A service with a misspelled command would
      * otherwise use an attempt at each restart. */
     if (worker.max_attempts > 0 && args->command != NULL &&

@@ -15,7 +15,8 @@ static const struct cli_option take_options[] = {
     CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"),
     {CLI_OPTION_REPEAT, "repeat",
      .help = "keep taking items until corral is interrupted, COMMAND fails or "
-             "another error occurs"},
+             "another error occurs; without COMMAND, the output must not be a "
+             "pipe"},
     {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
      .help = "move an item to the queue PATH/failed after N unsuccessful "
              "deliveries; --repeat then continues if COMMAND fails"},
