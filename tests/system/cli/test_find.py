@@ -168,15 +168,43 @@ def test_find_skips_and_counts_unreadable_subtrees() -> None:
         client.set_acls('/many', acl)
         cli = Cli(server.hosts)
         code, out, err = cli.result('find', '/', '--name', 'many*')
-        equal((code, out), (0, b'/many\n'))
+        equal((code, out), (6, b'/many\n'))
         assert b'skipped 1 subtree that you are not authorized' in err, err
-        equal(found(cli, '/', '--name', '[0-9]*'), [])
+        equal(cli('find', '/', '--name', '[0-9]*', status=6), '')
         bob = Cli(server.hosts, CORRAL_AUTH='digest:bob:secret')
         equal(len(found(bob, '/', '--name', '[0-9]*')), PAIRS)
         with Web('--servers', server.hosts) as web:
             lines = web('GET', '/v1/find?name=many').lines()
             equal(lines[0], {'path': '/many', 'kind': None, 'stat': None})
             equal(lines[-1]['unreadable'], 1)
+
+
+def test_a_command_that_skips_a_subtree_names_it_and_fails() -> None:
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('create', '-p', '/app/open', 'text')
+        # This creates /zookeeper/fences, which only the superuser can read.
+        server.corral('subtree-acl', 'set', '/app', 'world:anyone:cdrwa')
+        start = cli.json('log', '-n', '1', '/app')[0]['zxid']
+        lines = 'find --text absent', 'du', 'du --znodes', 'diff --at ' + start
+        for line in lines:
+            for path in '/', '/zookeeper':
+                cli(*line.split(), path)
+        cli('create', '/app/private', 'text', 'digest:bob:secret:cdrwa')
+        for line in lines:
+            for path in '/', '/app':
+                code, _, err = cli.result('-q', *line.split(), path)
+                equal((code, b'/app/private' in err, b'fences' in err),
+                      (6, True, False), line)
+            cli(*line.split(), '/app/open')
+        equal(cli('find', '--text', 'text', status=6), '/app/open\n')
+        equal(cli('find', '--text', 'text', '-n', '1'), '/app/open\n')
+        assert b'no matches' not in cli.result('find', '--text', 'absent')[2]
+        for number in range(12):
+            cli('create', '/app/%d' % number, '', 'digest:bob:secret:cdrwa')
+        errors = cli.result('du')[2].decode().splitlines()
+        equal(len([line for line in errors if ': /app/' in line]), 10)
+        assert 'skipped 13 subtrees' in errors[-1], errors
 
 
 def test_http_find_tolerates_slow_and_disconnecting_clients() -> None:

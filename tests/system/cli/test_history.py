@@ -174,7 +174,7 @@ def test_diff_reports_each_kind_of_change() -> None:
                ('/d/empty', ['data']), ('/d/gone', ['deleted']),
                ('/d/line', ['data']), ('/d/new', ['created']),
                ('/d/shut', ['acl'])])
-        text = cli('diff', '/d', '--at', before, '--to', after)
+        text = cli('diff', '/d', '--at', before, '--to', after, status=6)
         assert re.fullmatch(
             r'replaced  /d/again\nchanged   /d/data\n'
             r'    - 00000000  31 .*\n    \+ 00000000  00 .*\n'

@@ -103,8 +103,10 @@ def test_an_unprivileged_client_sees_no_private_names() -> None:
     for page in PAGES:
         shows_nothing(api('GET', '/v1/' + page).body, page)
     for command in COMMANDS:
-        shows_nothing(somebody(*command.split()).encode(), command)
-        shows_nothing(somebody('--json', *command.split()).encode(), command)
+        for options in (), ('--json',):
+            status, out, errors = somebody.result(*options, *command.split())
+            equal(status, 0 if command in ('top', 'status') else 6, command)
+            shows_nothing(out + errors, command)
     equal(ask(owner, 'exists', path='/closed')['stat']['version'], 0)
 
 

@@ -14,6 +14,7 @@
 #include "tools/corral/history/changes.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"
+#include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50
@@ -555,6 +556,21 @@ static void print_diff(const struct cli *cli, const struct diff_job *job)
     }
 }
 
+/* Fails if the comparison has skipped a subtree. Returns the exit status. */
+static int check_diff_is_complete(struct cli *cli, const struct diff_job *job)
+{
+    for (size_t i = 0; i < job->diff->count; i++) {
+        const struct corral_difference *item = &job->diff->items[i];
+
+        if ((item->differs & CORRAL_DIFFERS_UNREADABLE) != 0 &&
+            !cli_is_superuser_znode(cli, job->path, item->path)) {
+            reason_set("");
+            return cli_fail(cli, CORRAL_NO_AUTH, "diff", item->path);
+        }
+    }
+    return CLI_OK;
+}
+
 static int run_diff(struct cli *cli, const struct cli_args *args)
 {
     struct diff_job job = {.path = args->words[0]};
@@ -575,6 +591,7 @@ static int run_diff(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         print_diff(cli, &job);
+        status = check_diff_is_complete(cli, &job);
     }
     corral_diff_free(job.diff);
     cli_history_deinit(&history);

@@ -165,12 +165,13 @@ static int run_find(struct cli *cli, const struct cli_args *args)
                      "KIND", "CHANGED", "OWNER", "PATH");
     }
     status = cli_search_run(&run);
-    if (status == CLI_OK) {
-        cli_search_warn_unreadable(&run);
-        if (run.search.total.nodes == 0) {
-            cli_notice(cli, "find: no matches among %" PRId64 " znodes",
-                       run.search.visited);
-        }
+    /* Skipped subtrees do not matter if -n has been satisfied. */
+    if (status == CLI_OK && run.search.total.nodes < run.search.limit) {
+        status = cli_search_report_skipped(&run);
+    }
+    if (status == CLI_OK && run.search.total.nodes == 0) {
+        cli_notice(cli, "find: no matches among %" PRId64 " znodes",
+                   run.search.visited);
     }
     return status;
 }
@@ -324,7 +325,7 @@ static int run_du(struct cli *cli, const struct cli_args *args)
         print_du_table(cli, &run, nodes);
     }
     if (status == CLI_OK) {
-        cli_search_warn_unreadable(&run);
+        status = cli_search_report_skipped(&run);
     }
     du_table_deinit(&du.table);
     return status;
@@ -337,12 +338,16 @@ const struct cli_command cli_find_commands[] = {
      .notes =
          "The command examines PATH (default: /) and its descendants, and "
          "prints the path of each znode that meets all conditions. The --name "
-         "pattern is matched against the last component of the path.\n"},
+         "pattern is matched against the last component of the path. "
+         "If you may not read a subtree, the command names it and exits with "
+         "status 6.\n"},
     {"du", "[-d DEPTH] [-n N] [--znodes] [CONDITION...] [PATH]",
      "Show the space usage of subtrees, largest first.", du_options, 0, 1,
      run_du, .example = "du /app",
      .notes =
          "For PATH (default: /) and each of its children, the command shows "
          "the number of znodes in the subtree, the size of their data, and an "
-         "estimate of the memory that each server needs for them.\n"},
+         "estimate of the memory that each server needs for them. "
+         "If you may not read a subtree, the command names it and exits with "
+         "status 6.\n"},
     {0}};

@@ -19,7 +19,11 @@ struct cli_search {
  * connected. Returns the exit status. The counters of run->search remain
  * valid afterward. */
 int cli_search_run(struct cli_search *run);
-/* Prints a notice if some nodes were not readable. */
+/* Names the subtrees that a successful search could not read, except those that
+ * only the superuser can ever read. Returns the exit status. */
+int cli_search_report_skipped(const struct cli_search *run);
+/* Prints a notice if some znodes were not readable. This is for a command whose
+ * output marks the skipped subtrees. */
 void cli_search_warn_unreadable(const struct cli_search *run);
 
 #endif
