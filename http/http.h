@@ -200,6 +200,10 @@ void http_begin_stream(struct http_request *request, int status,
                        const char *type);
 void http_write(struct http_request *request, struct slice piece);
 void http_end_stream(struct http_request *request);
+/* Ends a stream that has failed, and frees the request. Sends the pieces so
+ * far, and closes the connection without the final chunk, so that the client's
+ * HTTP library reports an incomplete response. */
+void http_abort_stream(struct http_request *request);
 /* http_unsent_bytes() returns the number of response bytes that are not yet
  * sent. A handler with a large response should pause at HTTP_UNSENT_MAX and
  * resume in its http_on_drained() callback. If there is no such callback, the

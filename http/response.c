@@ -255,3 +255,18 @@ void http_end_stream(struct http_request *request)
     }
     finish_response(request);
 }
+
+void http_abort_stream(struct http_request *request)
+{
+    CHECK(request->begun);
+    /* Complete the response for a script in a browser, such as the console. The
+     * browser would discard the unread pieces, which explain the failure. */
+    if (http_header(request, CSRF_TOKEN_HEADER) != NULL) {
+        http_end_stream(request);
+        return;
+    }
+    if (request->conn != NULL) {
+        request->conn->closing = true;
+    }
+    finish_response(request);
+}

@@ -117,11 +117,19 @@ void call_end_stream(struct call *call)
     call_free(call);
 }
 
+void call_abort_stream(struct call *call)
+{
+    call_write_line(call);
+    call_set_resume_callback(call, NULL, NULL);
+    http_abort_stream(call->request);
+    call_free(call);
+}
+
 void call_fail_stream(struct call *call, int code, const char *about)
 {
     if (call->streams) {
         json_error(call_begin_reply(call, NULL), code, about);
-        call_end_stream(call);
+        call_abort_stream(call);
     } else {
         call_set_resume_callback(call, NULL, NULL);
         call_fail(call, code, about);

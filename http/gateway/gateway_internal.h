@@ -199,8 +199,10 @@ void call_write_line(struct call *call);
 /* Sends the object from call_begin_reply() as the last line of a streamed
  * response, and frees the call. */
 void call_end_stream(struct call *call);
-/* Like call_fail(), but sends the error as the last line if the response has
- * already begun. */
+/* Like call_end_stream(), but for an error. See http_abort_stream(). */
+void call_abort_stream(struct call *call);
+/* Like call_fail(), but sends the error as the last line and aborts the
+ * response if it has already begun. */
 void call_fail_stream(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */

@@ -76,11 +76,11 @@ static void fail_read(struct historical_read *reader,
     buf_deinit(&call->out);
     if (call->streams) {
         json_page_error(call_begin_reply(call, NULL), page, call->path);
-        finish_stream(reader);
+        call_abort_stream(call);
     } else {
         (void)call_check_page(call, page);
-        free_reader(reader);
     }
+    free_reader(reader);
 }
 
 static void on_history_page(void *arg, const struct corral_page *page)

@@ -33,6 +33,15 @@ class Answer(NamedTuple):
         return [json.loads(line) for line in self.body.splitlines()]
 
 
+def read_stream_error(answer: http.client.HTTPResponse) -> Any:
+    """Returns the last line of a response that must lack its final chunk."""
+    try:
+        body = answer.read()
+    except http.client.IncompleteRead as error:
+        return json.loads(error.partial.splitlines()[-1])
+    raise AssertionError('the response is complete: %r' % body[-200:])
+
+
 class Api:
     """An HTTP client that opens a new connection for each request."""
 
@@ -58,8 +67,19 @@ class Api:
     def __call__(self, method: str, path: str, body: Union[str, bytes] = b'',
                  **headers: str) -> Answer:
         with self.open(method, path, body, **headers) as answer:
-            return Answer(answer.status, dict(answer.getheaders()),
-                          answer.read())
+            try:
+                body = answer.read()
+            except http.client.IncompleteRead as error:
+                # Only a stream that ends in an error may be incomplete.
+                body = error.partial
+                if b'"error":' not in body.rstrip().rpartition(b'\n')[2]:
+                    raise
+            return Answer(answer.status, dict(answer.getheaders()), body)
+
+    def stream_error(self, method: str, path: str, **headers: str) -> Any:
+        """Returns the last line of a stream that must be aborted."""
+        with self.open(method, path, **headers) as answer:
+            return read_stream_error(answer)
 
     def events(self, path: str,
                **headers: str) -> Generator[Tuple[str, Any], None, None]:

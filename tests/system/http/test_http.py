@@ -221,9 +221,15 @@ def test_an_export_fails_if_password_hashes_are_hidden() -> None:
     equal(web('POST', '/v1/node/hidden').status, 201)
     equal(web('POST', '/v1/node/hidden/child').status, 201)
     equal(web('PUT', '/v1/acl/hidden/child', json.dumps(acl)).status, 200)
-    last = web('GET', '/v1/export/hidden').lines()[-1]
+    last = web.stream_error('GET', '/v1/export/hidden')
     equal(last['error'], 'NO_AUTH')
     assert '/hidden/child' in last['message'], last
+    for path, status in ('hidden', 18), ('hidden/child', 22):
+        equal(subprocess.run(['curl', '-sf', web.url + '/v1/export/' + path],
+                             stdout=subprocess.DEVNULL).returncode, status)
+    # A browser would discard the error if the response were aborted.
+    with web.open('GET', '/v1/export/hidden', Corral_Token='any') as answer:
+        equal(json.loads(answer.read().splitlines()[-1]), last)
 
 
 def test_an_invalid_unicode_escape_is_rejected() -> None:
@@ -280,6 +286,12 @@ def test_a_large_subtree_can_be_searched_exported_and_deleted() -> None:
     equal(lines[-1], {'found': 10001, 'deleted': 10001, 'done': True})
     assert len(lines) > 1
     equal(web('HEAD', '/v1/node/big').status, 404)
+
+
+def test_a_trailing_slash_does_not_delete_the_parent() -> None:
+    cli('create', '-p', '/tenants/one')
+    equal(web('DELETE', '/v1/tree/tenants/').status, 400)
+    equal(cli('ls', '/tenants'), 'one\n')
 
 
 def test_deleting_the_system_subtree_keeps_the_quotas() -> None:

@@ -279,7 +279,7 @@ def test_undelete_restores_a_subtree_with_its_acls() -> None:
     assert hashed(ANNA) not in json.dumps(plan)
     call('POST', 'undelete/tree?at=%(zxid)s&base=%(base)s' % plan, login=SUPER)
     equal(call('GET', 'export/tree', login=SUPER).body, before)
-    last = call('GET', 'export/tree?at=' + plan['zxid']).lines()[-1]
+    last = web.stream_error('GET', '/v1/export/tree?at=' + plan['zxid'])
     equal(last['error'], 'NO_AUTH')
     get('node/tree/c?at=' + plan['zxid'], 403)
 

@@ -9,7 +9,7 @@ from unittest import mock
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.corral_web import Api, Web, server_and_web
+from harness.corral_web import Api, Web, read_stream_error, server_and_web
 from harness.ensemble import NO_RESTART_WAIT, Ensemble
 
 
@@ -66,7 +66,7 @@ def test_an_unread_export_stream_ends_with_an_error_at_shutdown() -> None:
             web.process.terminate()
             wait_for(lambda: web('GET', '/v1/node/big').status == 503,
                      'the shutdown')
-            last = json.loads(paused.read().splitlines()[-1])
+            last = read_stream_error(paused)
         equal(last.get('error'), 'CLOSING')
         equal(web.process.wait(30), 0)
 
