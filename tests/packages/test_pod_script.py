@@ -12,7 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
-from typing import Iterator, Optional
+from typing import Iterator, List, Optional
 
 from harness import SOURCE, named_tests
 from harness.checks import equal, wait_for
@@ -226,29 +226,49 @@ def test_pod_gets_the_full_name_from_the_hosts_file() -> None:
             pod.run('cat', os.path.join(pod.data, 'zoo.cfg')).stdout
 
 
-def test_backup_job_deletes_old_backups_only_after_a_success() -> None:
-    def run_job() -> int:
-        return subprocess.run(
-            [os.path.join(os.path.dirname(SCRIPT), 'corral-backup-job'),
-             'corral', '2'], env=pod.env, cwd=backups, capture_output=True,
-            timeout=30).returncode
+def run_backup_job(pod: Pod, backups: str) -> int:
+    return subprocess.run(
+        [os.path.join(os.path.dirname(SCRIPT), 'corral-backup-job'),
+         'corral', '2'], env=pod.env, cwd=backups, capture_output=True,
+        timeout=30).returncode
 
+
+def start_and_back_up(pod: Pod, backups: str, names: List[str]) -> None:
+    pod.start()
+    pod.env['CORRAL_SERVERS'] = 'localhost:2181'
+    pod.env['CORRAL_AUTH'] = 'digest:super:test'
+    for name in names:
+        assert pod.run('corral', 'backup',
+                       os.path.join(backups, name)).returncode == 0
+
+
+def test_backup_job_deletes_old_backups_only_after_a_success() -> None:
     old = ['corral-2.20200101T000000Z.backup',
            'corral.20200101T000000Z.backup', 'corral.20200102T000000Z.backup']
     with new_pod() as pod, tempfile.TemporaryDirectory() as backups:
-        for name in old:
-            open(os.path.join(backups, name), 'w').close()
-        pod.start()
-        pod.env['CORRAL_SERVERS'] = 'localhost:2181'
+        start_and_back_up(pod, backups, old)
         pod.env['CORRAL_AUTH'] = 'digest:super:wrong'
-        assert run_job() == 6
+        assert run_backup_job(pod, backups) == 6
         assert sorted(os.listdir(backups)) == old
         pod.env['CORRAL_AUTH'] = 'digest:super:test'
-        assert run_job() == 0
+        assert run_backup_job(pod, backups) == 0
         *kept, new = sorted(os.listdir(backups))
         assert kept == [old[0], old[2]]
         assert pod.run('corral', 'backup', 'verify',
                        os.path.join(backups, new)).returncode == 0
+
+
+def test_backup_job_keeps_the_last_backup_of_an_emptied_ensemble() -> None:
+    old = ['corral.2020010%dT000000Z.backup' % day for day in range(1, 6)]
+    with tempfile.TemporaryDirectory() as backups:
+        with open(os.path.join(backups, old[0]), 'w') as file:
+            file.write('a format that this release cannot verify')
+        with new_pod() as pod:
+            start_and_back_up(pod, backups, old[1:3])
+        with new_pod() as pod:
+            start_and_back_up(pod, backups, old[3:])
+            assert run_backup_job(pod, backups) == 0
+        assert sorted(os.listdir(backups))[:-1] == [old[0], old[2], old[4]]
 
 
 def script_fixture() -> Iterator[None]:
