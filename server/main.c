@@ -358,10 +358,14 @@ static int set_up_ephemeral_mode(struct options *options,
 
 /* ---- offline commands ---- */
 
-static int export_data(const char *to, const struct import_location *from,
+static int export_data(const struct options *options,
+                       const struct import_location *from,
                        const struct config *config)
 {
-    struct export_options how = {.from = *from, .to = to};
+    struct export_options how = {.from = *from,
+                                 .to = options->export_to,
+                                 .without_subtree_acls =
+                                     options->without_subtree_acls};
     uint32_t *voters = MEM_ARRAY(uint32_t, config->servers_count + 1);
     int status;
 
@@ -416,7 +420,7 @@ static int run_import_or_export(const struct options *options,
     log_flush();
     log_set_level(LOG_WARN);
     if (options->export_to != NULL) {
-        status = export_data(options->export_to, &import.to, config);
+        status = export_data(options, &import.to, config);
     } else {
         bool own = checks_own_directory(options, config);
 

@@ -68,6 +68,9 @@ static const char usage[] =
     "nothing\n"
     "      --export DIR         export a stopped server's data in ZooKeeper's "
     "format\n"
+    "      --without-subtree-acls\n"
+    "                           with --export: accept that ZooKeeper does not\n"
+    "                           enforce subtree ACLs\n"
     "      --quarantine         quarantine a stopped server's data, so that "
     "the\n"
     "                           server resynchronizes from the ensemble on "
@@ -215,6 +218,9 @@ static int handle_option(int option, struct options *options)
         case 'e':
             options->export_to = optarg;
             return -1;
+        case 'w':
+            options->without_subtree_acls = true;
+            return -1;
         case 'J':
             options->join.host = optarg;
             return -1;
@@ -296,6 +302,7 @@ int options_parse(int argc, char **argv, struct options *options)
         {"check", no_argument, NULL, 'n'},
         {"import-first", no_argument, NULL, 'F'},
         {"export", required_argument, NULL, 'e'},
+        {"without-subtree-acls", no_argument, NULL, 'w'},
         {"join", required_argument, NULL, 'J'},
         {"advertise", required_argument, NULL, 'A'},
         {"auth", required_argument, NULL, JOIN_AUTH},
@@ -328,6 +335,10 @@ int options_parse(int argc, char **argv, struct options *options)
         (options->check || options->import_log != NULL)) {
         return usage_error("option requires --import",
                            options->check ? "--check" : "--import-log");
+    }
+    if (options->without_subtree_acls && options->export_to == NULL) {
+        return usage_error("option requires --export",
+                           "--without-subtree-acls");
     }
     if ((options->import_from != NULL) + (options->export_to != NULL) +
             options->new_ensemble + options->set_aside + options->ephemeral >

@@ -12,6 +12,7 @@ struct config;
 struct options {
     const char *file, *check_file, *data_dir, *log_file;
     const char *import_from, *import_log, *export_to;
+    bool without_subtree_acls;
     int port;      /* -1 if not specified */
     int log_level; /* -1 if not specified */
     bool bootstrap, check, ephemeral, import_first, new_ensemble;

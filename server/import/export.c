@@ -21,6 +21,7 @@
 #include "server/import/fences.h"
 #include "server/import/import.h"
 #include "server/import/progress.h"
+#include "znode/fence.h"
 
 #define WRITE_SIZE ((size_t)1024 * 1024)
 /* The largest znode that ZooKeeper accepts with the default jute.maxbuffer. */
@@ -426,7 +427,27 @@ static void print_export_summary(const struct export_state *state)
                      state->largest);
     }
     print_truncated_counters(loaded->tree);
-    import_warn_subtree_acls(loaded->tree, "ZooKeeper");
+    import_warn_subtree_acls(loaded->tree, stdout);
+    if (tree_fences(loaded->tree)->enforced > 0) {
+        (void)puts("The subtree ACLs remain stored in " FENCES_PATH
+                   " and take effect again if you return to this release.");
+    }
+}
+
+/* Refuses to expose protected subtrees without the operator's consent. */
+static int check_subtree_acls(struct export_state *state)
+{
+    if (state->options->without_subtree_acls ||
+        tree_fences(state->loaded.tree)->enforced == 0) {
+        return 0;
+    }
+    import_warn_subtree_acls(state->loaded.tree, stderr);
+    (void)snprintf(
+        state->text, sizeof(state->text),
+        "cannot export: ZooKeeper would not enforce the subtree ACLs "
+        "(set ACLs on the znodes that must stay private, and then add "
+        "--without-subtree-acls)");
+    return ERR_INVALID;
 }
 
 int export_run(const struct export_options *options)
@@ -437,6 +458,7 @@ int export_run(const struct export_options *options)
     as_owner_begin(options->from.data_dir);
     err = load_corral_data(&options->from, &state.loaded, state.text);
     as_owner_end();
+    err = err == 0 ? check_subtree_acls(&state) : err;
     if (err == 0) {
         state.writer = apache_writer_create();
         err = write_all_data_dirs(&state);

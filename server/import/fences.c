@@ -7,7 +7,7 @@
 #include "znode/fence.h"
 #include "znode/tree.h"
 
-void import_warn_subtree_acls(const struct tree *tree, const char *server)
+void import_warn_subtree_acls(const struct tree *tree, FILE *out)
 {
     const struct znode *parent = tree_find(tree, SLICE_LITERAL(FENCES_PATH));
     struct arena *arena;
@@ -15,10 +15,10 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server)
     if (tree_fences(tree)->enforced == 0) {
         return;
     }
-    (void)printf(
-        "Warning: %s does not support subtree ACLs (fences). These subtrees "
-        "will be\nprotected only by the ACLs of their znodes:\n",
-        server);
+    (void)fputs(
+        "Warning: ZooKeeper does not support subtree ACLs (fences). These "
+        "subtrees will be\nprotected only by the ACLs of their znodes:\n",
+        out);
     arena = arena_create(4096);
     for (const struct znode *node = znode_walk_next(parent, parent);
          node != NULL; node = znode_walk_next(parent, node)) {
@@ -29,10 +29,9 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server)
         if (fence_name_parse(path_name(znode_path(node, arena)), arena, &path,
                              &kind) &&
             kind == FENCE_ENFORCED) {
-            (void)printf("  %.*s\n", (int)path.len, (const char *)path.ptr);
+            (void)fprintf(out, "  %.*s\n", (int)path.len,
+                          (const char *)path.ptr);
         }
     }
     arena_destroy(arena);
-    (void)puts("The subtree ACLs remain stored in " FENCES_PATH
-               " and take effect again if you return to this release.");
 }

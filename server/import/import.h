@@ -67,6 +67,7 @@ struct export_options {
      * server. */
     const uint32_t *voters;
     size_t voters_count;
+    bool without_subtree_acls; /* export even if subtree ACLs are enforced */
 };
 
 /* Runs the export and returns the process's exit status. */

@@ -579,13 +579,21 @@ def corrald(server: CorralServer, *words: str) -> str:
         check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 
-def test_export_warns_about_subtree_acls() -> None:
+def test_export_drops_subtree_acls_only_with_an_option() -> None:
     with alone() as (server, people):
-        people.root('subtree-acl', 'set', '/shop', SHOP_ACL)
+        out = os.path.join(server.directory, 'out')
         people.root('subtree-acl', 'dry-run', '/tried', SHOP_ACL)
         server.stop()
-        text = corrald(server, '--export',
-                       os.path.join(server.directory, 'out'))
+        assert 'subtree ACL' not in corrald(server, '--export', out + '.dry')
+        server.start()
+        people.root('subtree-acl', 'set', '/shop', SHOP_ACL)
+        server.stop()
+        refusal = subprocess.run(
+            [CORRALD, '--export', out, server.directory + '/zoo.cfg'],
+            capture_output=True, text=True, timeout=60)
+        equal((refusal.returncode, os.path.exists(out)), (1, False))
+        assert re.search('\n  /shop\n.*--without-subtree-acls', refusal.stderr)
+        text = corrald(server, '--export', out, '--without-subtree-acls')
         assert re.search('does not support subtree ACLs(?s:.*)\n'
                          '  /shop\n[A-Z]', text), text
         server.start()
@@ -603,7 +611,7 @@ def test_subtree_acls_are_not_enforced_on_zookeeper_or_after_an_import_from_it(
     with alone() as (server, people):
         people.root('subtree-acl', 'set', '/shop', SHOP_ACL)
         server.stop()
-        corrald(server, '--export', data)
+        corrald(server, '--export', data, '--without-subtree-acls')
         with apache:
             for words in ('list', 'set /other read'):
                 says(theirs.root, 1, 'does not enforce',

@@ -72,7 +72,8 @@ def test_export_names_the_counters_that_it_truncates() -> None:
                 conn.must('create', path=path)
                 equal(raise_counter(conn, path, value), 0)
         server.stop()
-        text = capture([CORRALD, '--export', server.directory + '/out',
+        text = capture([CORRALD, '--without-subtree-acls',
+                        '--export', server.directory + '/out',
                         server.directory + '/zoo.cfg'], status=0).stdout
         equal(sorted(re.findall(r'of (/.) was truncated from (.*)\.', text)),
               [('/b', '2147483648 to -2147483648'), ('/c', '4294967301 to 5')])
