@@ -2,7 +2,6 @@
 """Tests barriers during outages, session renewals and interruptions."""
 
 import contextlib
-import signal
 import subprocess
 import threading
 from concurrent.futures import Future
@@ -303,27 +302,24 @@ def check_running(process: Any) -> None:
     equal(process.stdout.readline(), b'running\n')
 
 
-def test_a_command_survives_an_outage_only_with_renewal() -> None:
-    with CorralServer('tickTime=500\n4lw.commands.whitelist=*\n') as server, \
-            contextlib.ExitStack() as stack:
-        ordinary = start_command(stack, server.hosts, '/ordinary')
-        finishing, expiring = (
-            start_command(stack, server.hosts, path, '--renew-session')
-            for path in ('/finishing', '/expiring'))
-        # This client has a longer timeout, so it is the last to become LOST.
-        client = stack.enter_context(Client(server.hosts, timeout_ms=4000))
+def test_a_command_is_terminated_before_its_membership_can_expire() -> None:
+    with CorralServer() as server, contextlib.ExitStack() as stack:
+        members = [start_command(stack, server.hosts, '/ordinary'),
+                   start_command(stack, server.hosts, '/renewing',
+                                 '--renew-session')]
         server.stop()
-        wait_for(lambda: call('state', client.handle) == STATE_LOST, 'LOST')
-        equal(ordinary.wait(30), EXIT_LOST)
-        check_running(finishing)
-        check_running(expiring)
-        finishing.stdin.close()
-        expiring.send_signal(signal.SIGSTOP)
+        equal([member.wait(30) for member in members], [EXIT_LOST] * 2)
+
+
+def test_a_renewing_command_finishes_after_a_reconnection() -> None:
+    with CorralServer() as server, contextlib.ExitStack() as stack:
+        member = start_command(stack, server.hosts, '/short',
+                               '--renew-session', '--timeout', '30s')
+        server.stop()
         server.start()
-        equal(finishing.wait(30), 0)
-        wait_for(lambda: '/expiring' not in server.word('dump'), 'the expiry')
-        expiring.send_signal(signal.SIGCONT)
-        equal(expiring.wait(30), EXIT_LOST)
+        check_running(member)
+        member.stdin.close()
+        equal(member.wait(30), 0)
 
 
 if __name__ == '__main__':

@@ -100,11 +100,6 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
 
 /* ---- Double barriers ---- */
 
-static bool is_connected(const void *client)
-{
-    return corral_time_left_ms(client) > 0;
-}
-
 /* Identifies the session in which the member was admitted. */
 struct admission {
     struct cli *cli;
@@ -119,56 +114,14 @@ static void on_entered(void *arg, int code)
     cli_post_done_event(admission->cli, code);
 }
 
-/* Returns why the member no longer counts, or NULL if it may still count. */
-static const char *cause_of_loss(const struct admission *admission)
+/* Returns true if the other members are certain to wait for this member. */
+static bool is_member(const void *arg)
 {
+    const struct admission *admission = arg;
     const struct corral *client = admission->cli->client;
 
-    if (client_expirations(client) != admission->expirations) {
-        return "the session expired";
-    }
-    return corral_state(client) == CORRAL_STATE_AUTH_FAILED
-               ? "authentication failed"
-               : NULL;
-}
-
-/* Runs the command, and returns its exit status or CLI_LOST. The command keeps
- * running during an outage, because the other members may still wait for it. */
-static int run_until_expired(struct cli *cli, const struct job_options *options,
-                             const struct admission *admission)
-{
-    struct supervisor supervisor;
-    struct job job;
-    int status;
-
-    if (cause_of_loss(admission) != NULL) {
-        return cli_error(
-            cli, CLI_LOST,
-            "barrier membership lost before the command could start");
-    }
-    supervisor_begin(&supervisor, cli, SUPERVISE_MEMBER);
-    status = job_start(&supervisor, options, &job);
-    if (status == CLI_OK) {
-        (void)supervisor_poll(&supervisor);
-        while (!job_is_done(&supervisor, &job)) {
-            const char *cause = cause_of_loss(admission);
-
-            if (cause != NULL && !job.lost) {
-                job_terminate_on_loss(&supervisor, &job);
-                (void)cli_error(cli, CLI_LOST,
-                                "barrier membership lost because %s; "
-                                "terminating the command",
-                                cause);
-            }
-            supervisor_wait(&supervisor);
-            cli_discard_events(cli);
-            (void)supervisor_poll(&supervisor);
-        }
-        status = job_finish(&supervisor, &job);
-        status = job.lost ? CLI_LOST : status;
-    }
-    supervisor_end(&supervisor);
-    return status;
+    return corral_time_left_ms(client) > 0 &&
+           client_expirations(client) == admission->expirations;
 }
 
 /* Runs the command, if any, inside the entered barrier, and then leaves the
@@ -178,16 +131,14 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
                               const struct admission *admission)
 {
     const struct cli_holding holding = {
-        .name = "barrier membership", .held = is_connected, .arg = cli->client};
+        .name = "barrier membership", .held = is_member, .arg = admission};
     const struct job_options options = {.command = args->command,
                                         .stdin_fd = -1};
     int status = CLI_OK;
     int left;
 
     if (args->command != NULL) {
-        status = cli->renew_session
-                     ? run_until_expired(cli, &options, admission)
-                     : cli_run_while_held(cli, &holding, &options);
+        status = cli_run_while_held(cli, &holding, &options);
     }
     if (status == CLI_LOST) {
         return status;

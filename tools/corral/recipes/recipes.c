@@ -122,10 +122,7 @@ const struct cli_command cli_recipe_commands[] = {
          "omit COMMAND to stay in the barrier until you run 'barrier leave'.\n"
          "\n"
          "If the servers are unreachable, corral terminates COMMAND before the "
-         "session can expire. With --renew-session, corral terminates COMMAND "
-         "only when a server reports the expiration. By then, the other "
-         "clients may have left, because they do not wait for expired "
-         "clients.\n"},
+         "session can expire.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
