@@ -98,7 +98,9 @@ class Machine:
     def purge(self) -> None:
         self.run(APT + 'purge corral-server')
         expect('the files after a purge', self.run(
-            'find /etc /var/lib /var/log -maxdepth 1 -name corral'), '')
+            'find /etc /var/lib /var/log -maxdepth 1 -name corral'),
+               '/var/lib/corral\n')
+        self.run('test -s /var/lib/corral/state.0; rm -r /var/lib/corral')
 
 
 @contextlib.contextmanager

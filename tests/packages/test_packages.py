@@ -94,10 +94,12 @@ def is_removed_and_purged(tree: Debian) -> None:
     assert os.path.exists(tree.root + '/etc/corral/zoo.cfg')
     assert not os.path.exists(tree.root + '/usr/bin/corrald')
     print('removed: the data stay')
+    data = sorted(os.listdir(tree.root + DATA))
     tree.apt('purge', 'corral-server')
-    for path in (DATA, '/var/log/corral', '/etc/corral'):
+    assert sorted(os.listdir(tree.root + DATA)) == data
+    for path in ('/var/log/corral', '/etc/corral'):
         assert not os.path.exists(tree.root + path), path
-    print('purged: nothing is left')
+    print('purged: only the data is left')
 
 
 def main() -> None:

@@ -102,6 +102,7 @@ def check_unattended_upgrade(version: str, previous: str) -> None:
             if edit:  # A rollback must not prompt either.
                 machine.run('corral delete /kept')
                 machine.upgrade(install % 'old', version, edit=True)
+                machine.run(install % 'new')  # The old purge deletes the data.
             machine.purge()
 
 
