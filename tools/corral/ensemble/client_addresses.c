@@ -10,27 +10,63 @@
 #include "proto/server_id.h"
 #include "tools/corral/output.h"
 
+/* Returns the connected server's settings as KEY=VALUE lines, or an empty slice
+ * if they are unavailable. The text is in arena. */
+static struct slice read_settings(struct cli *cli, struct arena *arena)
+{
+    struct corral_result *result = NULL;
+    struct slice text = {0};
+    int status;
+    struct corral *client = cli_get_root_client(cli, &status);
+
+    if (client != NULL && client_report_wait(client, ZK_OP_LOAD, "settings",
+                                             NULL, &result) == CORRAL_OK) {
+        text = arena_copy(arena, slice_make(result->data, result->data_len));
+    }
+    corral_result_free(result);
+    return text;
+}
+
 /* Returns the server.N line of a standalone server, which /zookeeper/config
  * does not show. The list is empty if the line is missing or unavailable. */
 static struct member_list read_standalone_line(struct cli *cli,
                                                struct arena *arena)
 {
     struct member *member = ARENA_NEW(arena, struct member, 1);
-    struct corral_result *result = NULL;
+    struct slice rest = read_settings(cli, arena), line;
     bool found = false;
-    int status;
-    struct corral *client = cli_get_root_client(cli, &status);
 
-    if (client != NULL && client_report_wait(client, ZK_OP_LOAD, "settings",
-                                             NULL, &result) == CORRAL_OK) {
-        struct slice rest = slice_make(result->data, result->data_len), line;
-
-        while (!found && text_next_line(&rest, &line)) {
-            found = members_text_parse_server(line, arena, member) == NULL;
-        }
+    while (!found && text_next_line(&rest, &line)) {
+        found = members_text_parse_server(line, arena, member) == NULL;
     }
-    corral_result_free(result);
     return (struct member_list){member, found ? 1 : 0};
+}
+
+/* Refuses to publish client ports if the connected server accepts only TLS,
+ * because a published port accepts plaintext unless tlsDir is set. */
+static int check_no_plaintext_port_opens(struct cli *cli, const char *what,
+                                         struct arena *arena)
+{
+    struct slice rest = read_settings(cli, arena), line;
+    bool has_secure_port = false;
+
+    while (text_next_line(&rest, &line)) {
+        struct slice key = parse_until(line, '=');
+
+        if (slice_equal_text(key, "clientPort") ||
+            slice_equal_text(key, "tlsDir")) {
+            return CLI_OK;
+        }
+        has_secure_port |= slice_equal_text(key, "secureClientPort");
+    }
+    return !has_secure_port
+               ? CLI_OK
+               : cli_error(
+                     cli, CLI_FAILED,
+                     "%s: cannot publish client ports, because ';PORT' would "
+                     "open a plaintext port on servers that accept only TLS "
+                     "(omit ';PORT', or first set clientPort in zoo.cfg)",
+                     what);
 }
 
 /* Refuses to remove a specific client host, because the server could then
@@ -94,7 +130,7 @@ int cli_match_client_addresses(struct cli *cli, const char *what,
     }
     if (others.count == 0 && members_count_client_addresses(&(
                                  struct member_list){given, count}) == count) {
-        return CLI_OK;
+        return check_no_plaintext_port_opens(cli, what, arena);
     }
     /* If the other members disagree, accept any line, so that the operator can
      * correct one member at a time. */
