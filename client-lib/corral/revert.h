@@ -92,14 +92,14 @@ enum corral_plan_kind {
     /* Reverses the changes that the transaction `at` made to the path and its
      * descendants. moment must be CORRAL_AT_ZXID. Znodes that have changed
      * since that transaction are left unchanged, and so are znodes that were
-     * restored and then deleted again. */
+     * re-created with the same data and then deleted without their parent. */
     CORRAL_PLAN_UNDO = 1,
     /* Restores the path to its state at the given point in time. Fails with
      * NO_NODE if the znode did not exist then. */
     CORRAL_PLAN_REVERT,
     /* Re-creates the missing znodes that existed at the given point in time,
      * and changes no other znodes. Skips sequential znodes, such as queue
-     * items, that were restored and then deleted again.
+     * items, that were restored and then deleted without their parent.
      *
      * CORRAL_AT_NOW has a special meaning here: it selects the state just
      * before the most recent deletion of the path. To cover a whole recursive

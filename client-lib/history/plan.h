@@ -34,8 +34,10 @@ struct plan_row {
     int64_t sequence;
     bool searched; /* the deletion of this missing parent has been searched for
                     */
-    /* The znode was restored earlier, and a client has deleted it again. */
+    /* The znode was restored earlier, and a client has deleted it again without
+     * its parent. */
     bool deleted_again;
+    int64_t deletion_seen; /* the zxid of the deletion that was read last */
     /* The following fields are computed by plan_steps.c. */
     bool was_unfinished; /* an interrupted plan left temporary ACL entries */
     bool only_finishes;  /* no other step would remove those entries */

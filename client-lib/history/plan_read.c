@@ -274,6 +274,18 @@ static bool is_restored_copy(const struct corral_entry *then,
            (entries_difference_mask(then, deleted) & CORRAL_DIFFERS_DATA) == 0;
 }
 
+/* Returns true if the transaction also deleted the row's parent, which means
+ * that it cleared a subtree and did not consume an item. The log is read
+ * backward, so the parent's deletion has already been seen. */
+static bool was_deleted_with_parent(const struct plan *plan,
+                                    const struct plan_row *row, int64_t zxid)
+{
+    const struct plan_row *parent =
+        plan_find_row(plan, path_parent(row->link.key.bytes));
+
+    return parent != NULL && parent->deletion_seen == zxid;
+}
+
 static void handle_counters_page(struct plan_reader *job,
                                  const struct corral_page *page)
 {
@@ -282,15 +294,20 @@ static void handle_counters_page(struct plan_reader *job,
         struct plan_row *row =
             plan_find_row(job->plan, slice_from_text(entry->path));
 
-        if (row == NULL || !is_missing(row) ||
-            entry->kind == CORRAL_ENTRY_GAP) {
+        if (row == NULL || entry->kind == CORRAL_ENTRY_GAP) {
+            continue;
+        }
+        row->deletion_seen = entry->zxid;
+        if (!is_missing(row)) {
             continue;
         }
         if (entry_sequence(entry) > row->sequence) {
             row->sequence = entry_sequence(entry);
         }
-        row->deleted_again |= keeps_later_deletion(job, row) &&
-                              is_restored_copy(row->states[PLAN_THEN], entry);
+        row->deleted_again |=
+            keeps_later_deletion(job, row) &&
+            is_restored_copy(row->states[PLAN_THEN], entry) &&
+            !was_deleted_with_parent(job->plan, row, entry->zxid);
         job->deletions_wanted -=
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }

@@ -107,5 +107,29 @@ def test_jobs_are_restored_although_new_jobs_have_reused_their_names() -> None:
     expect_jobs(0)
 
 
+def test_a_second_deleteall_does_not_finish_the_remaining_jobs() -> None:
+    owner('deleteall', '/app/q')
+    deletion = last_change('/app/q')
+    owner('undo', '--yes', hex(deletion))
+    work(2)
+    for words in (('undo', hex(deletion)),
+                  ('revert', '--deleted', '--at', hex(deletion - 1), '/app/q')):
+        owner('deleteall', '/app/q')
+        owner(*words, '--yes')
+        equal(owner('queue', 'count', '/app/q'), '8\n', words)
+    expect_jobs(2)
+
+
+def test_undo_restores_what_an_application_re_created_and_was_cleared() -> None:
+    owner('create', '/app/config', 'default')
+    before = owner('ls', '-R', '/app')
+    owner('deleteall', '/app')
+    deletion = hex(last_change('/app'))
+    owner('create', '-p', '/app/config', 'default')
+    owner('deleteall', '/app')
+    owner('undo', '--yes', deletion)
+    equal(owner('ls', '-R', '/app'), before)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
