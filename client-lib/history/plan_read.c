@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/history/deletion.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "client-lib/sized.h"
@@ -12,9 +13,6 @@
 #include "proto/path.h"
 
 #define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
-/* The longest pause between two deletions that are considered part of the same
- * recursive deletion. */
-#define DELETION_PAUSE_MAX_MS 5000
 
 struct plan_reader {
     struct plan *plan;
@@ -26,12 +24,13 @@ struct plan_reader {
                         const struct corral_page *page);
     struct map_link *row;  /* the next row whose states must be fetched */
     enum plan_state state; /* the state that the current query fetches */
-    /* The latest deletion that the plan reverses, or 0 if it is unknown. */
-    int64_t last_deletion;
+    struct deletion
+        deletion; /* the recursive deletion that the plan reverses */
     /* The path at or below which deletions are being searched, and the number
      * of rows whose deletions are still to be found. */
     const char *counters_path;
     size_t deletions_wanted;
+    bool searched_later; /* an undo has searched for later deletions */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
@@ -130,21 +129,78 @@ static void handle_state_page(struct plan_reader *job,
 static void handle_counters_page(struct plan_reader *job,
                                  const struct corral_page *page);
 
-/* Searches for the deletions of missing znodes, whose sequence counters may
- * have risen between the earlier state and the deletion. */
-static void search_counters(struct plan_reader *job, const char *path,
-                            int depth, int64_t until)
+/* Returns true if the plan must not re-create the row's znode after a client
+ * has deleted a restored copy, as a consumer does with a queue item. An undo
+ * keeps all later changes. An undelete is asked for the znodes of a point in
+ * time, and therefore keeps only the deletions of sequential znodes. */
+static bool keeps_later_deletion(const struct plan_reader *job,
+                                 const struct plan_row *row)
 {
-    job->question =
-        (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
-                                        .moment = CORRAL_AT_ZXID,
-                                        .at = until,
-                                        .since_zxid = job->plan->out.zxid,
-                                        .depth = depth,
-                                        .flags = CORRAL_HISTORY_ONLY_DELETED};
+    return is_missing(row) && !row->only_parent &&
+           (job->options.kind == CORRAL_PLAN_UNDO ||
+            (job->options.kind == CORRAL_PLAN_UNDELETE &&
+             plan_path_is_numbered(row->path)));
+}
+
+/* Searches for the deletions of missing znodes after the zxid `since`. The
+ * sequence counters of those znodes may have risen before the deletion. flags
+ * must include CORRAL_HISTORY_VALUES to recognize restored copies. */
+static void search_deletions(struct plan_reader *job, const char *path,
+                             int depth, int64_t since, int64_t until, int flags)
+{
+    job->question = (struct corral_history_options){
+        .question = CORRAL_HISTORY_LOG,
+        .moment = CORRAL_AT_ZXID,
+        .at = until,
+        .since_zxid = since,
+        .depth = depth,
+        .flags = CORRAL_HISTORY_ONLY_DELETED | flags};
     job->counters_path = path;
     job->handle_page = handle_counters_page;
     send_query(job, path, NULL);
+}
+
+/* Returns the deepest path that covers all rows for which
+ * keeps_later_deletion() is true, or NULL if there is no such row. */
+static const char *find_later_deletions_path(const struct plan_reader *job)
+{
+    struct plan *plan = job->plan;
+    struct slice top = {0};
+    char *text;
+
+    for (struct map_link *link = map_first(&plan->rows); link != NULL;
+         link = map_next(&plan->rows, link)) {
+        if (keeps_later_deletion(job, MAP_ENTRY(link, struct plan_row, link))) {
+            top = slice_is_absent(top) ? link->key.bytes : top;
+            while (top.len > 1 && !path_is_within(link->key.bytes, top)) {
+                top = path_parent(top);
+            }
+        }
+    }
+    if (slice_is_absent(top)) {
+        return NULL;
+    }
+    text = memcpy(ARENA_NEW(plan->arena, char, top.len + 1), top.ptr, top.len);
+    text[top.len] = '\0';
+    return text;
+}
+
+/* Starts the search for deletions after the transaction that is being undone.
+ * Returns false if no search is needed. */
+static bool search_later_deletions(struct plan_reader *job)
+{
+    const char *path =
+        job->options.kind == CORRAL_PLAN_UNDO && !job->searched_later
+            ? find_later_deletions_path(job)
+            : NULL;
+
+    if (path != NULL) {
+        job->searched_later = true;
+        job->deletions_wanted = SIZE_MAX;
+        search_deletions(job, path, CORRAL_ALL_DEPTHS, job->options.at,
+                         job->plan->out.base, CORRAL_HISTORY_VALUES);
+    }
+    return path != NULL;
 }
 
 /* Queries the next unknown state of a row. Once all states are known, builds
@@ -176,13 +232,16 @@ static void fetch_missing_states(struct plan_reader *job)
         if (row->only_parent && is_missing(row) && !row->searched) {
             row->searched = true;
             job->deletions_wanted = 1;
-            search_counters(job, row->path, 0, plan->out.base);
+            search_deletions(job, row->path, 0, plan->out.zxid, plan->out.base,
+                             0);
             return;
         }
         add_parent_row(plan, row);
     }
-    plan_build_steps(plan);
-    plan_dry_run(plan);
+    if (!search_later_deletions(job)) {
+        plan_build_steps(plan);
+        plan_dry_run(plan);
+    }
 }
 
 static void handle_state_page(struct plan_reader *job,
@@ -206,6 +265,27 @@ static void handle_state_page(struct plan_reader *job,
     fetch_missing_states(job);
 }
 
+/* Returns true if the deleted znode may have been a restored copy of `then`. A
+ * znode with other data merely reused the name. */
+static bool is_restored_copy(const struct corral_entry *then,
+                             const struct corral_entry *deleted)
+{
+    return deleted->stat.czxid > then->stat.czxid &&
+           (entries_difference_mask(then, deleted) & CORRAL_DIFFERS_DATA) == 0;
+}
+
+/* Returns true if the transaction also deleted the row's parent, which means
+ * that it cleared a subtree and did not consume an item. The log is read
+ * backward, so the parent's deletion has already been seen. */
+static bool was_deleted_with_parent(const struct plan *plan,
+                                    const struct plan_row *row, int64_t zxid)
+{
+    const struct plan_row *parent =
+        plan_find_row(plan, path_parent(row->link.key.bytes));
+
+    return parent != NULL && parent->deletion_seen == zxid;
+}
+
 static void handle_counters_page(struct plan_reader *job,
                                  const struct corral_page *page)
 {
@@ -214,13 +294,20 @@ static void handle_counters_page(struct plan_reader *job,
         struct plan_row *row =
             plan_find_row(job->plan, slice_from_text(entry->path));
 
-        if (row == NULL || !is_missing(row) ||
-            entry->kind == CORRAL_ENTRY_GAP) {
+        if (row == NULL || entry->kind == CORRAL_ENTRY_GAP) {
+            continue;
+        }
+        row->deletion_seen = entry->zxid;
+        if (!is_missing(row)) {
             continue;
         }
         if (entry_sequence(entry) > row->sequence) {
             row->sequence = entry_sequence(entry);
         }
+        row->deleted_again |=
+            keeps_later_deletion(job, row) &&
+            is_restored_copy(row->states[PLAN_THEN], entry) &&
+            !was_deleted_with_parent(job->plan, row, entry->zxid);
         job->deletions_wanted -=
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }
@@ -339,6 +426,7 @@ static void on_compared(void *arg, struct corral_diff *diff)
 {
     struct plan_reader *job = arg;
     struct plan *plan = job->plan;
+    bool later;
 
     plan->diff = diff;
     plan->out.notes = diff->notes;
@@ -396,9 +484,13 @@ static void on_compared(void *arg, struct corral_diff *diff)
         return;
     }
     add_replaced_rows(plan, diff);
-    search_counters(
+    later = find_later_deletions_path(job) != NULL;
+    search_deletions(
         job, job->path, job->options.depth == 0 ? 0 : CORRAL_ALL_DEPTHS,
-        job->last_deletion != 0 ? job->last_deletion : plan->out.base);
+        plan->out.zxid,
+        job->deletion.last_zxid != 0 && !later ? job->deletion.last_zxid
+                                               : plan->out.base,
+        later ? CORRAL_HISTORY_VALUES : 0);
 }
 
 static void begin_revert(struct plan_reader *job, enum corral_moment moment,
@@ -425,38 +517,6 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
 
 /* ---- finding the last deletion ------------------------------------------- */
 
-/* Checks whether entry, the next older change in the history, belongs to the
- * recursive deletion that is being traced back. If so, moves the start of the
- * deletion (plan->out.cause) back to entry. Returns false if the deletion began
- * after entry.
- *
- * A non-atomic recursive deletion consists of one transaction per znode,
- * children first. The session IDs in the entries are 0 unless the client is an
- * administrator. */
-static bool trace_back_recursive_deletion(struct plan *plan,
-                                          const struct corral_entry *entry)
-{
-    const struct corral_entry *first = plan->out.cause;
-
-    if (first != NULL) {
-        if (entry->kind == CORRAL_ENTRY_GAP ||
-            first->time - entry->time > DELETION_PAUSE_MAX_MS) {
-            return false;
-        }
-        if (entry->session != first->session) {
-            return true;
-        }
-        if (entry->kind == CORRAL_ENTRY_CREATED && entry->zxid < first->zxid &&
-            entry->node_kind != CORRAL_EPHEMERAL) {
-            return false;
-        }
-    }
-    if (entry->kind == CORRAL_ENTRY_DELETED) {
-        plan->out.cause = entry_copy(plan->arena, entry);
-    }
-    return true;
-}
-
 /* Handles a page of the search for the last deletion. The search first reads
  * the log of the znode itself back to its last deletion, and then the log of
  * the subtree backward from that point. If the znode was never deleted, the
@@ -465,25 +525,27 @@ static void handle_deletions_page(struct plan_reader *job,
                                   const struct corral_page *page)
 {
     struct plan *plan = job->plan;
+    struct deletion *deletion = &job->deletion;
     bool alone = job->question.depth == 0, more = true;
     const struct corral_entry *cause;
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
-        more = trace_back_recursive_deletion(plan, &page->entries[i]) &&
-               !(alone && plan->out.cause != NULL);
-        if (job->last_deletion == 0 && plan->out.cause != NULL) {
-            job->last_deletion = plan->out.cause->zxid;
-        }
+        more = deletion_trace_back(deletion, &page->entries[i], plan->arena) &&
+               !(alone && deletion->first != NULL);
     }
-    cause = plan->out.cause;
     if (more && page->next != NULL &&
-        (cause == NULL || job->question.since_time != 0)) {
+        (deletion->first == NULL || job->question.since_time != 0)) {
         send_query(job, job->path, page->next);
-    } else if (alone ? job->options.depth != 0
-                     : more && cause != NULL &&
-                           (cause->zxid < job->question.at ||
-                            job->question.since_time == 0)) {
+        return;
+    }
+    deletion_end_transaction(deletion);
+    cause = plan->out.cause = deletion->first;
+    deletion->has_root |= alone && cause != NULL;
+    if (alone ? job->options.depth != 0
+              : more && cause != NULL &&
+                    (cause->zxid < job->question.at ||
+                     job->question.since_time == 0)) {
         /* Search the subtree for earlier deletions. Limit the search with
          * since_time if a deletion has already been found, because the server
          * would otherwise scan its entire history. */

@@ -251,6 +251,7 @@ struct cli_option {
     /* The description, which is wrapped automatically. NULL hides the option,
      * and "" lists the option together with the next one. */
     const char *help;
+    bool overwrites; /* the option has the effect of CLI_OVERWRITES */
 };
 
 enum {
@@ -367,6 +368,9 @@ enum cli_flags {
        that server is not at the default address. */
     CLI_INSPECTS = 1024,
     CLI_NO_SESSION = 2048, /* Opens no session, and so sends no password. */
+    /* Deletes or overwrites what is at its path, and therefore rejects a path
+     * with a trailing slash. */
+    CLI_OVERWRITES = 4096,
     /* The remaining flags restrict the use of the configuration file. */
     CLI_LOCAL = 64, /* Needs no connection settings. */
     CLI_OWN_SERVERS =
@@ -432,6 +436,10 @@ const char *cli_subcommand_name(const struct cli_command *command,
 /* Reports an unknown command. If the first word names a group such as "queue",
  * lists the group's commands. Otherwise suggests a similar name. */
 int cli_report_unknown_command(struct cli *cli, char *const *words, int count);
+/* Flushes stdout, and reports and clears any write error. Such an error also
+ * ends the shell. Returns status, or CLI_FAILED if status was CLI_OK and output
+ * has been lost. */
+int cli_check_output(struct cli *cli, int status);
 /* Runs the command line in words, which starts with the command's name. Returns
  * the exit status. */
 int cli_run_command(struct cli *cli, char **words, int count);

@@ -208,9 +208,11 @@ static void print_plan(const struct plan_job *job)
         if (job->options.kind != CORRAL_PLAN_UNDO) {
             (void)printf(" with --at 0x%" PRIx64, (uint64_t)plan->zxid);
         }
-        (void)puts(".\nThe second run also re-creates znodes that clients "
-                   "have deleted in the meantime, so first stop the consumers "
-                   "of any restored queue.");
+        (void)puts(
+            job->options.kind == CORRAL_PLAN_REVERT
+                ? ".\nThe second run also reverts the changes that clients "
+                  "have made in the meantime."
+                : ".");
     }
     if (acls > 0) {
         (void)printf("ACLs to set: %zu.\n", acls);
@@ -502,5 +504,5 @@ const struct cli_command cli_revert_commands[] = {
          "before you confirm, the command fails with exit status 5.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
-     run_revert, .example = "revert --deleted /app"},
+     run_revert, CLI_OVERWRITES, .example = "revert --deleted /app"},
     {0}};

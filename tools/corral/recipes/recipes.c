@@ -15,7 +15,8 @@ static const struct cli_option take_options[] = {
     CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"),
     {CLI_OPTION_REPEAT, "repeat",
      .help = "keep taking items until corral is interrupted, COMMAND fails or "
-             "another error occurs"},
+             "another error occurs; without COMMAND, the output must not be a "
+             "pipe"},
     {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
      .help = "move an item to the queue PATH/failed after N unsuccessful "
              "deliveries; --repeat then continues if COMMAND fails"},
@@ -121,10 +122,7 @@ const struct cli_command cli_recipe_commands[] = {
          "omit COMMAND to stay in the barrier until you run 'barrier leave'.\n"
          "\n"
          "If the servers are unreachable, corral terminates COMMAND before the "
-         "session can expire. With --renew-session, corral terminates COMMAND "
-         "only when a server reports the expiration. By then, the other "
-         "clients may have left, because they do not wait for expired "
-         "clients.\n"},
+         "session can expire.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
