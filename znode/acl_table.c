@@ -307,23 +307,6 @@ bool acl_table_allows(const struct acl_table *table, uint32_t id,
     return acl_entry_allows(table->entries[id], perm, auth, auth_count, budget);
 }
 
-bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count,
-                         struct budget *budget)
-{
-    budget_charge(budget, table->entries_count / 4);
-    for (size_t i = 0; i < table->entries_count; i++) {
-        const struct acl_entry *entry = table->entries[i];
-
-        if (entry != NULL && entry->refs > 0 &&
-            !acl_table_allows(table, entry->id, perm, auth, auth_count,
-                              budget)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* ---- ACL records ---- */
 
 uint64_t acl_table_record_id(const struct acl_table *table, uint32_t id)

@@ -90,10 +90,6 @@ void acl_table_load_end(struct acl_table *table);
 bool acl_table_allows(const struct acl_table *table, uint32_t id,
                       enum zk_perm perm, const struct zk_auth *auth,
                       size_t auth_count, struct budget *budget);
-/* Returns true if every ACL in use grants the permission to these auth IDs. */
-bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count,
-                         struct budget *budget);
 
 /* Keeps an entry in memory even after it has left its table. Returns the size
  * of the entry if this is the first pin, and otherwise 0. */

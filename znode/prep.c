@@ -416,7 +416,7 @@ static bool has_same_acl(const struct pending *pending,
 }
 
 /* Reserves changes to an open ACL of "/" for the configured administrators,
- * because a restricted ACL confers their role. Anyone may set the same ACL
+ * so that no other client can lock them out of "/". Anyone may set the same ACL
  * again, as an import of the whole tree does. */
 static bool may_set_root_acl(const struct prep_work *work,
                              const struct pending_view *root,

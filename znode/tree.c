@@ -374,13 +374,6 @@ size_t tree_long_list_count(const struct tree *tree)
     return tree->child_lists.long_count;
 }
 
-bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count)
-{
-    return acl_table_all_allow(&tree->acls, perm, auth, auth_count,
-                               tree->budget);
-}
-
 bool tree_acl_allows(const struct tree *tree, uint32_t acl_id,
                      enum zk_perm perm, const struct zk_auth *auth,
                      size_t auth_count)

@@ -150,11 +150,6 @@ struct acl_entry *tree_acl_entry(const struct tree *tree, uint32_t acl_id);
 /* Returns acl_stored_bytes() of the ACL. */
 size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 
-/* Returns true if the ACLs of all znodes grant the permission to these auth
- * IDs. */
-bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
-                         const struct zk_auth *auth, size_t auth_count);
-
 /* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as
  * `after` to get the first znode. Returns NULL at the end. */
 const struct znode *tree_ephemeral_next(const struct tree *tree,

@@ -7,7 +7,10 @@ static void fail_sessions_call(struct call *call, int code)
 {
     if (code == CORRAL_NO_AUTH) {
         call_fail_with_message(
-            call, code, "only administrators can list or close sessions");
+            call, code,
+            "only administrators can list or close sessions: use the "
+            "credentials in dataDir/operator.auth on the server, or add your "
+            "identity to the administrators key in zoo.cfg");
     } else {
         call_fail(call, code, NULL);
     }

@@ -25,37 +25,10 @@ bool access_root_is_open(const struct replica *r)
                            acl_anybody, ACL_ANYBODY_COUNT);
 }
 
-/* Returns true if the ACL of "/" grants these identities all permissions and
- * cannot be changed by everyone. The root ACL proves nothing if anyone may
- * change it. It is also ignored while subtree ACLs are enforced, because any
- * client could have been the first to restrict it. */
-static bool is_admin_by_root_acl(const struct replica *r,
-                                 const struct zk_auth *auth, size_t auth_count)
-{
-    const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
-    uint32_t acl_id;
-
-    if (r->config.skip_acl || root == NULL || r->fences.table->enforced > 0) {
-        return false;
-    }
-    acl_id = znode_acl_id(root);
-    return !access_root_is_open(r) &&
-           tree_acl_allows(r->tree, acl_id, ZK_PERM_ALL, auth, auth_count);
-}
-
-/* Returns true for the superuser, the operator, and the identities listed in
- * config.administrators. */
-static bool is_configured_admin(const struct replica *r,
-                                const struct zk_auth *auth, size_t auth_count)
-{
-    return acl_auth_is_listed(r->config.administrators, auth, auth_count);
-}
-
 bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count)
 {
-    return is_configured_admin(r, auth, auth_count) ||
-           is_admin_by_root_acl(r, auth, auth_count);
+    return acl_auth_is_listed(r->config.administrators, auth, auth_count);
 }
 
 bool access_may_backup(const struct replica *r, const struct conn *conn)
@@ -63,11 +36,8 @@ bool access_may_backup(const struct replica *r, const struct conn *conn)
     const struct zk_auth *auth = conn->auth.items;
     size_t count = conn->auth.count;
 
-    if (is_configured_admin(r, auth, count)) {
-        return fences_all_readable(r->tree, auth, count);
-    }
-    return is_admin_by_root_acl(r, auth, count) &&
-           tree_all_acls_allow(r->tree, ZK_PERM_READ, auth, count);
+    return access_is_admin(r, auth, count) &&
+           fences_all_readable(r->tree, auth, count);
 }
 
 bool access_may_restore(const struct replica *r, const struct conn *conn)

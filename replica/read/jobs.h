@@ -174,16 +174,13 @@ enum zk_code read_lookup_with_acl_check(const struct replica *r,
                                         struct slice path,
                                         const struct znode **node);
 /* Returns true if the credentials belong to an administrator: the superuser,
- * the operator or an identity in config.administrators. If the ACL of "/" is
- * restricted, identities with all permissions on "/" are administrators too. */
+ * the operator or an identity in config.administrators. */
 bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count);
 /* Returns true if the ACL of "/" grants ADMIN permission to everyone. */
 bool access_root_is_open(const struct replica *r);
 /* Returns true if the client may back up the whole tree. It must be an
- * administrator that every subtree ACL allows to read. A client that is an
- * administrator only through the ACL of "/" must also be able to read every
- * znode. */
+ * administrator that every subtree ACL allows to read. */
 bool access_may_backup(const struct replica *r, const struct conn *conn);
 /* Returns true if the client may replace the tree. The rules are those for a
  * backup, except that only a superuser may restore while subtree ACLs are

@@ -262,7 +262,7 @@ bool model_fences_allow(const struct model_view *view, struct slice path,
     return true;
 }
 
-static bool is_configured_administrator(const struct model_view *view)
+bool model_is_administrator(const struct model_view *view)
 {
     struct zk_id bob = {SLICE_LITERAL("digest"), SLICE_LITERAL(GEN_BOB_ID)};
 
@@ -283,22 +283,12 @@ bool model_root_acl_is_reserved(const struct model_view *view,
                                 const struct model_acl *root)
 {
     return view->features->administrators && !view->features->skip_acl &&
-           anyone_may_change(root) && !is_configured_administrator(view);
-}
-
-bool model_is_administrator(const struct model_view *view)
-{
-    const struct model_acl *root =
-        model_at(view->model, SLICE_LITERAL("/"), view->zxid)->acl;
-
-    return is_configured_administrator(view) ||
-           (!view->features->skip_acl && !any_fence_is_enforced(view) &&
-            !anyone_may_change(root) && acl_grants(view, root, ZK_PERM_ALL));
+           anyone_may_change(root) && !model_is_administrator(view);
 }
 
 static bool may_change_quotas(const struct model_view *view)
 {
-    return is_configured_administrator(view) ||
+    return model_is_administrator(view) ||
            (!view->features->administrators && !any_fence_is_enforced(view));
 }
 

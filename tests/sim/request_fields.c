@@ -439,7 +439,7 @@ static bool is_shared(struct slice path)
 const struct zk_acl *gen_acl(struct request_gen *gen, struct slice path,
                              size_t *count)
 {
-    /* This ACL of the root makes Alice an administrator. */
+    /* This ACL of the root must not make Alice an administrator. */
     static const struct zk_acl owned_root[] = {
         {ZK_PERM_ALL & ~ZK_PERM_ADMIN, {TEXT("world"), TEXT("anyone")}},
         {ZK_PERM_ALL, {TEXT("digest"), TEXT(GEN_ALICE_ID)}}};

@@ -1,13 +1,18 @@
 #!/usr/bin/python3
-"""Tests that an application cannot become an administrator by changing an open
-ACL of the root."""
+"""Tests that an application cannot become an administrator by changing the
+ACL of the root, and who may change that ACL."""
 
 import re
 
-from harness import named_tests
+from harness import named_tests, zkwire
+from harness.checks import equal
 from harness.corral_cli import Cli
-from harness.corral_server import CorralServer
+from harness.corral_server import ADMIN, CorralServer
+from harness.corral_web import Api
 from harness.ensemble import Ensemble
+from harness.fenced import basic
+from harness.processes import capture
+from harness.programs import CORRAL
 from harness.tls_dir import certificates
 
 ADMINISTRATORS = 'administrators=digest:bob:fyVmFCwVbTJYrznoSu1koqYEYF0=\n'
@@ -44,14 +49,37 @@ def test_an_import_cannot_change_an_open_acl() -> None:
         app('sessions', status=DENIED)
 
 
-def test_an_existing_administrator_keeps_the_role() -> None:
+def test_owning_the_root_does_not_make_an_administrator() -> None:
+    with CorralServer(ADMIN) as server, \
+            zkwire.open_session(server.address) as other:
+        app = Cli(server.hosts, CORRAL_AUTH=APP)
+        app('setacl', '/', 'world:anyone:cdrw,%s:cdrwa' % APP)
+        for words in (['sessions'], ['backup', '-'], ['usage'],
+                      ['session', 'close', hex(other.session)],
+                      ['log', '--redact', '/', '--yes']):
+            refusal = capture([CORRAL, '-s', server.hosts, '--auth', APP,
+                               *words], status=DENIED).stderr
+            assert "'administrators'" in refusal, refusal
+            assert '--operator' in refusal, refusal
+        api = Api('127.0.0.1', server.http_port())
+        for method, path in (('GET', '/v1/sessions'),
+                             ('GET', '/commands/snapshot')):
+            answer = api(method, path, **basic('app:password'))
+            equal(answer.status, 403)
+            assert b'administrators key' in answer.body, answer.body
+        other.must('exists', path='/', watch=False)
+        server.corral('sessions')
+
+
+def test_the_owner_of_a_restricted_root_can_still_change_its_acl() -> None:
     with CorralServer() as server:
         app = Cli(server.hosts, CORRAL_AUTH=APP)
         app('setacl', '/', 'creator')
         server.config = ADMINISTRATORS
         server.restart()
         app('setacl', '/', 'world:anyone:r,%s:cdrwa' % APP)
-        app('sessions')
+        app('sessions', status=DENIED)
+        Cli(server.hosts, CORRAL_AUTH=BOB)('sessions')
 
 
 def test_tls_dir_protects_a_root_that_was_used() -> None:

@@ -88,7 +88,7 @@ Test(replica_administer, configured_administrators_have_admin_rights)
     cr_expect_eq(ask("digest", "bob:secret", false), ZK_OK);
 }
 
-Test(replica_administer, owners_of_a_restricted_root_have_admin_rights)
+Test(replica_administer, owners_of_a_restricted_root_have_no_admin_rights)
 {
     const struct zk_acl closed[] = {entry(ZK_PERM_READ, "world", "anyone"),
                                     entry(ZK_PERM_ALL, "ip", "10.0.0.9"),
@@ -96,7 +96,7 @@ Test(replica_administer, owners_of_a_restricted_root_have_admin_rights)
 
     serve();
     set_root(closed, 3);
-    cr_expect_eq(ask("ip", "", false), ZK_OK);
+    cr_expect_eq(ask("ip", "", false), ZK_NO_AUTH);
     cr_expect_eq(ask("digest", "bob:secret", false), ZK_NO_AUTH);
 }
 

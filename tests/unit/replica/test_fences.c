@@ -332,8 +332,7 @@ Test(replica_subtree_acls, subtree_acls_are_enforced_despite_skip_acl)
     cr_expect_eq(code(outsider, request_delete(SHOP, -1)), ZK_NO_AUTH);
 }
 
-Test(replica_subtree_acls,
-     root_acl_grants_no_admin_rights_once_a_subtree_acl_exists)
+Test(replica_subtree_acls, root_acl_grants_no_admin_rights)
 {
     struct zk_acl own = entry(ZK_PERM_ALL, "auth", "");
     struct client_request close_root = {
@@ -341,7 +340,7 @@ Test(replica_subtree_acls,
 
     serve();
     cr_assert_eq(code(outsider, close_root), 0);
-    cr_assert_eq(code(outsider, request_plain(ZK_OP_SESSIONS)), 0);
+    cr_expect_eq(code(outsider, request_plain(ZK_OP_SESSIONS)), ZK_NO_AUTH);
     cr_assert_eq(fence(SHOP, ZK_PERM_ALL), 0);
     cr_expect_eq(code(outsider, request_plain(ZK_OP_SESSIONS)), ZK_NO_AUTH);
     cr_expect_eq(create(outsider, "/zookeeper/quota/x"), ZK_NO_AUTH);

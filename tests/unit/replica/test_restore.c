@@ -139,11 +139,8 @@ static bool backup_is_refused(void)
     return strstr((const char *)client->text.data, " -102\n") != NULL;
 }
 
-Test(replica_restore, backup_and_restore_require_access_to_every_znode)
+Test(replica_restore, backup_and_restore_require_an_administrator)
 {
-    struct client_request request = request_create("/mine", "", 0);
-    static const struct zk_acl closed = {
-        31, {{(const uint8_t *)"ip", 2}, {(const uint8_t *)"10.9.9.9", 8}}};
     static const struct zk_acl ours = {
         31, {{(const uint8_t *)"ip", 2}, {(const uint8_t *)"127.0.0.1", 9}}};
 
@@ -158,11 +155,7 @@ Test(replica_restore, backup_and_restore_require_access_to_every_znode)
         (struct client_request){.op = ZK_OP_SET_ACL,
                                 .set_acl = {SLICE_LITERAL("/"), &ours, 1, -1}});
     rig_pass(&rig, 2000);
-    cr_assert_not(backup_is_refused());
-    request.create.acl = &closed;
-    request.create.acl_count = 1;
-    rig_ask(&rig, client, request);
-    cr_assert(backup_is_refused());
+    cr_assert(backup_is_refused(), "the client owns the root");
     cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), " -102");
 }
 

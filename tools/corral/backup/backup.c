@@ -136,9 +136,7 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
         }
         if (code == CORRAL_NO_AUTH) {
             return cli_fail_needs_admin_with(
-                cli, "backup",
-                "READ permission in every subtree ACL, and on every znode "
-                "unless you are listed under 'administrators'");
+                cli, "backup", "READ permission in every subtree ACL");
         }
         if ((code != CORRAL_CONNECTION_LOSS &&
              code != CORRAL_OPERATION_TIMEOUT) ||

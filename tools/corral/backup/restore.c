@@ -250,9 +250,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
         case CORRAL_NO_AUTH:
             return cli_fail_needs_admin_with(
                 cli, "restore",
-                "the superuser while a subtree ACL is enforced, and READ "
-                "permission on every znode unless you are listed under "
-                "'administrators'");
+                "the superuser while a subtree ACL is enforced");
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: not enough disk space on the leader or "
