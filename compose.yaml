@@ -22,7 +22,12 @@ x-servers: &servers >-
 services:
   corral1:
     <<: *server
-    environment: {ZOO_MY_ID: 1, ZOO_SERVERS: *servers}
+    environment:
+      ZOO_MY_ID: 1
+      ZOO_SERVERS: *servers
+      # To a container, the host is another machine. This setting opens the
+      # console and the HTTP API to everyone who can reach port 8080.
+      ZOO_CFG_EXTRA: admin.unrestrictedApi=true
     ports: ["127.0.0.1:2181:2181", "127.0.0.1:8080:8080"]
     volumes: ["data1:/data", "log1:/datalog"]
   corral2:

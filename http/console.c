@@ -51,5 +51,5 @@ static void on_request(void *arg, struct http_request *request)
 
 void console_add_route(struct http *http)
 {
-    http_route(http, "/", 0, on_request, NULL);
+    http_route(http, "/", HTTP_PRIVATE, on_request, NULL);
 }

@@ -33,6 +33,9 @@ struct tls_id_rule;
 
 enum http_transport { HTTP_PLAIN, HTTP_TLS, HTTP_EITHER };
 
+/* Returns NULL to admit a request, or a static message to refuse it. */
+typedef const char *http_admit_fn(const struct http_request *request);
+
 /* Listener settings. Every field except port can be left zero. */
 struct http_settings {
     const char *address; /* IP address to listen on, or NULL for all */
@@ -52,6 +55,8 @@ struct http_settings {
     /* If true, only HTTP_PUBLIC routes accept requests without a verified
      * client certificate. */
     bool needs_certificate;
+    /* Decides who may use the HTTP_PRIVATE routes. NULL admits everyone. */
+    http_admit_fn *admit_private;
     int nice;               /* increment to the thread's nice value */
     int idle_ms;            /* idle connection timeout; default 60 s */
     size_t connections_max; /* default 1,000 */
@@ -81,6 +86,8 @@ enum http_route_flags {
     HTTP_ANY_NAME = 1,
     /* Exempt requests without a body from http_settings.needs_certificate. */
     HTTP_PUBLIC = 2,
+    /* Reply with 403 if http_settings.admit_private refuses the request. */
+    HTTP_PRIVATE = 4,
 };
 /* Registers fn for requests whose path equals prefix or lies below it. The
  * longest matching prefix wins, so "/" is the fallback. Must be called before

@@ -180,14 +180,28 @@ static bool host_is_allowed(const struct http_request *request)
            tls_own_certificate_matches(request->conn->stream.tls, name);
 }
 
+static const char *check_private_route(const struct http_request *request)
+{
+    http_admit_fn *admit = request->http->settings.admit_private;
+
+    return admit != NULL && (request->route->flags & HTTP_PRIVATE) != 0
+               ? admit(request)
+               : NULL;
+}
+
 void http_request_handle(struct http_request *request)
 {
     const struct http_fields *headers = &request->head.headers;
     const struct csrf *csrf = &request->http->csrf;
-    const char *wrong = NULL;
+    const char *wrong = NULL, *refusal;
 
     if (request->route == NULL) {
         http_error(request, 404, "NOT_FOUND", "page not found");
+        return;
+    }
+    refusal = check_private_route(request);
+    if (refusal != NULL) {
+        http_error(request, 403, "RESTRICTED", "%s", refusal);
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0 &&

@@ -423,7 +423,7 @@ struct gateway *gateway_create(struct http *http,
     gateway->sweep = event_new(http_event_base(http), -1, EV_PERSIST,
                                on_sweep_timer, gateway);
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
-    http_route(http, "/v1", 0, on_request, gateway);
+    http_route(http, "/v1", HTTP_PRIVATE, on_request, gateway);
     return gateway;
 }
 

@@ -1,5 +1,4 @@
-/* Decides whether an HTTP API request is allowed, by checking whether a client
- * port would accept the same caller. */
+/* Decides who may use the HTTP API and the web console. */
 #include "server/web/api_access.h"
 
 #include <netinet/in.h>
@@ -129,6 +128,18 @@ static const char *check_tls(const struct api_access *access,
                : "cannot use the API because the HTTP port verifies "
                  "certificates with ssl.quorum.* and the client port with "
                  "ssl.*: use the same trust store and CRL for both, " OR_KEY;
+}
+
+const char *api_access_check_origin(const struct http_request *request)
+{
+    const struct in6_addr local = to_ipv6(http_local_address(request));
+
+    return is_loopback(&local) || http_certificate_id(request) != NULL
+               ? NULL
+               : "cannot use the API or the console, because this address "
+                 "serves only monitoring: connect to 127.0.0.1 on the server's "
+                 "machine (ssh -L, kubectl port-forward), run corral web, "
+                 "present a client certificate, " OR_KEY;
 }
 
 const char *api_access_check(void *arg, const struct http_request *request)

@@ -12,6 +12,12 @@ struct config_tls;
 struct http_request;
 struct net_client;
 
+/* Returns NULL if the request arrived at a loopback address or has a client
+ * certificate, and otherwise a static message that explains the refusal.
+ * Operators open the HTTP port for monitoring, because ZooKeeper's HTTP port
+ * cannot read or write znodes. */
+const char *api_access_check_origin(const struct http_request *request);
+
 /* Records the requirements of the open client ports. http_tls holds the TLS
  * settings of the HTTP listener. The caller must destroy the result. */
 struct api_access *api_access_create(const struct config *config,

@@ -229,6 +229,8 @@ static void open_admin_listener(struct web *web)
         .address = address_to_bind(admin_address(admin)),
         .port = admin->port,
         .needs_certificate = admin->needs_certificate,
+        .admit_private =
+            admin->api_unrestricted ? NULL : api_access_check_origin,
         .speaks = admin->https_only ? HTTP_TLS
                   : admin->unified  ? HTTP_EITHER
                                     : HTTP_PLAIN,
@@ -340,9 +342,13 @@ static void set_console_url(struct web *web, const char *address)
                        : config_is_wildcard_address(address) ? "localhost"
                                                              : address;
 
-    (void)snprintf(web->page, sizeof(web->page),
-                   strchr(host, ':') != NULL ? "%s://[%s]:%u/" : "%s://%s:%u/",
-                   https ? "https" : "http", host, http_port(web->main));
+    /* Without a certificate, only loopback addresses serve the console. */
+    if (https || admin->api_unrestricted || address_host_is_local(host)) {
+        (void)snprintf(web->page, sizeof(web->page),
+                       strchr(host, ':') != NULL ? "%s://[%s]:%u/"
+                                                 : "%s://%s:%u/",
+                       https ? "https" : "http", host, http_port(web->main));
+    }
     if (https && certified == NULL) {
         log_single_field(
             LOG_WARN, "config", "text",

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Callable, Dict, List, Optional
 
 from harness import named_tests
 from harness.certificates import Authority
@@ -52,12 +52,14 @@ class Server(CorralServer):
     def api(self, host: str = '127.0.0.1') -> Api:
         return Api(host, self.http_port())
 
-    def https(self, path: str, certificate: Optional[str] = None) -> int:
+    def https(self, path: str, certificate: Optional[str] = None,
+              host: str = '127.0.0.1') -> int:
         """Returns the status of a POST request."""
         context = ssl.create_default_context(cafile=authority.file)
+        context.check_hostname = host == '127.0.0.1'
         if certificate:
             context.load_cert_chain(certificate)
-        link = http.client.HTTPSConnection('127.0.0.1', self.api().port,
+        link = http.client.HTTPSConnection(host, self.api().port,
                                            context=context, timeout=60)
         link.request('POST', path, b'')
         with link.getresponse() as answer:
@@ -108,31 +110,73 @@ def test_the_unrestricted_api_option_allows_access_without_tls() -> None:
         equal(server.api()('POST', '/v1/node/a').status, 201)
 
 
-def test_http_api_is_served_only_on_the_client_port_address() -> None:
-    """Runs in a network namespace, which can have non-loopback addresses."""
-    if 'IN_NAMESPACE' not in os.environ:
-        if os.geteuid() != 0:
-            raise named_tests.Skip('a network namespace requires root')
-        subprocess.run(
-            ['unshare', '-n', 'sh', '-ec', 'ip link set lo up; '
-             'ip address add 192.0.2.1/32 dev lo; '
-             'ip address add 192.0.2.2/32 dev lo; exec "$@"', 'sh',
-             sys.executable, '-B', __file__,
-             'test_http_api_is_served_only_on_the_client_port_address'],
-            env=dict(os.environ, IN_NAMESPACE='1'), check=True,
-            stdout=subprocess.DEVNULL)
+EVERYWHERE = 'admin.serverAddress=0.0.0.0\n'
+HOSTS = '127.0.0.1', '192.0.2.1', '192.0.2.2'
+
+
+def in_network_namespace(test: Callable[[], None]) -> bool:
+    """Returns true in a network namespace that has the addresses in HOSTS.
+    Elsewhere, runs the test in such a namespace and returns false."""
+    if 'IN_NAMESPACE' in os.environ:
+        return True
+    if os.geteuid() != 0:
+        raise named_tests.Skip('a network namespace requires root')
+    subprocess.run(
+        ['unshare', '-n', 'sh', '-ec', 'ip link set lo up; '
+         'ip address add 192.0.2.1/32 dev lo; '
+         'ip address add 192.0.2.2/32 dev lo; exec "$@"', 'sh',
+         sys.executable, '-B', __file__, test.__name__],
+        env=dict(os.environ, IN_NAMESPACE='1'), check=True,
+        stdout=subprocess.DEVNULL)
+    return False
+
+
+def test_an_open_http_port_serves_only_monitoring() -> None:
+    if not in_network_namespace(test_an_open_http_port_serves_only_monitoring):
         return
-    everywhere = 'admin.serverAddress=0.0.0.0\n'
-    plain = HTTP + everywhere + 'clientPort=0\nclientPortAddress=%s\n'
+    config = HTTP + EVERYWHERE + 'clientPort=0\n'
+    private = '/', '/main.js', '/v1', '/v1/ensemble', '/v1/node/a'
+    with Server(config) as server:
+        local, remote = server.api(), server.api(HOSTS[1])
+        equal(local('POST', '/v1/node/a').status, 201)
+        for path in ('/livez', '/readyz', '/version', '/metrics', '/commands',
+                     '/commands/ruok', '/commands/monitor'):
+            equal((path, remote('GET', path).status), (path, 200))
+        for method, path in [('DELETE', '/v1/tree/a'), ('POST', '/v1/session'),
+                             *(('GET', path) for path in private)]:
+            answer = remote(method, path)
+            equal((path, answer.status, answer.json['error']),
+                  (path, 403, 'RESTRICTED'))
+            assert 'admin.unrestrictedApi' in answer.json['message']
+        for path in private:
+            equal((path, local('GET', path).status), (path, 200))
+    with Server(config + 'admin.unrestrictedApi=true\n') as server:
+        for path in '/', '/v1/node/':
+            equal(server.api(HOSTS[1])('GET', path).status, 200)
+
+
+def test_a_certificate_opens_the_api_on_the_client_port_address() -> None:
+    if not in_network_namespace(
+            test_a_certificate_opens_the_api_on_the_client_port_address):
+        return
+    https = EVERYWHERE + 'admin.portUnification=true\n'
+    plain = (HTTP + https + 'ssl.keyStore.location=%s\n'
+             'ssl.trustStore.location=%s\nclientPort=0\nclientPortAddress='
+             % (SERVER, authority.file))
     for config, statuses in (
-            (plain % '127.0.0.1', [200, 403, 403]),
-            (plain % '192.0.2.1', [200, 200, 403]),
-            (plain % '0.0.0.0', [200, 200, 200]),
-            (tls_only() + everywhere + 'clientPortAddress=127.0.0.1\n',
-             [200, 403, 403])):
-        with Server(config) as server:
-            equal([server.api(host)('GET', '/v1/node/').status for host in
-                   ('127.0.0.1', '192.0.2.1', '192.0.2.2')], statuses)
+            (plain + '127.0.0.1', [201, 403, 403]),
+            (plain + '192.0.2.1', [201, 201, 403]),
+            (plain + '0.0.0.0', [201, 201, 201]),
+            (tls_only() + https + 'ssl.clientAuth=want', [201, 201, 201])):
+        with Server(config + '\n') as server:
+            equal([server.https('/v1/node/' + host, ALICE, host)
+                   for host in HOSTS], statuses)
+            equal([server.https('/v1/node/a', None, host) for host in HOSTS],
+                  [201, 403, 403])
+    config = tls_only() + https + 'clientPortAddress=127.0.0.1\n'
+    with Server(config) as server:
+        equal([server.api(host)('GET', '/v1/node/').status for host in HOSTS],
+              [200, 403, 403])
 
 
 def test_admin_server_commands_can_be_restricted_to_administrators() -> None:
