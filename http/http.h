@@ -155,6 +155,8 @@ http_client_address(const struct http_request *request);
 /* Returns the address of this machine that the client connected to. */
 const struct sockaddr_storage *
 http_local_address(const struct http_request *request);
+/* Returns the connection's socket, or -1 if the client has disconnected. */
+int http_socket(const struct http_request *request);
 /* Returns the x509 ID that the rule in http_settings.ids derives from the
  * client's certificate, or NULL. */
 const char *http_certificate_id(const struct http_request *request);

@@ -329,6 +329,11 @@ http_local_address(const struct http_request *request)
     return &request->local_address;
 }
 
+int http_socket(const struct http_request *request)
+{
+    return request->conn != NULL ? request->conn->stream.fd : -1;
+}
+
 const char *http_certificate_id(const struct http_request *request)
 {
     return request->certificate;

@@ -253,11 +253,11 @@ def test_renewal_needs_no_server_key_and_keeps_added_cas() -> None:
     equal(changed_since(before), {ALPHA + 'tls.crt'})
 
 
-def test_web_warns_before_lending_a_certificate_to_the_network() -> None:
+def test_web_with_a_certificate_says_that_it_refuses_other_machines() -> None:
     # No machine has this address, so the command opens no port.
-    assert 'act with' in error('--tls-dir', ADMIN, 'web', '--listen',
-                               '192.0.2.1:8080')
-    assert 'act with' not in error('web', '--listen', '192.0.2.1:8080')
+    assert 'refused' in error('--tls-dir', ADMIN, 'web', '--listen',
+                              '192.0.2.1:8080')
+    assert 'refused' not in error('web', '--listen', '192.0.2.1:8080')
 
 
 def test_revocation_lists_the_key_for_every_server() -> None:

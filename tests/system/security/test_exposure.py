@@ -19,11 +19,12 @@ from harness.certificates import Authority
 from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
-from harness.corral_web import Api
+from harness.corral_web import Api, Web
 from harness.ensemble import Ports
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
-from harness.processes import capture
-from harness.programs import BUILD, CORRALD
+from harness.processes import capture, next_line
+from harness.programs import BUILD, CORRAL, CORRALD
+from harness.tls_dir import certificates
 
 directory = tempfile.mkdtemp()
 atexit.register(shutil.rmtree, directory)
@@ -177,6 +178,41 @@ def test_a_certificate_opens_the_api_on_the_client_port_address() -> None:
     with Server(config) as server:
         equal([server.api(host)('GET', '/v1/node/').status for host in HOSTS],
               [200, 403, 403])
+
+
+def status_for_user(user: int, port: int, path: str) -> int:
+    """Returns the status of a request that a local user sends."""
+    return int(subprocess.run(
+        ['curl', '-qs', '--noproxy', '*', '-o', os.devnull, '-w',
+         '%{http_code}', 'http://127.0.0.1:%d%s' % (port, path)], cwd='/',
+        user=user, capture_output=True, check=True, timeout=60).stdout)
+
+
+def test_corral_web_lends_its_credentials_only_to_its_user() -> None:
+    if os.geteuid() != 0:
+        raise named_tests.Skip('acting as other users requires root')
+    owner, other = 65533, 65534
+    with CorralServer(certificates().config) as server, \
+            tempfile.TemporaryDirectory() as home:
+        os.chown(home, owner, -1)
+        program = shutil.copy(CORRAL, home)
+        keys = shutil.copytree(certificates().client('admin'), home + '/admin')
+        capture(['chown', '-R', str(owner), home], 0)
+        for listen in '127.0.0.1:0', ':0':
+            with subprocess.Popen(
+                    [program, 'web', '-s', server.hosts, '--tls-dir', keys,
+                     '--listen', listen], user=owner, cwd=home,
+                    env={'HOME': home}, stdout=subprocess.PIPE,
+                    text=True) as web:
+                try:
+                    port = int(re.findall(r':(\d+)', next_line(web, 'URL'))[0])
+                    for path in '/', '/v1', '/v1/ensemble', '/v1/sessions':
+                        equal([status_for_user(user, port, path)
+                               for user in (owner, 0, other)], [200, 200, 403])
+                finally:
+                    web.terminate()
+    with CorralServer() as server, Web('-s', server.hosts) as anonymous:
+        equal(status_for_user(other, anonymous.port, '/v1/node/'), 200)
 
 
 def test_admin_server_commands_can_be_restricted_to_administrators() -> None:

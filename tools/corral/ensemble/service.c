@@ -453,7 +453,8 @@ const struct cli_command cli_admin_commands[] = {
          "several ensembles, specify NAME=HOSTS for each of them.\n"
          "\n"
          "The credentials from --auth do not apply to HTTP requests, so each "
-         "HTTP client must supply its own. In contrast, every HTTP client "
-         "receives the permissions of the identities from --tls-dir, "
-         "--tls-cert and --sasl.\n"},
+         "HTTP client must supply its own. In contrast, the identities from "
+         "--tls-dir, --tls-cert and --sasl apply to every request. With such "
+         "an identity, the command serves only your own user and root on this "
+         "machine.\n"},
     {0}};

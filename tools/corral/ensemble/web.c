@@ -1,7 +1,9 @@
 /* Implements "corral web", which serves the web console and the HTTP API for
  * any ensemble. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "client-lib/net/hosts.h"
@@ -12,6 +14,7 @@
 #include "tools/corral/output.h"
 #include "tools/corral/passwords.h"
 #include "tools/corral/text.h"
+#include "tools/proxy/peer_user.h"
 
 #define DEFAULT_LISTEN "127.0.0.1:8080"
 #define SESSIONS_MAX 2000
@@ -154,19 +157,44 @@ static int serve_http(struct cli *cli, const struct http_settings *settings,
     return CLI_OK;
 }
 
-/* Warns if other machines can use the certificate or the SASL identity with
+#define OWN_CONSOLE "run your own 'corral web', or open a server's console"
+
+/* Admits the user who started this command, and root, who can read that user's
+ * credentials anyway. */
+static const char *admit_own_user(const struct http_request *request)
+{
+    uid_t user;
+    bool known = peer_user_lookup(http_socket(request), &user);
+
+    if (known && (user == geteuid() || user == 0)) {
+        return NULL;
+    }
+    return known || errno == ENOENT
+               ? "cannot use this 'corral web', because it has the credentials "
+                 "of another user and serves only that user on its own "
+                 "machine: " OWN_CONSOLE
+               : "cannot use this 'corral web', because it has credentials "
+                 "and cannot determine which user opened the connection: try "
+                 "again, or open a server's console";
+}
+
+/* Keeps other users from acting with the certificate or the SASL identity with
  * which this command connects to the servers. */
-static void warn_if_lending_identity(const struct cli *cli, const char *address)
+static void protect_credentials(const struct cli *cli,
+                                struct http_settings *settings)
 {
     struct corral_options options = security_client_options(&cli->access);
-    bool is_wildcard = address == NULL || strcmp(address, "0.0.0.0") == 0 ||
-                       strcmp(address, "::") == 0;
+    const char *address = settings->address;
 
-    if ((options.tls_cert != NULL || options.sasl != NULL) &&
-        (is_wildcard || !address_host_is_local(address))) {
-        cli_notice(cli, "warning: every client that can reach the --listen "
-                        "address will act with your certificate or SASL "
-                        "identity");
+    if (options.tls_cert == NULL && options.sasl == NULL) {
+        return;
+    }
+    settings->admit_private = admit_own_user;
+    if (address == NULL || strcmp(address, "0.0.0.0") == 0 ||
+        strcmp(address, "::") == 0 || !address_host_is_local(address)) {
+        cli_notice(cli, "web: other machines will be refused, because they "
+                        "would act with your certificate or SASL identity "
+                        "(forward the port with 'ssh -L' instead)");
     }
 }
 
@@ -194,7 +222,7 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
             listen);
     }
     if (status == CLI_OK) {
-        warn_if_lending_identity(cli, settings.address);
+        protect_credentials(cli, &settings);
         status = serve_http(cli, &settings, &ensembles);
     }
     ensembles_deinit(&ensembles);
