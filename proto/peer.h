@@ -185,6 +185,9 @@ struct peer_msg {
             /* The sender's epoch table (proto/epoch_table.h), which replica/
              * adds. The bytes are borrowed. */
             struct slice epochs;
+            /* True if the sender will not synchronize the receiver, because the
+             * receiver is not a member. */
+            bool excluded;
         } new_epoch;
         struct { /* ACK_EPOCH. zxid is the sender's last zxid. */
             /* True if this acknowledgment counts toward the quorum, because it

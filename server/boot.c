@@ -174,6 +174,8 @@ static void fill_zab_config(const struct config *config,
     }
     zab->bootstrap = plan->bootstrap;
     zab->members_change = true;
+    /* ZooKeeper's reconfig requires a new server to synchronize first. */
+    zab->members_only = !config->reconfig;
     zab->members_of_record = plan->members_of_record;
     zab->joins = config->joins;
     zab->wants_snapshot = plan->wants_snapshot;

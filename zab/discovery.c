@@ -55,29 +55,40 @@ static bool all_voters_sent_follower_info(const struct zab *zab)
     return true;
 }
 
-static void send_new_epoch(struct zab *zab, uint64_t peers,
-                           struct zab_effects *effects)
+static void send_new_epoch_message(struct zab *zab, uint64_t peers,
+                                   bool excluded, struct zab_effects *effects)
 {
     struct peer_msg *msg;
 
     if (peers == 0) {
         return;
     }
+    msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_NEW_EPOCH, effects);
+    msg->epoch = zab->epoch;
+    /* A fresh import uses this zxid to report discarded transactions. */
+    msg->zxid = zab->log.base;
+    msg->new_epoch.members = members_record_zxid(zab);
+    msg->new_epoch.excluded = excluded;
+    memcpy(msg->new_epoch.cluster_id, zab->cluster_id,
+           sizeof(msg->new_epoch.cluster_id));
+}
+
+static void send_new_epoch(struct zab *zab, uint64_t peers,
+                           struct zab_effects *effects)
+{
+    uint64_t excluded = 0;
+
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((peers & zab_bit(i)) != 0) {
             zab->peers[i].sync.stage = LEARNER_PROMISING;
             zab->peers[i].sync.epoch = zab->epoch;
             zab->peers[i].sync.promised = false;
             zab->peers[i].sync.progressed = zab->ticks;
+            excluded |= members_excludes(zab, &zab->peers[i]) ? zab_bit(i) : 0;
         }
     }
-    msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_NEW_EPOCH, effects);
-    msg->epoch = zab->epoch;
-    /* A fresh import uses this zxid to report discarded transactions. */
-    msg->zxid = zab->log.base;
-    msg->new_epoch.members = members_record_zxid(zab);
-    memcpy(msg->new_epoch.cluster_id, zab->cluster_id,
-           sizeof(msg->new_epoch.cluster_id));
+    send_new_epoch_message(zab, peers & ~excluded, false, effects);
+    send_new_epoch_message(zab, excluded, true, effects);
 }
 
 /* Returns true if our new epoch must exceed the epoch that this learner has

@@ -523,6 +523,29 @@ static void drop_lagging_learners(struct zab *zab, struct zab_effects *effects)
     }
 }
 
+/* Makes a learner reconnect after it has been added or removed. A removed
+ * learner first gets time to receive the record that removed it. Without that
+ * record, the learner would keep serving until the link is closed. */
+static void drop_added_and_removed_learners(struct zab *zab,
+                                            struct zab_effects *effects)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct learner_sync *sync = &zab->peers[i].sync;
+
+        if (!members_excludes(zab, &zab->peers[i])) {
+            if (sync->withheld) {
+                zab_drop_peer(zab, PEER_LINK_LEARNER, i,
+                              "the learner has become a member", effects);
+            }
+        } else if ((sync->stage > LEARNER_PROMISING || sync->in_place) &&
+                   zab->ticks - sync->removed_tick >
+                       zab->config.ticks_leader_timeout) {
+            zab_drop_peer(zab, PEER_LINK_LEARNER, i,
+                          "the learner has been removed", effects);
+        }
+    }
+}
+
 /* Sends a PING to each learner that we have not sent anything to, or not heard
  * from, for one heartbeat interval. A busy learner also gets an occasional
  * PING. On a slow link, the first PING after a burst of writes would otherwise
@@ -557,6 +580,7 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
     const char *why;
 
     drop_timed_out_learners(zab, effects);
+    drop_added_and_removed_learners(zab, effects);
     lag_on_tick(zab);
     drop_lagging_learners(zab, effects);
     why = leader_step_down_reason(zab);

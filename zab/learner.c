@@ -155,6 +155,7 @@ static const char *on_replication_message(struct zab *zab,
                                           struct zab_effects *effects)
 {
     zab->link.progressed = zab->ticks;
+    zab->link.excluded = false; /* We may have been added since NEW_EPOCH. */
     switch (msg->type) {
         case PEER_SYNC_DIFF:
         case PEER_SYNC_TRUNC:
@@ -284,6 +285,7 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
     zab->link.progressed = zab->ticks;
     new_id = adopt_cluster_id(zab, msg);
     zab->link.epoch = msg->epoch;
+    zab->link.excluded = msg->new_epoch.excluded;
     zab->link.ack_leader_due = false;
     zab->link.new_leader_acked = false;
     zab->link.ack_counted = voting && is_first_promise(zab, msg->epoch);
@@ -438,7 +440,7 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
                                "this server became a voter and must connect "
                                "directly to the leader",
                                effects);
-    } else if (zab->phase != ZAB_PHASE_FOLLOWING &&
+    } else if (zab->phase != ZAB_PHASE_FOLLOWING && !zab->link.excluded &&
                zab->ticks - zab->link.progressed > timeouts_sync(zab)) {
         timeouts_grow(&zab->timeouts.sync_doublings);
         zab_return_to_election(zab, "timed out synchronizing with the leader",

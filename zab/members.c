@@ -75,6 +75,11 @@ bool members_is_joining(const struct zab *zab)
     return members_record_zxid(zab) == 0 && zab->config.joins;
 }
 
+bool members_excludes(const struct zab *zab, const struct zab_peer *peer)
+{
+    return peer->sync.excluded || (zab->config.members_only && !peer->named);
+}
+
 bool members_has_single_voter(const struct zab *zab)
 {
     uint64_t voters = zab->quorum.now.voters | zab->quorum.old.voters;
@@ -268,6 +273,10 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
 
         changed |=
             peer->named != named || peer->voter != voter ? zab_bit(i) : 0;
+        if (peer->named && !named) {
+            peer->sync.removed_zxid = zab->records.items[0].zxid;
+            peer->sync.removed_tick = zab->ticks;
+        }
         peer->named = named;
         peer->voter = voter;
         peer->electable = (summary.electable & zab_bit(i)) != 0;

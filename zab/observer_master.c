@@ -24,6 +24,7 @@ static struct zab *create_single_member_zab(const struct zab *zab,
     config.members = &self;
     config.members_count = 1;
     config.members_of_record = false;
+    config.members_only = false; /* The follower checks the observers. */
     return zab_create(&config, &durable);
 }
 
@@ -73,6 +74,15 @@ bool zab_observer_master_forward(struct zab *master, zxid_t zxid,
                         master->config.history_bytes_max);
     zab_check_invariants(master);
     return true;
+}
+
+void zab_observer_master_exclude(struct zab *master, uint64_t observer_id)
+{
+    size_t index = zab_member_index(master, observer_id);
+
+    if (index != SIZE_MAX) {
+        master->peers[index].sync.excluded = true;
+    }
 }
 
 void zab_observer_master_stop(struct zab *master, const char *why,

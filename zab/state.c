@@ -249,7 +249,8 @@ zxid_t zab_max_purgeable_zxid(const struct zab *zab)
              * read. */
             needed = peer->snap.sent > 0 ? peer->snap.zxid : UINT64_MAX;
         } else if (peer->sync.stage > LEARNER_SNAP ||
-                   (peer->sync.promised && !peer->snap.needed)) {
+                   (peer->sync.promised && !peer->snap.needed &&
+                    !peer->sync.withheld)) {
             /* A learner that is disconnected for lagging loses the proposals
              * that are in transit. */
             needed = peer->sync.acked;

@@ -72,7 +72,8 @@ static bool may_send_new_leader(const struct zab *zab,
         !learner_is_confirmed(zab, learner)) {
         return false;
     }
-    if (needs_record(zab, learner) || !lag_permits_serving(zab, learner)) {
+    if (members_excludes(zab, learner) || needs_record(zab, learner) ||
+        !lag_permits_serving(zab, learner)) {
         return false;
     }
     return learner->voter || zab->leader.announced >= zab->leader.initial;
@@ -80,7 +81,8 @@ static bool may_send_new_leader(const struct zab *zab,
 
 /* Returns the highest zxid that may be sent to the learner. Observers are sent
  * only proposals that have been announced as committed, and none between
- * NEW_LEADER and UP_TO_DATE. */
+ * NEW_LEADER and UP_TO_DATE. A removed learner is sent the record that removed
+ * it, and nothing later. */
 static zxid_t last_sendable_zxid(const struct zab *zab,
                                  const struct zab_peer *learner)
 {
@@ -90,6 +92,10 @@ static zxid_t last_sendable_zxid(const struct zab *zab,
     if (learner->sync.stage == LEARNER_NEW_LEADER ||
         learner->sync.stage == LEARNER_ACKED) {
         return learner->sync.sent;
+    }
+    if (members_excludes(zab, learner) &&
+        learner->sync.removed_zxid < zab->leader.announced) {
+        return learner->sync.removed_zxid;
     }
     return zab->leader.announced;
 }
@@ -342,7 +348,8 @@ static uint64_t select_inform_recipients(const struct zab *zab, uint64_t peers)
         size_t bytes;
 
         if ((peers >> i & 1) == 0 || learner->voter || sent >= zxid ||
-            sent < from || learner->sync.stage != LEARNER_SYNCED) {
+            sent < from || learner->sync.stage != LEARNER_SYNCED ||
+            members_excludes(zab, learner)) {
             continue;
         }
         if (sent > from) {
@@ -432,6 +439,10 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
+    if (members_excludes(zab, learner)) {
+        learner->sync.withheld = true;
+        return;
+    }
     learner->sync.progressed = zab->ticks;
     learner->sync.bytes_at_start = zab->proposal_cache.bytes;
     if (learner->sync.in_place) {

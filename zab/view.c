@@ -307,6 +307,9 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
         reason->code = WAIT_CODE_COMPETING_LEADER;
         list_servers(zab, members_peers_with_later_record(zab),
                      WAIT_LIST_OTHER_SIDE, reason);
+    } else if (zab->link.excluded) {
+        reason->code = awaits_admission(zab) ? WAIT_CODE_JOIN_NOT_ADDED
+                                             : WAIT_CODE_REMOVED;
     } else if (!zab->peers[zab->self].named && !awaits_admission(zab) &&
                !zab_uses_observer_master(zab)) {
         reason->code = WAIT_CODE_REMOVED;

@@ -126,6 +126,9 @@ struct zab_config {
      * the same messages as a release without dynamic reconfiguration, so that
      * the two can be compared. */
     bool members_change;
+    /* True if only the servers that the membership lists may receive data (rule
+     * MembersOnly in docs/internals/zab.md). */
+    bool members_only;
 };
 
 enum zab_input_type {
@@ -501,6 +504,9 @@ struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
 bool zab_observer_master_forward(struct zab *master, zxid_t zxid,
                                  struct blob *payload,
                                  struct zab_effects *effects);
+/* Withholds all data from an observer that has just connected, for as long as
+ * its link is up. */
+void zab_observer_master_exclude(struct zab *master, uint64_t observer_id);
 /* Closes all links to observers. The caller must then call zab_destroy(). */
 void zab_observer_master_stop(struct zab *master, const char *why,
                               struct zab_effects *effects);

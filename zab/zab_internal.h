@@ -114,6 +114,9 @@ bool members_has_single_voter(const struct zab *zab);
 /* Returns true if joinEnsemble is set and this server has no membership record
  * yet. */
 bool members_is_joining(const struct zab *zab);
+/* Returns true if the peer must not be sent new data, because it is not a
+ * member (rule MembersOnly in docs/internals/zab.md). */
+bool members_excludes(const struct zab *zab, const struct zab_peer *peer);
 /* Returns true if either list of the last membership record contains the server
  * as a voter, but with no data ID or with a different one. */
 bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id,

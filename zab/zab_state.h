@@ -112,6 +112,15 @@ struct learner_sync {
      * current epoch change without an election. */
     bool in_place;
     bool promised; /* True if ACK_EPOCH has been received. */
+    /* True if the synchronization did not start, because the learner was not a
+     * member. */
+    bool withheld;
+    /* In an observer master, true if the observer is not a member. */
+    bool excluded;
+    /* The record that removed the learner while it was connected, and the tick
+     * at which that record was delivered. */
+    zxid_t removed_zxid;
+    uint64_t removed_tick;
     /* The accepted epoch reported in the learner's FOLLOWER_INFO. */
     uint32_t epoch_accepted;
     /* Epoch of the last NEW_EPOCH sent to the learner, or 0 if none was
@@ -433,6 +442,8 @@ struct zab_link {
     /* True if our ACK_EPOCH counts towards the quorum, which requires that we
      * have not promised this epoch before. */
     bool ack_counted;
+    /* True if NEW_EPOCH said that we are not a member and get no data. */
+    bool excluded;
     bool snapshot_requested; /* True if our ACK_EPOCH asked for a snapshot. */
     /* True if ACK_NEW_LEADER must be sent once the current epoch is durable. */
     bool ack_leader_due;

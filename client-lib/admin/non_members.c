@@ -37,19 +37,18 @@ void non_members_describe(const struct servers *servers, struct buf *text)
 
         if (state->non_members > 0 && list[0] == '\0') {
             buf_printf(text,
-                       "%s sends all data to %" PRId64
+                       "%s is connected to %" PRId64
                        " non-member%s. For details, run 'sudo corral status' "
                        "on that server's machine.\n",
                        servers->items[i].address, state->non_members,
                        state->non_members == 1 ? "" : "s");
         }
         while (parse_next(&list, &found)) {
-            buf_printf(
-                text,
-                "Server %" PRId64
-                " at %.*s is not a member, but receives all data from %s.\n",
-                found.number, (int)found.host.len, (const char *)found.host.ptr,
-                servers->items[i].address);
+            buf_printf(text,
+                       "Server %" PRId64
+                       " at %.*s is not a member, but is connected to %s.\n",
+                       found.number, (int)found.host.len,
+                       (const char *)found.host.ptr, servers->items[i].address);
         }
     }
     if (text->len > start) {

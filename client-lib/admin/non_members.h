@@ -1,4 +1,4 @@
-/* Reports the servers that receive the ensemble's data without being members.
+/* Reports the servers that are connected to the ensemble without being members.
  * Such a server has been removed or is about to be added. Both are normal steps
  * of a membership change, so the ensemble remains healthy. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_NON_MEMBERS_H
@@ -6,11 +6,10 @@
 
 #include "client-lib/admin/servers.h"
 
-#define NON_MEMBERS_ADVICE                                                     \
-    "A removed server receives all data while it is running. To cut it off, "  \
-    "stop it permanently (under systemd: systemctl disable --now corral). If " \
-    "you do not control its machine, revoke its certificate with 'corral "     \
-    "cert revoke', or block it in the firewall."
+#define NON_MEMBERS_ADVICE                                                 \
+    "Stop a removed server permanently (under systemd: systemctl disable " \
+    "--now corral). If the ensemble sets reconfigEnabled, that server "    \
+    "receives all data until you stop it or revoke its certificate."
 
 /* Appends a line for each non-member, followed by the advice. Appends nothing
  * if there are no non-members. */

@@ -41,7 +41,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {number | null} tolerated_failures how many voters can be stopped
  * @property {{message: string} | null} newest_data set only if there is no quorum
  * @property {{message: string} | null} lock_wait set while a recovery holds back locks
- * @property {{message: string} | null} non_members set if non-members receive the data
+ * @property {{message: string} | null} non_members set if non-members are connected
  * @property {Server[]} servers
  */
 

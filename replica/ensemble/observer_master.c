@@ -12,6 +12,7 @@ struct observer_master {
     struct zab *zab;
     struct zab_effects effects;
     uint64_t links; /* A bitmap of the connected observers, by member index. */
+    uint64_t excluded; /* The links that were opened by non-members. */
     /* The sequence number of the previous zab instance's last store
      * operation. */
     uint64_t seq;
@@ -39,6 +40,11 @@ static bool can_serve_observers(const struct replica *r)
            r->route.ends_queued == 0 && zab_role(r->zab) == ZAB_FOLLOWING &&
            r->status.connected && !r->load.active &&
            zxid_epoch(r->zxid_delivered) <= zab_epoch(r->zab);
+}
+
+static bool is_excluded(const struct replica *r, size_t index)
+{
+    return r->config.zab.members_only && !zab_member_is_listed(r->zab, index);
 }
 
 /* Converts a bitmap of slots in the observer master's own member table to a
@@ -141,7 +147,12 @@ static void on_observer_link_up(struct replica *r,
             r->zab, r->zxid_delivered, r->observer_master->seq);
     }
     r->observer_master->links |= UINT64_C(1) << index;
+    r->observer_master->excluded &= ~(UINT64_C(1) << index);
     step_observer_zab(r, &in);
+    if (is_excluded(r, index)) {
+        r->observer_master->excluded |= UINT64_C(1) << index;
+        zab_observer_master_exclude(r->observer_master->zab, input->peer_id);
+    }
 }
 
 static void on_observer_link_down(struct replica *r, size_t index)
@@ -274,9 +285,28 @@ bool observer_master_handle_input(struct replica *r,
     return true;
 }
 
+/* Makes the observers that have been added or removed reconnect. */
+static void drop_added_and_removed_observers(struct replica *r)
+{
+    for (uint64_t left = r->observer_master->links; left != 0;
+         left &= left - 1) {
+        size_t i = (size_t)__builtin_ctzll(left);
+
+        if (is_excluded(r, i) !=
+            ((r->observer_master->excluded >> i & 1) != 0)) {
+            on_observer_link_down(r, i);
+            peer_drop_link(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
+                           "the observer has been added or removed");
+        }
+    }
+}
+
 void observer_master_tick(struct replica *r)
 {
     if (r->observer_master->zab != NULL) {
+        if (r->zxid_delivered >= zab_members(r->zab).zxid) {
+            drop_added_and_removed_observers(r);
+        }
         step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_TICK});
     }
 }
@@ -309,6 +339,10 @@ void observer_master_forward_txn(struct replica *r, zxid_t zxid,
 {
     if (r->observer_master->zab == NULL) {
         return;
+    }
+    /* A removed observer still receives the record that removed it. */
+    if (zxid > zab_members(r->zab).zxid) {
+        drop_added_and_removed_observers(r);
     }
     if (zab_observer_master_forward(r->observer_master->zab, zxid, payload,
                                     &r->observer_master->effects)) {

@@ -458,8 +458,8 @@ static void print_archive_failure(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "archive_lost", archive.lost);
 }
 
-/* Prints the servers that replicate from this server without being members, as
- * in "4 10.0.0.4, 5 [fd00::5]". */
+/* Prints the learners of this server that are not members, as in
+ * "4 10.0.0.4, 5 [fd00::5]". */
 static void print_non_members(struct admin_job *job, struct buf *out)
 {
     struct net_peer_info peer;

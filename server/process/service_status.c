@@ -55,6 +55,7 @@ static bool is_waiting_for_admission(const struct replica *replica,
 
     inspect_not_serving_reason(replica, &reason);
     return reason.code == WAIT_CODE_JOIN_SYNCED ||
+           reason.code == WAIT_CODE_JOIN_NOT_ADDED ||
            (reason.code == WAIT_CODE_REMOVED &&
             server->phase != ZAB_PHASE_NEW && server->phase != ZAB_PHASE_TREE &&
             server->phase != ZAB_PHASE_REPLAY);

@@ -19,6 +19,10 @@ static bool is_kept_waiting(const struct zab *zab,
     if (sync->stage != LEARNER_SYNCED) {
         return false;
     }
+    if (zab->config.members_only && !learner->named &&
+        sync->sent >= sync->removed_zxid) {
+        return false; /* A removed server is owed nothing more. */
+    }
     return learner->voter
                ? sync->sent >= zab->leader.announced &&
                      sync->committed_sent < zab->leader.announced

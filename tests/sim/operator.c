@@ -34,6 +34,7 @@ void operators_draw_options(struct sim_options *options)
         prng_below(&prng, 3) == 0 ? draw_rate(&prng, 8000) : 0;
     faults->lag = prng_below(&prng, 6) == 0 ? draw_rate(&prng, 2000) : 0;
     options->reconfig = prng_below(&prng, 8) != 0;
+    options->members_only = !options->reconfig;
     options->standalone_enabled = prng_below(&prng, 4) == 0;
     options->oracle = prng_below(&prng, 4) != 0;
 }

@@ -128,6 +128,8 @@ static void config_make(struct sim *sim)
         config->standalone_enabled = options->standalone_enabled;
     }
     features_apply(&sim->options, config);
+    /* Real observers that the voters do not list need reconfigEnabled. */
+    config->zab.members_only = options->members_only && !options->unnamed;
     sim->pipe_bytes_max = (size_t)16 * 1024 * 1024;
     sim->bytes_per_ms = 100000;
     if (options->slow) {

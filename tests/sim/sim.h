@@ -83,6 +83,8 @@ struct sim_options {
     bool records;
     /* The settings reconfigEnabled and standaloneEnabled, used with spares. */
     bool reconfig, standalone_enabled;
+    /* Non-members receive no data, as without reconfigEnabled. */
+    bool members_only;
     /* With two voters and no spares, the quorum oracle favors one voter. */
     bool oracle;
     struct sim_faults faults;

@@ -71,7 +71,9 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_NEW_EPOCH}},
     {.msg = {.type = PEER_NEW_EPOCH,
              .epoch = MAX32,
-             .new_epoch = {.cluster_id = FF16, .members = MAX64}}},
+             .new_epoch = {.cluster_id = FF16,
+                           .members = MAX64,
+                           .excluded = true}}},
     {.msg = {.type = PEER_ACK_EPOCH}},
     {.msg = {.type = PEER_ACK_EPOCH,
              .epoch = MAX32,
@@ -266,7 +268,8 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
         case PEER_NEW_EPOCH:
             return memcmp(a->new_epoch.cluster_id, b->new_epoch.cluster_id,
                           PEER_CLUSTER_ID_SIZE) == 0 &&
-                   a->new_epoch.members == b->new_epoch.members;
+                   a->new_epoch.members == b->new_epoch.members &&
+                   a->new_epoch.excluded == b->new_epoch.excluded;
         case PEER_ACK_EPOCH:
             return a->ack_epoch.counted == b->ack_epoch.counted &&
                    a->ack_epoch.whole == b->ack_epoch.whole &&

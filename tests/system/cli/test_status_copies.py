@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""corral status reports failing archives, and the servers that receive the
-data without being members."""
+"""corral status reports failing archives, and the servers that are connected
+without being members."""
 
 import json
 from pathlib import Path
@@ -138,7 +138,7 @@ def test_unauthenticated_clients_learn_only_the_count() -> None:
         leader.corral('server', 'remove', '3')
         report = wait_for(lambda: status(leader)['non_members'], 'the report')
         equal(report['servers'], [])
-        assert 'sends all data to 1 non-member.' in report['message'], report
+        assert 'is connected to 1 non-member.' in report['message'], report
 
 
 if __name__ == '__main__':

@@ -549,3 +549,62 @@ Test(zab_members,
     cr_assert(fixture_in_phase(&f, "election"));
     cr_assert_eq(f.zab->successor, 0);
 }
+
+/* Removes server 3. With a counter_max of 2, a new epoch begins at once. */
+static zxid_t remove_third_server(uint32_t counter_max)
+{
+    uint64_t now = BIT(1) | BIT(2);
+    zxid_t zxid;
+
+    fixture_init_leader(&f, 3, 0);
+    f.config.members_change = f.config.members_only = true;
+    f.config.counter_max = counter_max;
+    fixture_add_epoch(&f, 3, 5);
+    fixture_lead(&f, BIT(2) | BIT(3));
+    zxid = fixture_propose_members(&f, now | BIT(3), now, 0);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    zxid = fixture_propose_members(&f, 0, now, 0);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    cr_assert_eq(fixture_sent(&f, PEER_INFORM, 3)->msg.zxid, zxid);
+    fixture_clear(&f);
+    return zxid;
+}
+
+static void expect_third_server_is_dropped(void)
+{
+    cr_assert_null(fixture_dropped(&f, 3));
+    fixture_heartbeats(&f, f.config.ticks_leader_timeout + 2, BIT(2) | BIT(3));
+    cr_assert_str_eq(fixture_dropped(&f, 3)->why,
+                     "the learner has been removed");
+    cr_assert_null(fixture_sent(&f, PEER_INFORM, 3));
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
+}
+
+Test(zab_members, removed_learner_gets_nothing_after_its_removal)
+{
+    zxid_t zxid;
+
+    (void)remove_third_server(0);
+    zxid = fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    cr_assert_eq(zab_committed(f.zab), zxid);
+    expect_third_server_is_dropped();
+}
+
+Test(zab_members, removed_learner_is_dropped_after_an_in_place_epoch_change)
+{
+    zxid_t zxid = remove_third_server(2);
+    struct learner_history has = fixture_history(&f);
+
+    fixture_write_all(&f);
+    has.last = zxid;
+    peer_ack_epoch(&f, 2, &has);
+    peer_ack_epoch(&f, 3, &has);
+    fixture_write_all(&f);
+    peer_ack_new_leader(&f, 2, zxid);
+    cr_assert_eq(zab_epoch(f.zab), 5);
+    expect_third_server_is_dropped();
+}
