@@ -286,9 +286,12 @@ bool join_files_install(struct join *join)
 
     if (join->has_secrets) { /* Hide password hashes from other users. */
         like.st_mode &= ~(mode_t)S_IRWXO;
-        if (join->service.used) {
+        if (join->service.used) { /* The service must only read the file. */
             like.st_gid = join->service.gid;
             like.st_mode = (like.st_mode & ~(mode_t)S_IRWXG) | S_IRGRP;
+        } else if (like.st_uid == geteuid() && like.st_gid == getegid()) {
+            /* The group was not chosen to give the server access. */
+            like.st_mode &= ~(mode_t)S_IRWXG;
         }
     }
     if (!write_file(join->files.config, &join->text, &like)) {

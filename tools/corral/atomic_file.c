@@ -107,8 +107,7 @@ static int attach_stream(const struct cli *cli, struct atomic_file *file,
     return status;
 }
 
-static int open_temporary(const struct cli *cli, struct atomic_file *file,
-                          mode_t mode)
+static int open_temporary(const struct cli *cli, struct atomic_file *file)
 {
     /* Include the PID in the temporary name, because two commands may write the
      * same file at once. */
@@ -117,11 +116,10 @@ static int open_temporary(const struct cli *cli, struct atomic_file *file,
     (void)unlink(file->part);
     return attach_stream(
         cli, file, file->part,
-        open(file->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+        open(file->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
 }
 
-static int open_output(const struct cli *cli, struct atomic_file *file,
-                       mode_t mode)
+static int open_output(const struct cli *cli, struct atomic_file *file)
 {
     bool is_descriptor = false;
     const char *problem = follow_links(&file->target, &is_descriptor);
@@ -132,15 +130,14 @@ static int open_output(const struct cli *cli, struct atomic_file *file,
     }
     if (stat(file->target, &old) != 0) {
         return errno == ENOENT
-                   ? open_temporary(cli, file, mode)
+                   ? open_temporary(cli, file)
                    : report_cannot_write(cli, file->name, strerror(errno));
     }
     if (is_descriptor && is_stdout(&old)) {
         return CLI_OK;
     }
     if (S_ISREG(old.st_mode) && !is_descriptor) {
-        /* The new file must not be readable by more users than the old one. */
-        return open_temporary(cli, file, mode & (old.st_mode | 0600));
+        return open_temporary(cli, file);
     }
     /* Refuse a named pipe that another user owns. That user could have created
      * it, for example in /tmp, to read a backup. */
@@ -162,7 +159,7 @@ static int open_output(const struct cli *cli, struct atomic_file *file,
         "(specify a file name)");
 }
 
-int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
+int atomic_file_open(const struct cli *cli, const char *name,
                      struct atomic_file *file)
 {
     int status;
@@ -172,7 +169,7 @@ int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
         return CLI_OK;
     }
     file->target = mem_copy_text(name);
-    status = open_output(cli, file, mode);
+    status = open_output(cli, file);
     if (status != CLI_OK) {
         mem_free(file->target);
         mem_free(file->part);

@@ -1,14 +1,14 @@
 /* Writes a command's output file.
  *
  * A regular file is replaced atomically when the new contents are on disk, so a
- * failure leaves the old file intact. A symbolic link is followed and kept. A
- * pipe, a character device or an inherited descriptor such as /dev/stdout
- * receives the data directly. */
+ * failure leaves the old file intact. The new file has mode 0600, because it
+ * holds znode data. A symbolic link is followed and kept. A pipe, a character
+ * device or an inherited descriptor such as /dev/stdout receives the data
+ * directly. */
 #ifndef CORRAL_TOOLS_CORRAL_ATOMIC_FILE_H
 #define CORRAL_TOOLS_CORRAL_ATOMIC_FILE_H
 
 #include <stdio.h>
-#include <sys/types.h>
 
 #include "tools/corral/cli.h"
 
@@ -23,7 +23,7 @@ struct atomic_file {
 
 /* Opens the output. Returns the exit status. After an error, which has been
  * reported, the caller must not call atomic_file_finish(). */
-int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
+int atomic_file_open(const struct cli *cli, const char *name,
                      struct atomic_file *file);
 /* Renames the temporary file to the target if status is CLI_OK, and removes the
  * temporary file otherwise. With --json, prints {"file":name,unit:count} after

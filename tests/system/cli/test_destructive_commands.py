@@ -8,13 +8,16 @@ import os
 import stat
 import subprocess
 import tempfile
+from pathlib import Path
 from typing import Iterator
 
 from harness import apache_server, named_tests
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG, hashed
+from harness.processes import capture
+from harness.programs import CORRALD
 
 server: CorralServer = named_tests.UNSET
 cli: Cli = named_tests.UNSET
@@ -97,10 +100,38 @@ def test_an_export_to_redirected_stdout_keeps_the_earlier_output() -> None:
     equal(read('collected').decode(), 'earlier\n' + cli('export', '/app'))
 
 
-def test_overwriting_an_output_file_keeps_its_private_mode() -> None:
-    os.close(os.open('private', os.O_CREAT, 0o600))
-    cli('export', '/app', 'private')
-    equal(stat.S_IMODE(os.stat('private').st_mode), 0o600)
+def test_output_files_are_private() -> None:
+    umask = os.umask(0o022)
+    try:
+        Path('replaced').touch(0o644)
+        root('backup', 'saved')
+        cli('export', '/app', 'new')
+        cli('export', '/app', 'replaced')
+        cli('backup', 'export', 'saved', '/app', 'extracted')
+    finally:
+        os.umask(umask)
+    for name in 'saved', 'new', 'replaced', 'extracted':
+        equal((name, stat.S_IMODE(os.stat(name).st_mode)), (name, 0o600))
+
+
+def test_the_data_of_a_server_is_private() -> None:
+    umask = os.umask(0o022)
+    try:
+        with CorralServer(start=False) as own:
+            own.config += 'archiveSeconds=1\narchiveDir=%s\n' % own.directory
+            own.start().corral('create', '/key', 'card-vault-key')
+            wait_for(lambda: list(Path(own.directory).glob('log.*')), 'a copy')
+            own.restart()
+            own.stop()
+            capture([CORRALD, '--export', own.directory + '/exported',
+                     own.directory + '/zoo.cfg'], 0)
+            modes = {str(path): stat.S_IMODE(path.stat().st_mode)
+                     for path in Path(own.directory).rglob('*')
+                     if path.name == 'operator.auth' or
+                     path.is_file() and b'card-vault' in path.read_bytes()}
+    finally:
+        os.umask(umask)
+    assert len(modes) >= 4 and set(modes.values()) == {0o600}, modes
 
 
 def test_a_backup_is_not_replaced_by_its_own_export() -> None:

@@ -162,7 +162,7 @@ def test_join_merges_settings_and_is_ignored_later(directory: str) -> None:
         for line in '# Mine', '#tickTime=2000', 'childrenMax=77':
             assert line in text.splitlines(), text
         assert 'logLevel' not in text and SECRET not in text, text
-        equal(new.file.stat().st_mode & 0o007, 0)
+        equal(new.file.stat().st_mode & 0o777, 0o600)
         assert not list(new.home.glob('*.before-join'))
         for path in (new.file, Path('/proc/%d/environ' % new.process.pid),
                      Path('/proc/%d/cmdline' % new.process.pid)):

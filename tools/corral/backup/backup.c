@@ -167,7 +167,7 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
 
     /* Make the file accessible only to its owner, because it contains
      * passwords. */
-    status = atomic_file_open(cli, args->words[0], 0600, &file);
+    status = atomic_file_open(cli, args->words[0], &file);
     if (status != CLI_OK) {
         return status;
     }

@@ -285,8 +285,8 @@ static int export_to_file(struct cli *cli, struct corral *client,
 static int run_export(struct cli *cli, const struct cli_args *args)
 {
     struct atomic_file file;
-    int status = atomic_file_open(cli, args->count > 1 ? args->words[1] : "-",
-                                  0666, &file);
+    int status =
+        atomic_file_open(cli, args->count > 1 ? args->words[1] : "-", &file);
 
     return status != CLI_OK
                ? status
@@ -479,7 +479,7 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         status = atomic_file_open(cli, args->count > 2 ? args->words[2] : "-",
-                                  0666, &file);
+                                  &file);
     }
     if (status == CLI_OK) {
         status = atomic_file_finish(cli, &file, "znodes",
@@ -497,7 +497,8 @@ const struct cli_command cli_copy_commands[] = {
               "/zookeeper. Without --at, an export can include changes that "
               "were made while it was running. Only the superuser can export "
               "subtree ACLs. If password hashes in an ACL are hidden from you, "
-              "the export fails unless you specify --no-acl.\n"},
+              "the export fails unless you specify --no-acl. FILE gets mode "
+              "0600.\n"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
      "       [--no-subtree-acls] [--keep-numbers | --renumber] [FILE]",
