@@ -143,10 +143,6 @@ struct inspect_credentials {
     struct slice address; /* The client's IP address, without the port. */
     /* The x509 ID of the client's certificate, or absent. */
     struct slice certificate;
-    /* True for a 'corral migrate' command to a server that is migrating from
-     * ZooKeeper. Unless config.administrators is set, having all permissions on
-     * "/" is then sufficient, even if everyone has them. */
-    bool migrates;
 };
 /* Returns ZK_OK if the credentials belong to an administrator, ZK_NO_AUTH if
  * they belong to someone else, and ZK_AUTH_FAILED if they are invalid or

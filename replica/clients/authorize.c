@@ -85,22 +85,6 @@ static bool authenticate_credentials(const struct replica *r,
     return list->count > 0;
 }
 
-/* Returns true if the identities have all permissions on "/", even if everyone
- * else has them too. */
-static bool has_all_root_permissions(const struct replica *r,
-                                     const struct auth_list *list)
-{
-    const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
-    const struct zk_acl *acl;
-    size_t count;
-
-    if (root == NULL || r->config.skip_acl) {
-        return root != NULL;
-    }
-    acl = tree_acl(r->tree, znode_acl_id(root), &count);
-    return acl_allows(acl, count, ZK_PERM_ALL, list->items, list->count);
-}
-
 enum zk_code inspect_may_administer(const struct replica *replica,
                                     const struct inspect_credentials *who)
 {
@@ -108,12 +92,8 @@ enum zk_code inspect_may_administer(const struct replica *replica,
     enum zk_code code = ZK_AUTH_FAILED;
 
     if (authenticate_credentials(replica, &list, who)) {
-        code = access_is_admin(replica, list.items, list.count) ||
-                       (who->migrates &&
-                        slice_is_absent(replica->config.administrators) &&
-                        has_all_root_permissions(replica, &list))
-                   ? ZK_OK
-                   : ZK_NO_AUTH;
+        code = access_is_admin(replica, list.items, list.count) ? ZK_OK
+                                                                : ZK_NO_AUTH;
     }
     auth_list_deinit(&list);
     return code;

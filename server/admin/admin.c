@@ -124,9 +124,7 @@ static void authorize_request(struct admin_job *job)
 {
     const struct admin_request *request = job->request;
     struct inspect_credentials credentials = {
-        .address = slice_from_text(request->address),
-        .migrates = (job->command->flags & ADMIN_MIGRATES) != 0 &&
-                    job->view.config->sources_count > 0};
+        .address = slice_from_text(request->address)};
     const struct config *config = job->view.config;
     /* The HTTP port cannot enforce ssl.clientHostnameVerification. */
     const char *certificate =

@@ -22,14 +22,10 @@ enum admin_flag {
     ADMIN_AUTHORISED = 16, /* restricted to administrators */
     /* Makes minor changes, so GET is also accepted, as in ZooKeeper. */
     ADMIN_CHANGES = 32,
-    /* The command reports on or controls a migration. On a server with
-     * migrateFrom lines, full permissions on "/" suffice to run it, unless
-     * administrators are configured. */
-    ADMIN_MIGRATES = 64,
-    ADMIN_TEXT = 128, /* the page is plain text instead of JSON */
+    ADMIN_TEXT = 64, /* the page is plain text instead of JSON */
     /* The command reveals no more than /metrics does, so monitors may request
      * it under any host name. */
-    ADMIN_MONITORS = 256,
+    ADMIN_MONITORS = 128,
 };
 
 /* Runs a command for one time slice (about 1 ms) and appends its output to out.

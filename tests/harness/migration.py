@@ -17,12 +17,15 @@ from typing import Any, Dict, List, Optional
 from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, NamedPorts
+from harness.fenced import hashed
 from harness.kazoo_client import Kazoo
 from harness.keep_going import keep_going
 from harness.processes import capture, next_line
 from harness.programs import CORRAL
 
 SESSION_S = 15.0
+LOGIN = 'migration:secret'  # the administrator
+AUTH = '--auth', 'digest:' + LOGIN
 # Makes ZooKeeper's server 1 a quorum by itself.
 WEIGHTS = 'group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n'
 
@@ -54,8 +57,10 @@ class Migration:
             self.admin[member.id] = self.new.ports.take()
             if not clients_move:
                 member.port = theirs.port
-            member.config += lines + 'admin.serverPort=%d\n' % \
-                self.admin[member.id]
+            member.config += lines + (
+                'administrators=digest:%s, x509:CN=admin\n'
+                'admin.serverPort=%d\n' % (hashed(LOGIN),
+                                           self.admin[member.id]))
 
     @property
     def hosts(self) -> str:
@@ -106,7 +111,7 @@ class Migration:
                pages: str = '') -> 'subprocess.CompletedProcess[str]':
         try:
             return capture([CORRAL, 'migrate', args[0], pages or self.pages,
-                            *args[1:]], merge=True)
+                            *AUTH, *args[1:]], merge=True)
         except subprocess.TimeoutExpired as e:
             print((e.stdout or b'').decode())
             raise
@@ -132,8 +137,8 @@ class Migration:
     def refuses(self, options: List[str], *reasons: str) -> None:
         """Checks that corral migrate finish fails and changes nothing."""
         self.write_pids()
-        done = capture([CORRAL, 'migrate', 'finish', self.pages, *options], 1,
-                       merge=True, input='')
+        done = capture([CORRAL, 'migrate', 'finish', self.pages, *AUTH,
+                        *options], 1, merge=True, input='')
         for reason in ('nothing was changed', *reasons):
             assert reason in done.stdout, done.stdout
         for member in self.old.servers:
@@ -155,7 +160,7 @@ class Migration:
         """Follows the manual instructions of corral migrate finish, but omits
         one step at first."""
         process = subprocess.Popen(
-            [CORRAL, 'migrate', 'finish',
+            [CORRAL, 'migrate', 'finish', *AUTH,
              self.pages, '--copies',
              os.path.join(self.old.directory, '{id}', 'data'), *options],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

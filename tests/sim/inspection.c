@@ -140,15 +140,6 @@ static const char *check_connections(const struct inspection *inspection)
                : "the number of local sessions is wrong";
 }
 
-static bool may_migrate(const struct model_view *view)
-{
-    const struct model_state *root = model_view_state(view, SLICE_LITERAL("/"));
-
-    return model_is_administrator(view) ||
-           (!view->features->administrators &&
-            model_acl_allows(view, root->acl, ZK_PERM_ALL));
-}
-
 static const char *check_administrators(const struct inspection *inspection)
 {
     static const char *const users[][2] = {{GEN_ALICE, GEN_ALICE_ID},
@@ -183,12 +174,6 @@ static const char *check_administrators(const struct inspection *inspection)
             (model_is_administrator(&view) ? ZK_OK : ZK_NO_AUTH)) {
             return "the administrators differ from the model";
         }
-        who.migrates = true;
-        if ((inspect_may_administer(inspection->replica, &who) == ZK_OK) !=
-            may_migrate(&view)) {
-            return "the permission to migrate differs from the model";
-        }
-        who.migrates = false;
     }
     return NULL;
 }

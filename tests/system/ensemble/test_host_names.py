@@ -26,7 +26,7 @@ from harness.checks import equal, wait_for
 from harness.corral_server import ADMIN
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Growing
 from harness.processes import capture
-from harness.programs import CORRALD
+from harness.programs import CORRAL, CORRALD
 from harness.tls_dir import request
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
@@ -277,17 +277,18 @@ def test_migrate_replaces_0_0_0_0_with_the_host_name_in_the_commands_it_runs(
                 'migrateFrom.server.%d=%s:2888:3888\n' % (
                     n, '0.0.0.0' if n == member.id else NAME % n)
                 for n in (1, 2))
+            member.config += 'administrators=ip:127.0.0.1\n'
             member.start()
         asked = os.path.join(e.directory, 'asked')
         for page in pages:
             wait_for(lambda: answers('127.0.0.1', int(page.split(':')[1])),
                      'its page', DEADLINE_S)
-        abort = ['migrate', 'abort', '--run', 'echo {host} >>%s; false' %
-                 asked]
-        said = e.servers[0].corral(*abort, pages[0], status=1)
+        abort = [CORRAL, 'migrate', 'abort', '--run',
+                 'echo {host} >>%s; false' % asked]
+        said = capture([*abort, pages[0]], 1, merge=True).stdout
         assert 'migrateFrom.server.1' in said, said
         assert not os.path.exists(asked)
-        said = e.servers[0].corral(*abort, ','.join(pages), status=1)
+        said = capture([*abort, ','.join(pages)], 1, merge=True).stdout
         with open(asked) as file:
             assert sorted(file.read().split()) == [NAME % 1, NAME % 2], said
 

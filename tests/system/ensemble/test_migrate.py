@@ -25,7 +25,8 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
 from harness.keep_going import keep_going
-from harness.migration import SESSION_S, Client, Migration, fill, without
+from harness.migration import (LOGIN, SESSION_S, Client, Migration, fill,
+                               without)
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 from harness.tls_dir import Certificates, request
@@ -162,7 +163,7 @@ def append(m: Migration, member: Any, epoch: int, txn: bytes) -> None:
 def order(m: Migration, member: Any, text: bytes) -> None:
     request = urllib.request.Request(
         'http://127.0.0.1:%d/commands/migrate_order' % m.admin[member.id],
-        text, {'Authorization': 'ip'})
+        text, {'Authorization': 'digest ' + LOGIN})
     with urllib.request.urlopen(request, timeout=20) as answer:
         assert json.load(answer)['error'] is None
 

@@ -11,8 +11,9 @@ from typing import List
 
 from harness import apache_server, named_tests, zkwire
 from harness.checks import wait_for
+from harness.corral_web import ask
 from harness.ensemble import NamedPorts
-from harness.migration import WEIGHTS, Migration, without
+from harness.migration import AUTH, LOGIN, WEIGHTS, Migration, without
 from harness.processes import capture
 from harness.programs import CORRAL
 
@@ -29,6 +30,27 @@ def drop_line(m: Migration, server: int) -> None:
     for member in m.new.servers:
         member.config = re.sub(r'migrateFrom.server.%d=.*\n' % server, '',
                                member.config)
+
+
+def test_only_an_administrator_controls_a_migration() -> None:
+    apache_server.require()
+    with Migration() as m:
+        for member in m.new.servers:
+            member.config = re.sub('administrators=.*\n', '', member.config)
+        m.old.start().wait_serving()
+        m.follow()
+        m.write_pids()
+        capture([CORRAL, 'migrate', 'status', m.pages], 0)
+        for command in 'finish', 'abort':
+            for auth in (), AUTH:
+                said = capture([CORRAL, 'migrate', command, m.pages, *auth,
+                                *m.by_shell()], 6).stderr
+                assert "'administrators'" in said, said
+        for login in 'ip', 'digest ' + LOGIN:
+            assert ask(m.admin[1], '/commands/migrate_order', 'POST',
+                       {'Authorization': login}, 'abort 1').status == 403
+        assert all(member.mode() for member in m.old.servers)
+        m.wait_following()
 
 
 def test_weights_decide_which_servers_must_stop() -> None:
@@ -183,8 +205,8 @@ def test_voters_from_a_lost_leader_are_not_trusted() -> None:
             member.kill()
         wait_for(lambda: all(m.state(one)['stage'] == 'looking'
                              for one in m.new.servers), 'the loss')
-        done = capture([CORRAL, 'migrate', 'finish', m.pages], 1, merge=True,
-                       input='')
+        done = capture([CORRAL, 'migrate', 'finish', m.pages, *AUTH], 1,
+                       merge=True, input='')
         assert "cannot determine ZooKeeper's voters" in done.stdout, \
             done.stdout
         m.finish_by_hand('--zoo-cfg', m.old.directory + '/{id}/zoo.cfg')

@@ -47,13 +47,12 @@ static void set_root(const struct zk_acl *acl, size_t count)
     rig_ask(&rig, client, request);
 }
 
-static enum zk_code ask(const char *scheme, const char *auth, bool migrates)
+static enum zk_code ask(const char *scheme, const char *auth)
 {
     struct inspect_credentials who = {.scheme = slice_from_text(scheme),
                                       .auth = slice_from_text(auth),
                                       .address = SLICE_LITERAL("10.0.0.9"),
-                                      .certificate = SLICE_LITERAL("CN=a,O=b"),
-                                      .migrates = migrates};
+                                      .certificate = SLICE_LITERAL("CN=a,O=b")};
 
     return inspect_may_administer(rig.replica, &who);
 }
@@ -61,20 +60,20 @@ static enum zk_code ask(const char *scheme, const char *auth, bool migrates)
 Test(replica_administer, an_open_root_acl_does_not_grant_admin_rights)
 {
     serve();
-    cr_expect_eq(ask("digest", "any:thing", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("ip", "", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("x509", "", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("what", "", false), ZK_AUTH_FAILED);
-    cr_expect_eq(ask("digest", "super:wrong", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("digest", "super:secret", false), ZK_OK);
+    cr_expect_eq(ask("digest", "any:thing"), ZK_NO_AUTH);
+    cr_expect_eq(ask("ip", ""), ZK_NO_AUTH);
+    cr_expect_eq(ask("x509", ""), ZK_NO_AUTH);
+    cr_expect_eq(ask("what", ""), ZK_AUTH_FAILED);
+    cr_expect_eq(ask("digest", "super:wrong"), ZK_NO_AUTH);
+    cr_expect_eq(ask("digest", "super:secret"), ZK_OK);
 }
 
 Test(replica_administer, skip_acl_does_not_grant_admin_rights)
 {
     rig.config.skip_acl = true;
     serve();
-    cr_expect_eq(ask("digest", "any:thing", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("digest", "super:secret", false), ZK_OK);
+    cr_expect_eq(ask("digest", "any:thing"), ZK_NO_AUTH);
+    cr_expect_eq(ask("digest", "super:secret"), ZK_OK);
 }
 
 Test(replica_administer, configured_administrators_have_admin_rights)
@@ -82,10 +81,10 @@ Test(replica_administer, configured_administrators_have_admin_rights)
     rig.config.administrators =
         SLICE_LITERAL("digest:bob:" HASH "\nip:10.0.0.0/24\nx509:CN=x,O=y\n");
     serve();
-    cr_expect_eq(ask("ip", "", false), ZK_OK);
-    cr_expect_eq(ask("x509", "", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("digest", "bob:wrong", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("digest", "bob:secret", false), ZK_OK);
+    cr_expect_eq(ask("ip", ""), ZK_OK);
+    cr_expect_eq(ask("x509", ""), ZK_NO_AUTH);
+    cr_expect_eq(ask("digest", "bob:wrong"), ZK_NO_AUTH);
+    cr_expect_eq(ask("digest", "bob:secret"), ZK_OK);
 }
 
 Test(replica_administer, owners_of_a_restricted_root_have_no_admin_rights)
@@ -96,8 +95,8 @@ Test(replica_administer, owners_of_a_restricted_root_have_no_admin_rights)
 
     serve();
     set_root(closed, 3);
-    cr_expect_eq(ask("ip", "", false), ZK_NO_AUTH);
-    cr_expect_eq(ask("digest", "bob:secret", false), ZK_NO_AUTH);
+    cr_expect_eq(ask("ip", ""), ZK_NO_AUTH);
+    cr_expect_eq(ask("digest", "bob:secret"), ZK_NO_AUTH);
 }
 
 Test(replica_administer, root_acl_that_anyone_can_change_grants_no_rights)
@@ -112,20 +111,8 @@ Test(replica_administer, root_acl_that_anyone_can_change_grants_no_rights)
     serve();
     for (size_t i = 0; i < 2; i++) {
         set_root(open[i], 2);
-        cr_expect_eq(ask("ip", "", false), ZK_NO_AUTH, "%zu", i);
+        cr_expect_eq(ask("ip", ""), ZK_NO_AUTH, "%zu", i);
     }
-}
-
-Test(replica_administer,
-     any_client_may_run_a_migration_unless_admins_are_configured)
-{
-    serve();
-    cr_expect_eq(ask("ip", "", true), ZK_OK);
-    rig_finish(&rig);
-    begin();
-    rig.config.administrators = SLICE_LITERAL("ip:10.0.0.8\n");
-    serve();
-    cr_expect_eq(ask("ip", "", true), ZK_NO_AUTH);
 }
 
 Test(replica_administer,

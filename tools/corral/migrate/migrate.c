@@ -736,7 +736,10 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
                            " on at least one Corral server",
                            host->id, host->name, host->id);
     } else {
-        status = fn(&migration);
+        status = fn == migration_print_status
+                     ? CLI_OK
+                     : migration_check_administrator(&migration, args->name);
+        status = status == CLI_OK ? fn(&migration) : status;
     }
     free_migration(&migration);
     return status;

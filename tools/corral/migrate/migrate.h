@@ -264,6 +264,11 @@ migration_find_local_host(const struct migration *migration);
 bool migration_send_command(struct migration *migration,
                             struct migration_server *server,
                             struct slice command);
+/* Checks that the servers that answered the last poll accept this client as an
+ * administrator, because a refusal after ZooKeeper has been stopped would cause
+ * an outage. Reports any error, and returns the exit status. */
+int migration_check_administrator(struct migration *migration,
+                                  const char *command);
 /* Sleeps for ms milliseconds, and returns the monotonic time. */
 int64_t migration_sleep(int ms);
 

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/net/four_letter.h"
 #include "io/thread.h"
@@ -19,6 +20,7 @@
 #include "proto/members.h"
 #include "proto/server_line.h"
 #include "tools/corral/migrate/migrate.h"
+#include "tools/corral/output.h"
 
 #define ANSWER_MS_MAX 5000
 
@@ -99,7 +101,7 @@ static void begin_request(const char *what, struct buf *request)
 }
 
 /* Writes the Authorization header from --auth. Without --auth, uses the ip
- * scheme, which is sufficient if the root znode has an open ACL. */
+ * scheme, which presents this machine's address and any certificate. */
 static void append_auth_header(const struct cli *cli, struct buf *request)
 {
     if (cli->auths_count > 0) {
@@ -339,4 +341,30 @@ bool migration_send_command(struct migration *migration,
     buf_deinit(&request);
     buf_deinit(&answer);
     return server->why[0] == '\0';
+}
+
+int migration_check_administrator(struct migration *migration,
+                                  const char *command)
+{
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
+
+        if (!server->answered) {
+            continue;
+        }
+        /* A server checks the credentials before it rejects an empty
+         * command. */
+        (void)migration_send_command(migration, server, SLICE_LITERAL(""));
+        if (text_starts_with(server->why, "Not auth")) {
+            return cli_error(migration->cli, CLI_NO_AUTH,
+                             "%s: not authorized: %s does not accept you as an "
+                             "administrator; nothing was changed (list your "
+                             "identity under 'administrators' in the zoo.cfg "
+                             "of every Corral server, restart those servers, "
+                             "and use --auth, --auth-file or --tls-dir)",
+                             command, server->address);
+        }
+        server->why[0] = '\0';
+    }
+    return CLI_OK;
 }
