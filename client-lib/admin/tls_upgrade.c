@@ -136,8 +136,7 @@ int tls_upgrade_apply(const struct tls_upgrade *upgrade,
     return hosts->len > 0 ? CORRAL_OK : CORRAL_CONNECTION_LOSS;
 }
 
-/* Returns true if the credentials have the form that a server generates. */
-static bool is_operator_login(struct slice login)
+bool tls_upgrade_is_operator_login(struct slice login)
 {
     struct slice user = SLICE_LITERAL(OPERATOR_LOGIN_PREFIX);
     bool matches = slice_starts_with(login, user) &&
@@ -168,7 +167,7 @@ const char *tls_upgrade_refusal(const char *hosts, struct slice credentials)
     bool found = false;
     size_t count;
 
-    if (!is_operator_login(credentials) ||
+    if (!tls_upgrade_is_operator_login(credentials) ||
         hosts_create(hosts, &parsed, &why) != 0) {
         return NULL;
     }

@@ -45,7 +45,9 @@ struct ensemble {
     void *arg;
     /* Use SASL for Basic credentials, unless a request selects digest. */
     bool sasl;
-    const char *password_refusal; /* see struct gateway_ensemble */
+    /* see struct gateway_ensemble */
+    const char *(*password_refusal)(void *arg, struct slice credentials);
+    bool withholds_operator_password;
     char *operator_file; /* the file with the operator credentials, or NULL */
     struct tls_upgrade upgrade;
     struct values_queue values_queue;

@@ -213,6 +213,7 @@ static bool parse_credentials(struct http_request *request,
     const char *authorization = http_header(request, "Authorization");
     const char *login = http_header(request, LOGIN);
     bool sasl = login == NULL ? ensemble->sasl : strcmp(login, "sasl") == 0;
+    const char *refusal;
     char *colon = NULL;
 
     if (login != NULL && !sasl && strcmp(login, "digest") != 0) {
@@ -223,11 +224,6 @@ static bool parse_credentials(struct http_request *request,
     if (authorization == NULL) {
         return true;
     }
-    if (ensemble->password_refusal != NULL) {
-        http_error(request, 403, "RESTRICTED", "%s",
-                   ensemble->password_refusal);
-        return false;
-    }
     if (strncasecmp(authorization, "Basic ", 6) == 0 &&
         base64_decode(user, slice_from_text(authorization + 6))) {
         colon = memchr(buf_text(user), ':', user->len);
@@ -236,6 +232,13 @@ static bool parse_credentials(struct http_request *request,
         http_error(request, 401, "AUTH_FAILED",
                    "invalid Authorization header: expected Basic "
                    "authentication with USER:PASSWORD");
+        return false;
+    }
+    refusal = ensemble->password_refusal == NULL
+                  ? NULL
+                  : ensemble->password_refusal(ensemble->arg, buf_bytes(user));
+    if (refusal != NULL) {
+        http_error(request, 403, "RESTRICTED", "%s", refusal);
         return false;
     }
     if (sasl) {

@@ -4,11 +4,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "client-lib/admin/tls_upgrade.h"
 #include "tools/corral/output.h"
+
+#define FORWARDING_CACHE_MS 60000
 
 static bool lists_host(struct slice hosts, struct slice host)
 {
@@ -56,11 +59,26 @@ static bool has_refused_password(const struct cli *cli, const char *hosts)
     return found;
 }
 
-int cli_check_password(const struct cli *cli, const char *scheme)
+/* Returns why the credentials must not be sent to the hosts, if they are the
+ * operator's. Otherwise, returns NULL. */
+static const char *operator_refusal(const struct cli *cli, const char *hosts,
+                                    struct slice credentials)
 {
-    return is_refused(cli, cli->hosts, scheme)
-               ? cli_error(cli, CLI_USAGE, CONFIG_FILE_PASSWORD_REFUSAL)
-               : CLI_OK;
+    return cli->operator_link == NULL &&
+                   security_defaults_to_plaintext(&cli->access)
+               ? tls_upgrade_refusal(hosts, credentials)
+               : NULL;
+}
+
+int cli_check_password(const struct cli *cli, const char *scheme,
+                       const char *credentials)
+{
+    const char *refusal =
+        is_refused(cli, cli->hosts, scheme)
+            ? CONFIG_FILE_PASSWORD_REFUSAL
+            : operator_refusal(cli, cli->hosts, slice_from_text(credentials));
+
+    return refusal != NULL ? cli_error(cli, CLI_USAGE, "%s", refusal) : CLI_OK;
 }
 
 int cli_check_passwords(const struct cli *cli, const char *hosts)
@@ -75,13 +93,26 @@ const char *cli_session_refusal(const struct cli *cli, const char *hosts)
     const char *refusal =
         has_refused_password(cli, hosts) ? CONFIG_FILE_PASSWORD_REFUSAL : NULL;
 
-    if (cli->operator_link != NULL ||
-        !security_defaults_to_plaintext(&cli->access)) {
-        return refusal;
-    }
     for (size_t i = 0; i < cli->auths_count && refusal == NULL; i++) {
         refusal =
-            tls_upgrade_refusal(hosts, slice_from_text(cli->auths[i].cert));
+            operator_refusal(cli, hosts, slice_from_text(cli->auths[i].cert));
     }
     return refusal;
+}
+
+const char *cli_forwarding_refusal(void *arg, struct slice credentials)
+{
+    struct cli_forwarding *to = arg;
+
+    if (to->cli->refuses_passwords) {
+        return CONFIG_FILE_PASSWORD_REFUSAL;
+    }
+    if (!tls_upgrade_is_operator_login(credentials)) {
+        return NULL;
+    }
+    if (clock_monotonic_ms() >= to->expires_ms) {
+        to->refusal = operator_refusal(to->cli, to->hosts, credentials);
+        to->expires_ms = clock_monotonic_ms() + FORWARDING_CACHE_MS;
+    }
+    return to->refusal;
 }

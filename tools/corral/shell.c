@@ -459,7 +459,8 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     const char *scheme = args->words[0];
     char typed[1024];
     const char *cert = args->count > 1 ? args->words[1] : typed;
-    int status = cli_check_password(cli, scheme), code;
+    /* Refuse before the prompt if no password at all may be sent. */
+    int status = cli_check_password(cli, scheme, ""), code;
     struct corral *client =
         status == CLI_OK ? cli_get_client(cli, &status) : NULL;
 
@@ -471,6 +472,11 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
         return cli_error(
             cli, CLI_USAGE,
             "addauth: missing credential (use addauth SCHEME CRED)");
+    }
+    status = cli_check_password(cli, scheme, cert);
+    if (status != CLI_OK) {
+        explicit_bzero(typed, sizeof(typed));
+        return status;
     }
     code = corral_add_auth_wait(client, scheme, cert, strlen(cert));
     if (code == CORRAL_OK) {

@@ -141,10 +141,10 @@ static bool step_mediator(struct link *link, struct slice from_server,
         start_reconnecting(link);
     }
     send_mediator_output(link);
-    if (mediator_has_refused_password(link->mediator)) {
+    if (mediator_password_refusal(link->mediator) != NULL) {
         servers_report_failure(link->links->servers, &link->address,
                                "closed an application's connection",
-                               link->links->mediation.password_refusal);
+                               mediator_password_refusal(link->mediator));
         return false;
     }
     due_ms = earlier(due_ms, mediator_due_ms(link->mediator));

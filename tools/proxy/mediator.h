@@ -41,7 +41,9 @@ struct mediator_shared {
     size_t refusals_max;
     /* Applies config_filter.h even if the server lacks the extension. */
     bool filters_any_config;
-    const char *password_refusal; /* See struct relay_settings. */
+    /* See struct relay_settings. */
+    const char *(*password_refusal)(void *arg, struct slice credentials);
+    void *password_arg;
 };
 
 enum mediator_action {
@@ -60,9 +62,9 @@ void mediator_destroy(struct mediator *mediator); /* Accepts NULL. */
 /* Handles bytes that follow the application's handshake request. */
 void mediator_from_client(struct mediator *mediator, struct slice bytes,
                           int64_t now_ms);
-/* Returns true if a request was discarded because of password_refusal.
- * The caller must then close the application's connection. */
-bool mediator_has_refused_password(const struct mediator *mediator);
+/* Returns NULL, or the reason for which password_refusal has discarded a
+ * request. The caller must then close the application's connection. */
+const char *mediator_password_refusal(const struct mediator *mediator);
 /* Handles bytes from the server. On the first connection, the bytes begin with
  * the handshake reply. */
 void mediator_from_server(struct mediator *mediator, struct slice bytes,

@@ -210,19 +210,31 @@ static bool has_digest_response(struct slice packet)
     return memmem(packet.ptr, packet.len, field, sizeof(field) - 1) != NULL;
 }
 
-static bool is_refused_password(const struct mediator *m, struct slice packet)
+/* Returns the reason why the packet must not be forwarded, or NULL. */
+static const char *check_password(const struct mediator *m, struct slice packet)
 {
+    const struct mediator_shared *shared = m->shared;
+    struct slice frame = slice_after(packet, PREFIX), credentials = {0};
     struct zk_request_header header;
+    struct client_request request;
 
-    return m->shared->password_refusal != NULL &&
-           client_header_decode(slice_after(packet, PREFIX), &header) == 0 &&
-           (header.type == ZK_OP_AUTH ||
-            (header.type == ZK_OP_SASL && has_digest_response(packet)));
+    if (shared->password_refusal == NULL ||
+        client_header_decode(frame, &header) != 0) {
+        return NULL;
+    }
+    if (header.type == ZK_OP_AUTH) {
+        if (client_request_decode(frame, shared->arena, &request) == 0) {
+            credentials = request.auth.auth;
+        }
+    } else if (header.type != ZK_OP_SASL || !has_digest_response(packet)) {
+        return NULL;
+    }
+    return shared->password_refusal(shared->password_arg, credentials);
 }
 
-bool mediator_has_refused_password(const struct mediator *m)
+const char *mediator_password_refusal(const struct mediator *m)
 {
-    return m->has_refused_password;
+    return m->password_refusal;
 }
 
 void mediator_from_client(struct mediator *m, struct slice bytes,
@@ -239,8 +251,8 @@ void mediator_from_client(struct mediator *m, struct slice bytes,
             }
         } else if (m->draining) {
             discard_request(m, piece, now_ms);
-        } else if (is_refused_password(m, piece)) {
-            m->has_refused_password = m->draining = m->discarding = true;
+        } else if ((m->password_refusal = check_password(m, piece)) != NULL) {
+            m->draining = m->discarding = true;
         } else if (m->state == TRANSPARENT) {
             pass_request(m, piece);
         } else {

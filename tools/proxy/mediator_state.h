@@ -50,7 +50,7 @@ struct mediator {
      * answered. */
     struct buf auths;
     size_t auths_count, auths_answered, auths_answered_here;
-    bool has_refused_password;
+    const char *password_refusal;
     /* The last request that precedes an auth request. The request cannot be
      * resent, because it would gain an identity. */
     int32_t number_before_auth;

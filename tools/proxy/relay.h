@@ -33,10 +33,11 @@ struct relay_settings {
     size_t users_count;
     bool allows_anyone; /* `users` is ignored, and remote clients may connect */
     bool no_early_moves; /* only the ordinary deadlines apply */
-    /* If not NULL, a connection that sends an auth request or a DIGEST-MD5
-     * response is closed with this static warning, and the request is not
-     * forwarded. */
-    const char *password_refusal;
+    /* If not NULL, checks each auth request, and each DIGEST-MD5 response with
+     * empty credentials. If the function returns a static warning, the request
+     * is not forwarded, and its connection is closed. */
+    const char *(*password_refusal)(void *arg, struct slice credentials);
+    void *password_arg;
     void (*warn)(void *arg, const char *text);
     void *arg;
 };

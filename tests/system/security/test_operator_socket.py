@@ -27,7 +27,7 @@ from harness.certificates import Authority, jaas_file, openssl
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
-from harness.corral_web import Api
+from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, Member
 from harness.processes import capture
 from harness.programs import BUILD, CORRAL, CORRALD
@@ -636,10 +636,53 @@ class RemoteMachines(Machines):
         return '192.0.2.%d' % (index + 11) if index > 0 else '127.0.0.1'
 
 
-def test_the_password_from_a_file_needs_tls_if_a_host_offers_it() -> None:
+def add_remote_addresses() -> None:
     for number in 12, 13:
-        subprocess.run('ip address add 192.0.2.%d/32 dev lo' % number,
+        subprocess.run('ip address replace 192.0.2.%d/32 dev lo' % number,
                        shell=True, check=True)
+
+
+def test_no_command_relays_the_password_if_a_host_offers_tls() -> None:
+    add_remote_addresses()
+    with RemoteMachines(lambda e, member: ssl_keys(e, member) if member.id < 3
+                        else '') as ensemble, \
+            eavesdropper(ensemble) as receivers:
+        local, secure, plain = ensemble.servers
+        login = operator_login(ensemble)
+        auth = '--auth-file', local.data_dir + '/operator.auth'
+        addauth = b'addauth digest %s\n' % login
+        guard = 'guard', '--state', ensemble.directory + '/state', '--'
+        inner = CORRAL, '-t', '2s', *auth, 'whoami'
+        to_secure = '-s', secure.hosts
+
+        def web_status(server: Member, path: str = '/v1/whoami') -> int:
+            with Web('-s', server.hosts) as web:
+                return web('GET', path, Authorization='Basic ' +
+                           base64.b64encode(login).decode()).status
+
+        says(2, 'offers TLS', *to_secure, stdin=addauth)
+        says(1, 'offers TLS', '_zkcli', *to_secure, stdin=addauth)
+        says(2, 'offers TLS', *to_secure, *auth, *guard, 'true')
+        says(2, 'offers TLS', *to_secure, *auth, 'proxy', '--user', 'root',
+             '--listen', '127.0.0.1:0')
+        says(7, 'offers TLS', *to_secure, *guard, *inner)
+        says(2, 'unencrypted', *auth, 'migrate', 'status',
+             '%s:8080' % secure.host)
+        equal(web_status(secure), 403)
+        # The test itself sends the password to the local guard.
+        equal(receivers(), [local.host])
+        web_status(local, '/v1/sessions')
+        equal(receivers(), [local.host, plain.host])
+        # Other passwords and servers without TLS are unaffected.
+        says(0, 'bob', *to_secure, *guard, CORRAL, '--auth', 'digest:bob:x',
+             'whoami')
+        says(0, 'super', '-s', plain.hosts, *guard, *inner)
+        equal(web_status(plain), 200)
+        says(0, 'super', *to_secure, *guard, *inner, CORRAL_TLS='off')
+
+
+def test_the_password_from_a_file_needs_tls_if_a_host_offers_it() -> None:
+    add_remote_addresses()
     with RemoteMachines(lambda e, member: ssl_keys(e, member) if member.id < 3
                         else '') as ensemble:
         local, secure, plain = ensemble.servers

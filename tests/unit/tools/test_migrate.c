@@ -273,6 +273,13 @@ bool migration_send_command(struct migration *move,
     return done;
 }
 
+int migration_check_transport(const struct migration *move, const char *name)
+{
+    (void)move;
+    (void)name;
+    return CLI_OK;
+}
+
 int migration_check_administrator(struct migration *move, const char *name)
 {
     (void)move;

@@ -710,6 +710,11 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
         return cli_error(cli, CLI_USAGE, "%s", corral_reason());
     }
     init_server_list(&migration);
+    status = migration_check_transport(&migration, args->name);
+    if (status != CLI_OK) {
+        free_migration(&migration);
+        return status;
+    }
     /* A shell may exit before reading its script. */
     (void)signal(SIGPIPE, SIG_IGN);
     migration_poll_servers(&migration);

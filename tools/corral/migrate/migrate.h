@@ -264,6 +264,11 @@ migration_find_local_host(const struct migration *migration);
 bool migration_send_command(struct migration *migration,
                             struct migration_server *server,
                             struct slice command);
+/* Checks that the operator's password will not cross the network in plaintext.
+ * An HTTP port does not report whether its server offers TLS. Reports any
+ * error, and returns the exit status. */
+int migration_check_transport(const struct migration *migration,
+                              const char *command);
 /* Checks that the servers that answered the last poll accept this client as an
  * administrator, because a refusal after ZooKeeper has been stopped would cause
  * an outage. Reports any error, and returns the exit status. */

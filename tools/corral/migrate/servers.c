@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/net/four_letter.h"
 #include "io/thread.h"
 #include "proto/address.h"
@@ -110,6 +111,28 @@ static void append_auth_header(const struct cli *cli, struct buf *request)
     } else {
         buf_append_text(request, "Authorization: ip\r\n");
     }
+}
+
+int migration_check_transport(const struct migration *migration,
+                              const char *command)
+{
+    const struct cli *cli = migration->cli;
+    bool is_remote = false;
+
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        is_remote |= !address_host_is_local(migration->servers[i].name->name);
+    }
+    if (is_remote && cli->auths_count > 0 &&
+        security_defaults_to_plaintext(&cli->access) &&
+        tls_upgrade_is_operator_login(slice_from_text(cli->auths[0].cert))) {
+        return cli_error(
+            cli, CLI_USAGE,
+            "%s: cannot send the operator's password unencrypted to another "
+            "machine (forward the HTTP ports with 'ssh -L', use --tls-dir, or "
+            "set CORRAL_TLS=off to allow plaintext)",
+            command);
+    }
+    return CLI_OK;
 }
 
 /* ---- Status queries ---- */

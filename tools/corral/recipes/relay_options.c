@@ -97,8 +97,14 @@ int relay_options_parse_servers(struct relay_options *options, uint16_t port)
 int relay_options_load_credentials(struct relay_options *options)
 {
     struct cli *cli = options->cli;
+    const char *refusal = cli_session_refusal(cli, cli->hosts);
     struct corral_options client;
 
+    if (refusal != NULL) {
+        return cli_error(cli, CLI_USAGE, "%s: %s", options->command, refusal);
+    }
+    options->forwarding =
+        (struct cli_forwarding){.cli = cli, .hosts = cli->hosts};
     security_prompt_for_password(&cli->access);
     client = security_client_options(&cli->access);
     if (secure_create(&client, &options->secure) != CORRAL_OK ||
@@ -135,9 +141,8 @@ struct relay_settings relay_options_settings(struct relay_options *options,
         .users = options->users,
         .users_count = options->users_count,
         .no_early_moves = options->cli->no_early_moves,
-        .password_refusal = options->cli->refuses_passwords
-                                ? CONFIG_FILE_PASSWORD_REFUSAL
-                                : NULL,
+        .password_refusal = cli_forwarding_refusal,
+        .password_arg = &options->forwarding,
         .warn = print_warning,
         .arg = options,
     };

@@ -161,7 +161,7 @@ static int run_addauth(struct zkcli *shell, const struct zkcli_args *args)
     const char *secret = args->count > 1 ? args->words[1] : "";
     int code;
 
-    if (cli_check_password(shell->cli, scheme) != CLI_OK) {
+    if (cli_check_password(shell->cli, scheme, secret) != CLI_OK) {
         return CLI_FAILED;
     }
     code = zkcli_connect(shell);
