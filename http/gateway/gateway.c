@@ -409,6 +409,8 @@ struct gateway *gateway_create(struct http *http,
         gateway->ensembles[i].sasl = ensembles[i].sasl;
         gateway->ensembles[i].upgrade = ensembles[i].upgrade;
         gateway->ensembles[i].password_refusal = ensembles[i].password_refusal;
+        gateway->ensembles[i].withholds_operator_password =
+            ensembles[i].withholds_operator_password;
         if (ensembles[i].operator_file != NULL) {
             gateway->ensembles[i].operator_file =
                 mem_copy_text(ensembles[i].operator_file);
@@ -423,7 +425,7 @@ struct gateway *gateway_create(struct http *http,
     gateway->sweep = event_new(http_event_base(http), -1, EV_PERSIST,
                                on_sweep_timer, gateway);
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
-    http_route(http, "/v1", 0, on_request, gateway);
+    http_route(http, "/v1", HTTP_PRIVATE, on_request, gateway);
     return gateway;
 }
 

@@ -136,9 +136,7 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
         }
         if (code == CORRAL_NO_AUTH) {
             return cli_fail_needs_admin_with(
-                cli, "backup",
-                "READ permission in every subtree ACL, and on every znode "
-                "unless you are listed under 'administrators'");
+                cli, "backup", "READ permission in every subtree ACL");
         }
         if ((code != CORRAL_CONNECTION_LOSS &&
              code != CORRAL_OPERATION_TIMEOUT) ||
@@ -169,7 +167,7 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
 
     /* Make the file accessible only to its owner, because it contains
      * passwords. */
-    status = atomic_file_open(cli, args->words[0], 0600, &file);
+    status = atomic_file_open(cli, args->words[0], &file);
     if (status != CLI_OK) {
         return status;
     }

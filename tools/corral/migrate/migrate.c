@@ -710,6 +710,11 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
         return cli_error(cli, CLI_USAGE, "%s", corral_reason());
     }
     init_server_list(&migration);
+    status = migration_check_transport(&migration, args->name);
+    if (status != CLI_OK) {
+        free_migration(&migration);
+        return status;
+    }
     /* A shell may exit before reading its script. */
     (void)signal(SIGPIPE, SIG_IGN);
     migration_poll_servers(&migration);
@@ -736,7 +741,10 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
                            " on at least one Corral server",
                            host->id, host->name, host->id);
     } else {
-        status = fn(&migration);
+        status = fn == migration_print_status
+                     ? CLI_OK
+                     : migration_check_administrator(&migration, args->name);
+        status = status == CLI_OK ? fn(&migration) : status;
     }
     free_migration(&migration);
     return status;
