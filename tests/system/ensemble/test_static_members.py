@@ -460,7 +460,8 @@ def check_reverted_voter_rejoins(has_observer: bool) -> None:
             two.resume()
             three.resume()
             wait_for(lambda: one.mode() is None, 'server 1 to stop')
-            wait_for(lambda: 'leader' in (two.mode(), three.mode()), 'a leader')
+            wait_for(lambda: 'leader' in (two.mode(), three.mode()),
+                     'a leader')
             equal(two.corral('get', '/a'), 'new')
         one.stop()
         e.alone, one.config = False, e.config  # List server 2 in zoo.cfg.
