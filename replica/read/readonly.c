@@ -9,6 +9,18 @@
  * ZooKeeper with its usual tickTime. */
 #define AFTER_MS 2000
 
+/* Returns true if the ensemble sends this server no data because it is not a
+ * member. Its data would stay stale for as long as it runs. */
+static bool is_cut_off(const struct replica *r)
+{
+    struct wait_reason reason;
+
+    zab_get_wait_reason(r->zab, &reason);
+    return r->config.zab.members_only &&
+           (reason.code == WAIT_CODE_REMOVED ||
+            reason.code == WAIT_CODE_JOIN_NOT_ADDED);
+}
+
 /* Returns true if read-only mode can start now. A server without committed data
  * never enters it. */
 static bool can_enter_read_only(const struct replica *r)
@@ -16,7 +28,8 @@ static bool can_enter_read_only(const struct replica *r)
     return r->config.read_only && !r->service.serving && !r->load.active &&
            !r->load.tree_outdated && zab_has_tree(r->zab) &&
            zab_tree_is_committed(r->zab) && zab_epoch(r->zab) != 0 &&
-           r->now_ms - r->service.leaderless_since_ms >= AFTER_MS;
+           r->now_ms - r->service.leaderless_since_ms >= AFTER_MS &&
+           !is_cut_off(r);
 }
 
 /* Closes read-only connections that have been idle for their session timeout,
@@ -33,7 +46,9 @@ static void close_timed_out_conns(struct replica *r)
 
 void read_only_tick(struct replica *r)
 {
-    if (r->service.read_only) {
+    if (r->service.read_only && is_cut_off(r)) {
+        read_only_end(r);
+    } else if (r->service.read_only) {
         close_timed_out_conns(r);
     } else if (can_enter_read_only(r)) {
         r->service.read_only = true;

@@ -108,6 +108,30 @@ def test_a_server_that_was_down_during_its_removal_receives_nothing() -> None:
         assert SECRET in removed.corral('get', '/a')
 
 
+def test_a_removed_server_does_not_enter_read_only_mode() -> None:
+    """Read-only clients would otherwise never see another write."""
+    with NamedPorts(servers=4, config='readonlymode.enabled=true') as e:
+        leader = e.running().leader()
+        running, stopped = e.followers()[:2]
+        leader.corral('create', '/a')
+        stopped.corral('sync', '/a')
+        stopped.stop()
+        leader.corral('server', 'remove', str(running.id), str(stopped.id))
+        # Until it reaches the leader, the server cannot know of its removal.
+        for server in e.servers:
+            if server is not stopped:
+                server.pause()
+        stopped.start()
+        wait_for(lambda: stopped.mode() == 'read-only', 'read-only mode')
+        for server in e.servers:
+            if server is not stopped:
+                server.resume()
+        for server in running, stopped:
+            wait_for(lambda: reports_removal(server), 'the status "removed"')
+        time.sleep(3)  # Read-only mode starts after 2 seconds.
+        assert not running.mode() and not stopped.mode()
+
+
 def test_reconfig_enabled_keeps_the_behavior_of_zookeeper() -> None:
     with NamedPorts(config='reconfigEnabled=true').running() as e:
         leader, removed = e.leader(), e.followers()[0]
