@@ -294,6 +294,13 @@ def test_only_an_unused_data_directory_is_accepted(_: str) -> None:
         equal(unused.start().wait_voter(), 3)
 
 
+def test_an_open_api_is_not_copied(_: str) -> None:
+    with ensemble('admin.unrestrictedApi=true\n').running() as e:
+        new = Joiner(e).start()
+        new.wait_voter()
+        assert 'unrestrictedApi' not in new.file.read_text()
+
+
 def test_mistakes_are_refused_early(directory: str) -> None:
     with ensemble(secret_file(directory, 's')).running() as e:
         config = e.servers[0].corral('config')
