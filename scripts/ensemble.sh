@@ -158,6 +158,7 @@ start_all() {
         log=$dir/$id/corrald.log
         [ ! -f "$log" ] || mv "$log" "$log.1"
         : >"$log"
+        rm -f "$dir/$id/data/operator.auth"
         "$bin" "$dir/$id/zoo.cfg" >>"$log" 2>&1 </dev/null &
         eval "pid_$id=$!"
     done
@@ -265,6 +266,20 @@ stop_all() {
     return $failed
 }
 
+# Sets $fragment to the end of a URL that logs the browser in to server 1 as the
+# operator. Waits up to 10 seconds for that server to write its password.
+find_login_fragment() {
+    fragment=
+    tenths=0
+    while [ ! -f "$dir/1/data/operator.auth" ] && [ -z "$stop" ] &&
+        is_running 1 && [ $tenths -lt 100 ]; do
+        nap 0.1
+        tenths=$((tenths + 1))
+    done
+    [ ! -f "$dir/1/data/operator.auth" ] ||
+        fragment=$(sed 's/^digest:/#login=/' "$dir/1/data/operator.auth")
+}
+
 say_how() {
     hosts=
     for id in $(seq $all); do
@@ -279,7 +294,8 @@ say_how() {
             "log $dir/$id/corrald.log"
     done
     say "Connect to $hosts"
-    say "Web console of server 1: http://127.0.0.1:$(page_port 1)/"
+    find_login_fragment
+    say "Web console of server 1: http://127.0.0.1:$(page_port 1)/$fragment"
     say "Press Ctrl-C to stop all servers."
 }
 

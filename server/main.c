@@ -42,6 +42,7 @@
 #include "server/options.h"
 #include "server/process/ephemeral.h"
 #include "server/process/notify.h"
+#include "server/process/operator.h"
 #include "server/process/signals.h"
 #include "server/sasl/ticket.h"
 
@@ -158,6 +159,7 @@ struct service {
     const char *program; /* argv[0] */
     /* a copy of standard error if the log goes to a file, else -1 */
     int terminal;
+    bool login_link;
 };
 
 /* Appends an example command for first-time users. The command runs the corral
@@ -209,7 +211,11 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
     }
     buf_printf(&text, six ? "[%s]:%u\n" : "%s:%u\n", address, port);
     if (*page != '\0') {
-        buf_printf(&text, "corrald: web page at %s\n", page);
+        buf_printf(&text, "corrald: web page at %s", page);
+        if (service->login_link) {
+            operator_append_login_fragment(config->data_dir, &text);
+        }
+        buf_append_text(&text, "\n");
     }
     if (config->file == NULL && isatty(STDOUT_FILENO) == 1) {
         append_example_command(service, port, &text);
@@ -489,6 +495,7 @@ int main(int argc, char **argv)
         status = EXIT_FAILURE;
     } else if (status < 0) {
         notify_init();
+        service.login_link = options.login_link;
         ticket_set_up(service.config.sasl.keytab);
         log_set_level((enum log_level)service.config.log_level);
         if (service.config.log_file != NULL) {

@@ -39,6 +39,9 @@ static const char usage[] =
     "in\n"
     "                           memory and a free port; prints HOST:PORT "
     "first\n"
+    "      --login-link         print a web console URL that contains the "
+    "operator's\n"
+    "                           password and logs the browser in\n"
     "      --bootstrap          allow a server without data to form a new "
     "ensemble\n"
     "      --import-first       import any ZooKeeper data in dataDir, unless "
@@ -176,6 +179,9 @@ static int handle_option(int option, struct options *options)
         case 'E':
             options->ephemeral = true;
             return -1;
+        case 'U':
+            options->login_link = true;
+            return -1;
         case 'b':
             options->bootstrap = true;
             return -1;
@@ -289,6 +295,7 @@ int options_parse(int argc, char **argv, struct options *options)
         {"log-level", required_argument, NULL, 'l'},
         {"log-file", required_argument, NULL, 'f'},
         {"ephemeral", no_argument, NULL, 'E'},
+        {"login-link", no_argument, NULL, 'U'},
         {"bootstrap", no_argument, NULL, 'b'},
         {"new-ensemble", no_argument, NULL, 'N'},
         {"yes", no_argument, NULL, 'y'},

@@ -16,7 +16,7 @@ struct options {
     int port;      /* -1 if not specified */
     int log_level; /* -1 if not specified */
     bool bootstrap, check, ephemeral, import_first, new_ensemble;
-    bool set_aside;
+    bool login_link, set_aside;
     struct new_ensemble_options recovery;
     struct join_options join;
 };

@@ -38,6 +38,20 @@ export function pasteLogin(event) {
 }
 
 /**
+ * Logs in if the URL ends in "#login=USER:PASSWORD", and removes the password
+ * from the address bar. Returns true in that case.
+ */
+export function logInFromLink() {
+    const link = /^#login=([^:]+):(.+)$/u.exec(location.hash);
+
+    if (link !== null) {
+        api.setLogin({ user: link[1], password: link[2], kind: "digest" });
+        history.replaceState(null, "", "#/");
+    }
+    return link !== null;
+}
+
+/**
  * Returns a hint with a login button.
  * @param {string} text explains which user has access
  */

@@ -10,7 +10,7 @@ import { Ensemble } from "./ensemble.js";
 import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
-import { pasteLogin, renderIdentity } from "./login.js";
+import { logInFromLink, pasteLogin, renderIdentity } from "./login.js";
 import { Node, TABS } from "./node.js";
 import { searchBox } from "./search.js";
 import { Sessions } from "./sessions.js";
@@ -496,7 +496,9 @@ async function start() {
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
             deletedNodes.element, fences.element, sessions.element, usage.element),
         deleted.element, h("div", { id: "toasts" }));
-    window.addEventListener("hashchange", route);
+    logInFromLink();
+    window.addEventListener("hashchange",
+        () => logInFromLink() ? location.reload() : route());
     document.addEventListener("login", () => logIn());
     entering = true;
     showPage();

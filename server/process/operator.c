@@ -68,3 +68,18 @@ void operator_create_password(const char *data_dir, struct buf *out)
     mem_free(next);
     mem_free(path);
 }
+
+void operator_append_login_fragment(const char *data_dir, struct buf *url)
+{
+    char *path = text_printf("%s/" OPERATOR_FILE, data_dir);
+    FILE *file = fopen(path, "re");
+    char login[128];
+
+    if (file != NULL) {
+        if (fscanf(file, "digest:%127s", login) == 1) {
+            buf_printf(url, "#login=%s", login);
+        }
+        (void)fclose(file); /* Nothing was written, so ignore errors. */
+    }
+    mem_free(path);
+}

@@ -13,5 +13,8 @@
  * "super:PASSWORD" to out. If the file cannot be written, logs a warning and
  * appends nothing. */
 void operator_create_password(const char *data_dir, struct buf *out);
+/* Appends the URL fragment with which the web console logs in as the operator.
+ * Appends nothing if OPERATOR_FILE cannot be read. */
+void operator_append_login_fragment(const char *data_dir, struct buf *url);
 
 #endif

@@ -160,6 +160,13 @@ def typed(command: str) -> str:
     return done.stdout
 
 
+def check_login_link(output: str, data_dir: str) -> None:
+    with open(os.path.join(data_dir, 'operator.auth')) as file:
+        login = file.read().strip().replace('digest:', '/#login=')
+    assert any(word.startswith('http://127.0.0.1:') and word.endswith(login)
+               for word in output.split()), output
+
+
 def test_a_first_server_is_small_and_says_what_to_type() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
         ours, its = os.openpty()
@@ -172,6 +179,7 @@ def test_a_first_server_is_small_and_says_what_to_type() -> None:
                 said += os.read(ours, 4096)
             assert typed(said.decode().splitlines()[-1]) == \
                 'lock acquired\n'
+            check_login_link(said.decode(), os.path.join(place, 'corral-data'))
             # The last file that it makes, once it is idle.
             reserve = os.path.join(place, 'corral-data', 'reserve')
             wait_for(lambda: os.path.exists(reserve), reserve)
@@ -208,6 +216,9 @@ def test_one_command_runs_an_ensemble_until_ctrl_c():
             typed(command)
             assert size(place) < 30
             hosts = run.wait_line('^Connect to (.*)$').group(1)
+            run.wait_line('^Web console')
+            check_login_link(run.text(),
+                             os.path.join(place, 'data', '1', 'data'))
             assert hosts == ','.join('127.0.0.1:%d' % (base + i)
                                      for i in range(4)), hosts
             with Client(base) as kazoo:
