@@ -7,7 +7,7 @@ client_pure_sources = \
 	base/mem.c base/mem_util.c base/parse.c base/portable.c base/prng.c \
 	base/slice.h base/text_file.c base/utf8.c \
 	proto/client.c proto/client_op.c proto/digest_md5.c \
-	proto/epoch_table.c proto/frame.c \
+	proto/epoch_table.c proto/frame.c proto/history.c \
 	proto/jute.c proto/owner.c proto/path.c proto/quota_limits.c \
 	proto/resume.c proto/session_file.c
 client_sources = \

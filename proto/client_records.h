@@ -58,14 +58,14 @@ static inline void write_strings(struct jute_writer *writer,
     }
 }
 
-/* Reads an optional buffer at the end of a frame. An empty buffer is the last
+/* Reads an optional buffer at the end of a frame. A null buffer is the last
  * field, because a writer omits that buffer and could not encode another. */
 static inline struct slice read_trailer(struct jute_reader *reader)
 {
     struct slice trailer =
         reader->left.len > 0 ? jute_read_bytes(reader) : (struct slice){0};
 
-    if (trailer.len == 0) {
+    if (slice_is_absent(trailer)) {
         reader->left.len = 0;
     }
     return trailer;
@@ -83,7 +83,7 @@ static inline struct slice read_trailer(struct jute_reader *reader)
 #define ULONG(name) size += 8;
 #define BYTES(name) size += jute_size_bytes(record->name);
 #define TRAILER(name) \
-    size += record->name.len > 0 ? jute_size_bytes(record->name) : 0;
+    size += slice_is_absent(record->name) ? 0 : jute_size_bytes(record->name);
 #define NESTED(type, name) size += size_##type(&record->name);
 #define VECTOR(type, name) \
     size += size_vector_##type(record->name, record->name##_count);
@@ -158,7 +158,7 @@ static inline struct slice read_trailer(struct jute_reader *reader)
 #define ULONG(name) jute_write_long(writer, (int64_t)record->name);
 #define BYTES(name) jute_write_bytes(writer, record->name);
 #define TRAILER(name)                           \
-    if (record->name.len > 0) {                 \
+    if (!slice_is_absent(record->name)) {       \
         jute_write_bytes(writer, record->name); \
     }
 #define NESTED(type, name) write_##type(writer, &record->name);

@@ -1,7 +1,55 @@
-/* Validates and copies history queries. */
+/* Validates and copies history queries, and encodes their subscriptions. */
 #include "proto/history.h"
 
+#include "base/bytes.h"
 #include "proto/path.h"
+
+static void store_grant(uint8_t *to, struct history_grant grant)
+{
+    bytes_store64(to, grant.start);
+    bytes_store64(to + 8, grant.proof);
+}
+
+struct slice history_grant_encode(struct history_grant grant,
+                                  struct arena *arena)
+{
+    uint8_t *bytes = ARENA_NEW(arena, uint8_t, HISTORY_GRANT_SIZE);
+
+    store_grant(bytes, grant);
+    return slice_make(bytes, HISTORY_GRANT_SIZE);
+}
+
+struct history_grant history_grant_decode(struct slice bytes)
+{
+    if (bytes.len != HISTORY_GRANT_SIZE) {
+        return (struct history_grant){0};
+    }
+    return (struct history_grant){bytes_load64(bytes.ptr),
+                                  bytes_load64(bytes.ptr + 8)};
+}
+
+struct slice
+history_subscription_encode(const struct history_subscription *subscription,
+                            struct arena *arena)
+{
+    uint8_t *bytes = ARENA_NEW(arena, uint8_t, HISTORY_SUBSCRIPTION_SIZE);
+
+    store_grant(bytes, subscription->grant);
+    bytes_store64(bytes + HISTORY_GRANT_SIZE, subscription->began);
+    bytes_store32(bytes + HISTORY_GRANT_SIZE + 8, subscription->levels);
+    return slice_make(bytes, HISTORY_SUBSCRIPTION_SIZE);
+}
+
+struct history_subscription history_subscription_decode(struct slice bytes)
+{
+    if (bytes.len != HISTORY_SUBSCRIPTION_SIZE) {
+        return (struct history_subscription){0};
+    }
+    return (struct history_subscription){
+        history_grant_decode(slice_make(bytes.ptr, HISTORY_GRANT_SIZE)),
+        bytes_load64(bytes.ptr + HISTORY_GRANT_SIZE),
+        bytes_load32(bytes.ptr + HISTORY_GRANT_SIZE + 8)};
+}
 
 bool history_request_valid(const struct zk_history_request *request)
 {
@@ -14,6 +62,8 @@ bool history_request_valid(const struct zk_history_request *request)
            request->depth >= ZK_HISTORY_ALL_DEPTHS &&
            (any_depth || request->depth <= 0) && request->limit >= 0 &&
            request->since_time >= 0 &&
+           (request->subscription.len == 0 ||
+            request->subscription.len == HISTORY_SUBSCRIPTION_SIZE) &&
            (request->question != ZK_HISTORY_FORGET ||
             request->zxid != ZK_HISTORY_START);
 }

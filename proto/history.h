@@ -103,7 +103,15 @@ enum zk_history_note {
     ZK_HISTORY_NO_SUCH_ZXID = 16,
     /* For FORGET: the redaction is committed, so every server will apply it. */
     ZK_HISTORY_REPLICATED = 32,
+    /* The query asked for a past value that the client may not read. Only a LOG
+     * query is still answered. The others have the outcome UNKNOWN. */
+    ZK_HISTORY_VALUES_WITHHELD = 64,
 };
+
+/* The reason in a reply that is refused with ZK_HISTORY_VALUES_WITHHELD. */
+#define ZK_HISTORY_WITHHELD_REASON                                 \
+    "permission denied: replaced and deleted values are private; " \
+    "authenticate as an administrator or as a user whom the ACL names"
 
 /* The types of history entries. An entry describes the znode after the change,
  * except that DELETED and EXPIRED entries describe it before the change. */
@@ -144,6 +152,10 @@ enum zk_history_flag {
     ZK_HISTORY_NOT_RECORDED = 64,
     /* In a GAP entry: the gap consists only of the restore of a backup. */
     ZK_HISTORY_RESTORED = 128,
+    /* The client may not read this past value or its length. If the query asked
+     * for data, DATA_LOST is set too, so that a client that does not know this
+     * flag cannot mistake the value for null. */
+    ZK_HISTORY_WITHHELD = 256,
 };
 
 /* An entry's stat reveals only the low 31 bits of the znode's sequence counter.
@@ -166,6 +178,38 @@ enum zk_history_cause {
     ZK_HISTORY_REPLACED,
 };
 
+/* A grant is a server's proof that a client has been following a path since a
+ * certain zxid. See docs/internals/history.md#access-to-past-values. */
+struct history_grant {
+    zxid_t start; /* 0 if there is no grant */
+    /* A hash of the client's certificate name in the upper 16 bits, and an HMAC
+     * in the others. */
+    uint64_t proof;
+};
+#define HISTORY_GRANT_SIZE ((size_t)16)
+
+/* The `subscription` field, which accompanies every query of a change feed. */
+struct history_subscription {
+    struct history_grant grant;
+    /* The zxid at which this subscriber began, or ZK_HISTORY_NOW if it does not
+     * know one. It limits what the subscriber may read through a session that
+     * is older, and that other subscribers may share. */
+    zxid_t began;
+    /* The number of levels that the query's path is below the followed path. */
+    uint32_t levels;
+};
+#define HISTORY_SUBSCRIPTION_SIZE (HISTORY_GRANT_SIZE + 12)
+
+/* The encoders return bytes that are allocated in the arena. The decoders
+ * return a zeroed struct if the size is wrong. */
+struct slice history_grant_encode(struct history_grant grant,
+                                  struct arena *arena);
+struct history_grant history_grant_decode(struct slice bytes);
+struct slice
+history_subscription_encode(const struct history_subscription *subscription,
+                            struct arena *arena);
+struct history_subscription history_subscription_decode(struct slice bytes);
+
 /* A history query as the replica passes it to the history thread. All pointers
  * are borrowed. */
 struct history_client_query {
@@ -174,6 +218,9 @@ struct history_client_query {
     const struct zk_auth *auth;
     size_t auth_count;
     zxid_t now; /* the last transaction that the server has applied */
+    /* A zxid since which the client has had its session, or 0 if none is
+     * known. */
+    zxid_t session_start;
     uint8_t cluster_id[16];
     struct slice epochs; /* the epoch table as of `now` (proto/epoch_table.h) */
     int32_t timeout_ms;  /* how long a running query may block its connection */

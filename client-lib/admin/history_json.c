@@ -7,6 +7,7 @@ bool json_write_if_data_missing(struct json *json,
                                 const struct corral_entry *entry)
 {
     const char *why = (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0 ? "forgotten"
+                      : (entry->flags & CORRAL_ENTRY_WITHHELD) != 0 ? "withheld"
                       : (entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
                           ? "not-recorded"
                       : (entry->flags & CORRAL_ENTRY_DATA_LOST) != 0 ? "damaged"

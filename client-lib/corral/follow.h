@@ -38,9 +38,10 @@ enum corral_feed_type {
      * that indicates the end of the session.
      *
      * HISTORY_UNKNOWN means that the feed cannot resume from the cursor: the
-     * cursor is too old for this server, the data was restored, or your
+     * cursor is too old for this server, the data was restored, your
      * credentials have changed (a cursor is tied to the subscriber's
-     * credentials). To reload the state, call corral_follow() with the
+     * credentials), or you may not read a value from before the subscription
+     * began. To reload the state, call corral_follow() with the
      * with_state option and no cursor. */
     CORRAL_FEED_END
 };

@@ -141,7 +141,11 @@ enum corral_entry_flag {
     CORRAL_ENTRY_NOT_RECORDED = 64,
     /* In a GAP entry: a backup was restored at this zxid, and no other change
      * is missing. */
-    CORRAL_ENTRY_RESTORED = 128
+    CORRAL_ENTRY_RESTORED = 128,
+    /* The data has been replaced or deleted, and the client may not read it.
+     * Its length is reported as 0. If the query asked for values, DATA_LOST is
+     * set too. */
+    CORRAL_ENTRY_WITHHELD = 256
 };
 
 /* Describes a znode after a change. DELETED and EXPIRED entries describe the
@@ -208,7 +212,12 @@ enum corral_page_note {
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
      * join later. */
-    CORRAL_PAGE_REPLICATED = 32
+    CORRAL_PAGE_REPLICATED = 32,
+    /* The query asked for a past value that the client may not read. A LOG
+     * query marks such entries with CORRAL_ENTRY_WITHHELD. A STATE query, and a
+     * LOG query with EXACT_ACLS, fail with NO_AUTH. A CHANGES query fails with
+     * HISTORY_UNKNOWN. */
+    CORRAL_PAGE_VALUES_WITHHELD = 64
 };
 
 /* One page of query results. code is any code that corral_get() can report, or

@@ -6,7 +6,8 @@
 #include "proto/history.h"
 #include "proto/restore_znode.h"
 
-#define NO_VALUE (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST)
+#define NO_VALUE \
+    (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST | CORRAL_ENTRY_WITHHELD)
 
 const char *entries_copy_text(struct arena *arena, const char *text)
 {

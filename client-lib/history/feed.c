@@ -12,7 +12,13 @@
  * PASSWORDS is the same for the tags that the server derives from the
  * subscriber's passwords with a secret key (server/history/cursor_tags.h). Both
  * are omitted if they are 0, except that PASSWORDS is always followed by NAMES.
- * In the cursors of releases up to 0.4.0, NAMES also covers the passwords. */
+ * In the cursors of releases up to 0.4.0, NAMES also covers the passwords.
+ *
+ * Once a server has issued a grant (proto/history.h), the cursor has the form
+ * CLUSTER EPOCH PASSWORDS NAMES START PROOF-ZXID, without the spaces and with
+ * no field omitted. CLUSTER is cut to eight digits, so that the part before the
+ * hyphen has the 64 digits that release 0.7.0 accepts. That release takes them
+ * for the ID of another ensemble, and tells the subscriber to reload. */
 #include "client-lib/history/feed.h"
 
 #include <inttypes.h>
@@ -31,11 +37,11 @@
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
 enum { CLUSTER_DIGITS = 2 * CLUSTER_ID_SIZE, EPOCH_DIGITS = 16 };
-/* The maximum number of credentials to consider when checking whether a cursor
- * was issued for a subset of the client's credentials. The check compares the
- * cursor's 16-bit tag with the sum of the tags of every subset, so more
- * credentials would cause too many accidental matches. */
-enum { COMBINED_TAGS_MAX = 8 };
+enum { SHORT_CLUSTER_DIGITS = 8, GRANT_FIELD_DIGITS = 16 };
+_Static_assert(SHORT_CLUSTER_DIGITS + EPOCH_DIGITS + 2 * TAG_DIGITS +
+                       2 * GRANT_FIELD_DIGITS ==
+                   CLUSTER_DIGITS_MAX,
+               "a cursor with a grant is recognized by its length");
 
 /* The read position in the paginated result of one query. */
 struct page_reader {
@@ -52,7 +58,8 @@ struct feed {
     int64_t at;
     bool found, with_state;
 
-    /* the cluster ID; "" until it is known */
+    /* The cluster ID. Until the starting point is resolved, it is "" or the
+     * digits that the cursor contains. */
     char cluster[CLUSTER_DIGITS_MAX + 1];
     int64_t zxid; /* all events up to this transaction have been delivered */
     uint64_t epoch_tag;   /* the tag of that transaction's epoch, or 0 */
@@ -60,9 +67,14 @@ struct feed {
     /* A hash of the credentials that the events so far were read with. The
      * server omits changes that these credentials may not read. */
     uint16_t tag;
+    bool has_tag;
     /* The fields NAMES and PASSWORDS for a cursor at `zxid`. Cursors never
      * contain `tag`, which could be used to test password guesses. */
     uint16_t names_tag, passwords_tag;
+    /* The latest grant, and the zxid at which this feed first reached the
+     * present. They let the feed read values that have been replaced since. */
+    struct history_grant grant;
+    zxid_t began;
     struct page_reader changes;
 
     /* The root of the subtree whose state is being read, or NULL. */
@@ -132,6 +144,24 @@ static uint64_t parse_hex_field(const char *text, int digits)
     return strtoull(field, NULL, 16);
 }
 
+/* Parses the next field of a cursor, and advances *text past the field. */
+static uint64_t take_hex_field(const char **text, int digits)
+{
+    *text += digits;
+    return parse_hex_field(*text - digits, digits);
+}
+
+static void parse_cursor_with_grant(struct feed *feed, const char *cursor)
+{
+    memcpy(feed->cluster, cursor, SHORT_CLUSTER_DIGITS);
+    cursor += SHORT_CLUSTER_DIGITS;
+    feed->epoch_tag = take_hex_field(&cursor, EPOCH_DIGITS);
+    feed->passwords_tag = (uint16_t)take_hex_field(&cursor, TAG_DIGITS);
+    feed->tag = (uint16_t)take_hex_field(&cursor, TAG_DIGITS);
+    feed->grant.start = take_hex_field(&cursor, GRANT_FIELD_DIGITS);
+    feed->grant.proof = take_hex_field(&cursor, GRANT_FIELD_DIGITS);
+}
+
 static void start_from_cursor(struct feed *feed, const char *cursor)
 {
     const size_t epoch_end = CLUSTER_DIGITS + EPOCH_DIGITS;
@@ -140,6 +170,11 @@ static void start_from_cursor(struct feed *feed, const char *cursor)
 
     feed->moment = CORRAL_AT_ZXID;
     feed->at = strtoll(cursor + len + 1, NULL, 16);
+    feed->has_tag = true;
+    if (len == CLUSTER_DIGITS_MAX) {
+        parse_cursor_with_grant(feed, cursor);
+        return;
+    }
     if (has_passwords || len % 8 == TAG_DIGITS) {
         len -= TAG_DIGITS;
         feed->tag = (uint16_t)parse_hex_field(cursor + len, TAG_DIGITS);
@@ -164,6 +199,7 @@ struct feed *feed_create(const char *path,
     feed->path = mem_copy_text(path);
     feed->moment = options->moment;
     feed->at = options->at;
+    feed->began = ZK_HISTORY_NOW;
     feed->with_state = options->with_state != 0;
     if (options->id != NULL) {
         start_from_cursor(feed, options->id);
@@ -224,15 +260,10 @@ static void advance_position(struct feed *feed, int64_t zxid)
     }
 }
 
-/* Advances the feed's position to zxid, and returns an event that carries the
- * corresponding cursor. */
-static const struct corral_feed_event *
-make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
-                       const struct corral_entry *entry, int64_t zxid)
+static void format_cursor_without_grant(struct feed *feed)
 {
     char tag[2 * TAG_DIGITS + 1] = "", epoch[EPOCH_DIGITS + 1] = "";
 
-    advance_position(feed, zxid);
     if (feed->epoch_tag != 0) {
         (void)snprintf(epoch, sizeof(epoch), "%016" PRIx64, feed->epoch_tag);
     }
@@ -243,11 +274,35 @@ make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
     } else if (feed->names_tag != 0) {
         (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->names_tag);
     }
-    feed->partial_zxid = 0;
-    feed->begun = true;
     (void)snprintf(feed->id, sizeof(feed->id), "%.*s%s%s-%016" PRIx64,
                    (int)CLUSTER_DIGITS, feed->cluster, epoch, tag,
-                   (uint64_t)zxid);
+                   (uint64_t)feed->zxid);
+}
+
+static void format_cursor_with_grant(struct feed *feed)
+{
+    (void)snprintf(feed->id, sizeof(feed->id),
+                   "%.*s%016" PRIx64 "%04x%04x%016" PRIx64 "%016" PRIx64
+                   "-%016" PRIx64,
+                   (int)SHORT_CLUSTER_DIGITS, feed->cluster, feed->epoch_tag,
+                   (unsigned)feed->passwords_tag, (unsigned)feed->names_tag,
+                   feed->grant.start, feed->grant.proof, (uint64_t)feed->zxid);
+}
+
+/* Advances the feed's position to zxid, and returns an event that carries the
+ * corresponding cursor. */
+static const struct corral_feed_event *
+make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
+                       const struct corral_entry *entry, int64_t zxid)
+{
+    advance_position(feed, zxid);
+    if (feed->grant.start != 0) {
+        format_cursor_with_grant(feed);
+    } else {
+        format_cursor_without_grant(feed);
+    }
+    feed->partial_zxid = 0;
+    feed->begun = true;
     (void)make_event(feed, type, entry);
     feed->event.id = feed->id;
     return &feed->event;
@@ -419,7 +474,8 @@ const char *feed_next_query(const struct feed *feed,
 {
     *options = (struct corral_history_options){
         .question = CORRAL_HISTORY_CHANGES,
-        .cluster = feed->cluster[0] == '\0' ? NULL : feed->cluster,
+        .cluster =
+            strlen(feed->cluster) > SHORT_CLUSTER_DIGITS ? feed->cluster : NULL,
     };
     if (!feed->found) {
         build_start_query(feed, options);
@@ -444,6 +500,27 @@ const char *feed_next_query(const struct feed *feed,
     return feed->subtree;
 }
 
+/* Returns the number of components in a path. */
+static uint32_t count_levels(const char *path)
+{
+    uint32_t levels = 0;
+
+    for (; *path != '\0'; path++) {
+        levels += path[0] == '/' && path[1] != '\0';
+    }
+    return levels;
+}
+
+struct history_subscription feed_subscription(const struct feed *feed)
+{
+    return (struct history_subscription){
+        .grant = feed->grant,
+        .began = feed->began,
+        .levels = feed->subtree == NULL
+                      ? 0
+                      : count_levels(feed->subtree) - count_levels(feed->path)};
+}
+
 /* Returns the oldest zxid from which the history has no gaps up to the
  * present. */
 static int64_t oldest_contiguous_zxid(const struct corral_page *page)
@@ -462,8 +539,19 @@ static int64_t oldest_contiguous_zxid(const struct corral_page *page)
 static enum feed_outcome resolve_start_zxid(struct feed *feed,
                                             const struct corral_page *page)
 {
+    /* The server compares only complete cluster IDs. */
+    if (strncmp(feed->cluster, page->cluster, strlen(feed->cluster)) != 0) {
+        return FEED_FOREIGN;
+    }
     if (feed->moment == CORRAL_AT_ZXID && feed->at > page->zxid) {
         return FEED_AHEAD;
+    }
+    /* Keep the cursor's grant, because this one starts only at the present. */
+    if (feed->grant.start == 0) {
+        feed->grant = history_page_grant(page);
+    }
+    if (feed->moment != CORRAL_AT_TIME) {
+        feed->began = (zxid_t)page->zxid;
     }
     feed->found = true;
     feed->zxid = feed->moment == CORRAL_AT_ZXID ? feed->at
@@ -487,26 +575,6 @@ static bool error_means_empty_subtree(const struct feed *feed, int code)
             (code == CORRAL_NO_AUTH && feed->appeared != NULL));
 }
 
-/* Returns true if `wanted` is the sum of some of the tags. */
-static bool tags_include(const struct credential_tags *tags, uint16_t wanted)
-{
-    size_t combined = min_size(tags->count, COMBINED_TAGS_MAX);
-    bool included = wanted == 0 || wanted == sum_tags(tags);
-
-    for (unsigned subset = 1; !included && subset < 1U << combined; subset++) {
-        uint16_t sum = 0;
-
-        for (size_t i = 0; i < combined; i++) {
-            sum = (uint16_t)(sum + (subset >> i & 1U) * tags->items[i]);
-        }
-        included = sum == wanted;
-    }
-    return included;
-}
-
-/* Accepts the given credentials if they include all those that earlier events
- * were read with. Additional credentials are harmless, because they cannot hide
- * a change. */
 bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
                               const struct credential_tags *names,
                               const struct credential_tags *full)
@@ -515,19 +583,22 @@ bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
         epoch_table_find_tag(history_page_epochs(page), (zxid_t)feed->zxid);
     struct credential_tags passwords;
 
-    if (!tags_include(full, feed->tag) && !tags_include(names, feed->tag)) {
+    if (feed->has_tag && feed->tag != sum_tags(full) &&
+        feed->tag != sum_tags(names)) {
         return false;
     }
     /* Compare the passwords only if the server has the key of the cursor. */
     if (epoch_tag != 0 &&
         (feed->epoch_tag == 0 || feed->epoch_tag == epoch_tag)) {
         history_page_password_tags(page, feed->zxid, &passwords);
-        if (!tags_include(&passwords, feed->passwords_tag)) {
+        if (feed->passwords_tag != 0 &&
+            feed->passwords_tag != sum_tags(&passwords)) {
             return false;
         }
         feed->passwords_tag = sum_tags(&passwords);
     }
     feed->tag = sum_tags(full);
+    feed->has_tag = true;
     feed->names_tag = sum_tags(names);
     return true;
 }
@@ -546,6 +617,18 @@ static bool check_epoch_tag(struct feed *feed, const struct corral_page *page)
     return !epoch_table_excludes(epochs, (zxid_t)feed->zxid, feed->epoch_tag);
 }
 
+/* Records what a page of changes proves about the subscription. */
+static void renew_subscription(struct feed *feed,
+                               const struct corral_page *page)
+{
+    if (history_page_grant(page).start != 0) {
+        feed->grant = history_page_grant(page);
+    }
+    if (feed->began == ZK_HISTORY_NOW && page->next == NULL) {
+        feed->began = (zxid_t)page->zxid;
+    }
+}
+
 enum feed_outcome feed_handle_page(struct feed *feed,
                                    const struct corral_page *page)
 {
@@ -561,6 +644,9 @@ enum feed_outcome feed_handle_page(struct feed *feed,
     }
     if (!check_epoch_tag(feed, page)) {
         return FEED_LOST;
+    }
+    if (feed->subtree == NULL) {
+        renew_subscription(feed, page);
     }
     feed->at_end = false;
     page_reader_reset(pages);

@@ -8,6 +8,8 @@
 
 #include <corral/follow.h>
 
+#include "proto/history.h"
+
 struct credential_tags;
 struct feed;
 
@@ -39,21 +41,25 @@ bool feed_is_at_end(const struct feed *feed);
  * function after feed_next() has returned NULL. */
 const char *feed_next_query(const struct feed *feed,
                             struct corral_history_options *options);
+/* Returns the subscription that accompanies the next query. */
+struct history_subscription feed_subscription(const struct feed *feed);
 
 /* Sets the credentials of the feed. Call this function before
  * feed_handle_page(), with the tags from client_history_credential_tags().
- * Returns false if earlier events were read with credentials that the client
- * does not have, because the server would then omit changes to znodes that the
- * subscriber has already seen. */
+ * Returns false if earlier events were read with other credentials. With fewer
+ * credentials, the server would omit changes to znodes that the subscriber has
+ * seen. With more, it would report changes to znodes that the subscriber has
+ * not seen. */
 bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
                               const struct credential_tags *names,
                               const struct credential_tags *full);
 
 enum feed_outcome {
     FEED_ACCEPTED,
-    FEED_AHEAD,  /* the server has not reached the starting zxid yet */
-    FEED_LOST,   /* the ensemble has lost the transaction at the cursor */
-    FEED_REFUSED /* the query failed; see the page's error code */
+    FEED_AHEAD,   /* the server has not reached the starting zxid yet */
+    FEED_FOREIGN, /* the cursor belongs to a different ensemble */
+    FEED_LOST,    /* the ensemble has lost the transaction at the cursor */
+    FEED_REFUSED  /* the query failed; see the page's error code */
 };
 /* Processes the result of the query from feed_next_query(). The feed retains
  * its own reference to the page if necessary. */

@@ -91,6 +91,17 @@ static void report_waiting(struct history_query *question, struct slice reason)
     }
 }
 
+/* Returns true if the server has refused to reveal a past value. For a
+ * subscriber, that is no matter of permissions but a reason to reload. */
+static bool is_denied_past(const struct zk_history_request *request,
+                           const struct corral_page *page)
+{
+    return page->code == CORRAL_HISTORY_UNKNOWN &&
+           (page->notes & CORRAL_PAGE_VALUES_WITHHELD) != 0 &&
+           request->question != ZK_HISTORY_CHANGES &&
+           slice_is_absent(request->subscription);
+}
+
 static void on_page(void *arg, const struct corral_result *result)
 {
     struct history_query *question = arg;
@@ -108,6 +119,9 @@ static void on_page(void *arg, const struct corral_result *result)
         struct corral_page *page =
             history_page_create(response, client->chroot_len);
 
+        if (is_denied_past(&question->request.history, page)) {
+            page->code = CORRAL_NO_AUTH;
+        }
         if (page->code != CORRAL_HISTORY_OFF) {
             (void)snprintf(client->conn.link.cluster, CLUSTER_TEXT_SIZE, "%s",
                            page->cluster);
@@ -324,6 +338,7 @@ static int make_request(const struct corral_history_options *options,
 
 int client_history_query(struct corral *client, const char *path,
                          const struct corral_history_options *options,
+                         const struct history_subscription *subscription,
                          corral_page_fn *done, void *arg)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
@@ -356,6 +371,10 @@ int client_history_query(struct corral *client, const char *path,
     }
     question->request.history.path = arena_copy(arena, whole.path);
     full_path_deinit(&whole);
+    if (subscription != NULL) {
+        question->request.history.subscription =
+            history_subscription_encode(subscription, arena);
+    }
     corral_post(client, 0, start_query, question);
     return CORRAL_OK;
 }
@@ -378,7 +397,7 @@ int corral_history_sized(struct corral *client, const char *path,
         return reason_bad_arguments("unknown flags: %d",
                                     options.flags & ~PUBLIC_FLAGS);
     }
-    return client_history_query(client, path, &options, done, arg);
+    return client_history_query(client, path, &options, NULL, done, arg);
 }
 
 static void discard_page(void *page)

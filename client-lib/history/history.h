@@ -9,10 +9,13 @@
 
 #define CLUSTER_TEXT_SIZE 65
 
+struct history_subscription;
 /* Like corral_history(), but accepts all flags of enum zk_history_option,
- * including the internal flags. */
+ * including the internal flags. subscription is NULL unless the query belongs
+ * to a change feed. */
 int client_history_query(struct corral *client, const char *path,
                          const struct corral_history_options *options,
+                         const struct history_subscription *subscription,
                          corral_page_fn *done, void *arg);
 /* Sends an exists request for the special path ZK_HISTORY_PROBE. Returns
  * UNIMPLEMENTED unless the connected server has already been identified as

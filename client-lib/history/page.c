@@ -24,6 +24,8 @@ SAME(CORRAL_ENTRY_GAP, ZK_HISTORY_GAP);
 SAME(CORRAL_ENTRY_BY_SERVER, ZK_HISTORY_BY_SERVER);
 SAME(CORRAL_ENTRY_NOT_RECORDED, ZK_HISTORY_NOT_RECORDED);
 SAME(CORRAL_ENTRY_RESTORED, ZK_HISTORY_RESTORED);
+SAME(CORRAL_ENTRY_WITHHELD, ZK_HISTORY_WITHHELD);
+SAME(CORRAL_PAGE_VALUES_WITHHELD, ZK_HISTORY_VALUES_WITHHELD);
 SAME(CORRAL_PAGE_REPLICATED, ZK_HISTORY_REPLICATED);
 SAME(CORRAL_CHAPTER_REPLACED, ZK_HISTORY_REPLACED);
 SAME(CORRAL_PAGE_HAS_ARCHIVE, ZK_HISTORY_HAS_ARCHIVE);
@@ -34,6 +36,7 @@ struct owned_page {
     struct corral_page page;
     atomic_int refs;
     struct slice epochs, credential_epochs;
+    struct history_grant grant;
     struct arena *arena; /* holds the page's data and this struct */
 };
 
@@ -198,6 +201,7 @@ static struct owned_page *page_create(int code, struct slice reason)
                              .cluster = ""};
     atomic_init(&owned->refs, 1);
     owned->epochs = owned->credential_epochs = (struct slice){0};
+    owned->grant = (struct history_grant){0};
     owned->arena = arena;
     return owned;
 }
@@ -247,6 +251,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
     }
     owned->epochs = arena_copy(arena, from->epochs);
     owned->credential_epochs = arena_copy(arena, from->credential_epochs);
+    owned->grant = history_grant_decode(from->grant);
     page->notes = from->notes;
     page->zxid = (int64_t)from->zxid;
     page->cluster = encode_hex(from->cluster, arena);
@@ -268,6 +273,11 @@ struct corral_page *history_page_create_error(int code, const char *reason)
 struct slice history_page_epochs(const struct corral_page *page)
 {
     return ((const struct owned_page *)page)->epochs;
+}
+
+struct history_grant history_page_grant(const struct corral_page *page)
+{
+    return ((const struct owned_page *)page)->grant;
 }
 
 void history_page_password_tags(const struct corral_page *page, int64_t zxid,

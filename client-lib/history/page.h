@@ -31,6 +31,8 @@ bool history_parse_page_token(const char *text, struct arena *arena,
 /* Returns the server's epoch table (proto/epoch_table.h), which belongs to the
  * page. The table is empty if the server sent none. */
 struct slice history_page_epochs(const struct corral_page *page);
+/* Returns the page's grant, whose start is 0 if the server sent none. */
+struct history_grant history_page_grant(const struct corral_page *page);
 
 struct credential_tags;
 /* Finds the server's keyed tag for each of the client's passwords in the epoch

@@ -47,6 +47,7 @@ static void on_page(void *arg, const struct corral_page *page)
     struct plan *plan = job->plan;
     bool about_node =
         job->question.question == CORRAL_HISTORY_STATE &&
+        (page->notes & CORRAL_PAGE_VALUES_WITHHELD) == 0 &&
         (page->code == CORRAL_NO_NODE || page->code == CORRAL_NO_AUTH);
 
     if (page->code != CORRAL_OK && !about_node) {

@@ -155,6 +155,8 @@ static void send_next_query(struct corral_follower *subscriber)
 {
     struct corral_history_options options;
     const char *path = feed_next_query(subscriber->feed, &options);
+    struct history_subscription subscription =
+        feed_subscription(subscriber->feed);
 
     if (subscriber->must_sync) {
         handle_send_result(subscriber, corral_sync(subscriber->recipe.client,
@@ -165,7 +167,8 @@ static void send_next_query(struct corral_follower *subscriber)
     subscriber->notified = false;
     handle_send_result(subscriber,
                        client_history_query(subscriber->recipe.client, path,
-                                            &options, on_page, subscriber));
+                                            &options, &subscription, on_page,
+                                            subscriber));
 }
 
 /* Passes a page to the feed. If the feed cannot use the page, syncs, retries or
@@ -201,6 +204,10 @@ static void handle_page(struct corral_follower *subscriber,
                                    corral_sync(subscriber->recipe.client, "/",
                                                on_synced, subscriber));
             }
+            return;
+        case FEED_FOREIGN:
+            end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
+                             "the zxid belongs to a different ensemble");
             return;
         case FEED_LOST:
             end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,

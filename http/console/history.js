@@ -11,7 +11,7 @@ import { escapeInvisible, formatAge, formatDate } from "./text.js";
  * @typedef {object} State
  * @property {string | null} [data]
  * @property {string} [data_base64]
- * @property {"forgotten" | "damaged" | "not-recorded"} [data_missing]
+ * @property {"forgotten" | "damaged" | "not-recorded" | "withheld"} [data_missing]
  * @property {import("./api.js").Permission[]} acl
  * @property {import("./api.js").Stat} stat
  */
@@ -149,6 +149,10 @@ export function gapText({ time, zxid, restored }) {
  * @param {string} which the subject of the notice, such as "The data"
  */
 export function missingNotice({ data_missing: why }, which) {
+    if (why === "withheld") {
+        return h("p", { class: "notice" }, `${which} is withheld. To read it, log in as `
+            + "an administrator or as a user whom the ACL names.");
+    }
     if (why === "not-recorded") {
         return h("p", { class: "notice" }, "The history does not record quota usage.");
     }

@@ -141,6 +141,7 @@ struct conn {
     struct conn_counts counts;
     int64_t touched_ms;
     int64_t history_replied_ms; /* When a history query was last answered. */
+    zxid_t history_first_zxid;  /* The last zxid at the first history query. */
     uint64_t output; /* Bytes sent since the last REPLICA_CLIENT_DRAINED. */
     size_t inbox_bytes, auth_bytes;
     /* The number of unanswered requests, which conns.outstanding includes. */

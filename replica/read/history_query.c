@@ -69,6 +69,22 @@ static int32_t query_timeout_ms(const struct replica *r,
                : session_ms / 8;
 }
 
+/* Returns the earliest zxid at which the client is known to have had its
+ * session. A local, read-only or imported session has no creation zxid, so the
+ * connection's first query stands in for it. */
+static zxid_t find_session_start(const struct replica *r, struct conn *conn)
+{
+    zxid_t created =
+        conn->session == NULL ? 0 : session_created_at_zxid(conn->session);
+
+    if (conn->history_first_zxid == 0) {
+        conn->history_first_zxid = r->zxid_delivered;
+    }
+    return created != 0 && created < conn->history_first_zxid
+               ? created
+               : conn->history_first_zxid;
+}
+
 enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
                                        const struct client_frame *frame)
 {
@@ -107,6 +123,7 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     /* The query's cluster ID stays zero if this server does not have one
      * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
+    question.session_start = find_session_start(r, conn);
     question.epochs = epoch_table_bytes(&r->epochs);
     question.timeout_ms = request.history.question == ZK_HISTORY_FORGET
                               ? ZK_REDACTION_TIMEOUT_MS

@@ -1,4 +1,5 @@
-/* Makes copies of the epoch table in which each tag is replaced by an HMAC. */
+/* Makes copies of the epoch table in which each tag is replaced by an HMAC, and
+ * issues and verifies grants. */
 #include "server/history/cursor_tags.h"
 
 #include <openssl/hmac.h>
@@ -6,10 +7,14 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "proto/epoch_table.h"
+#include "znode/acl.h"
 
 /* The number of a client's passwords that a cursor covers. */
 #define PASSWORDS_MAX 32
+/* The number of bits of the HMAC in a grant. */
+#define GRANT_MAC_BITS 48
 
 /* Copies the entries to `to`, and replaces each tag with the HMAC of the
  * message under that tag. */
@@ -68,6 +73,68 @@ void cursor_tags_add(const struct history_client_query *question,
         }
     }
     response->epochs = slice_make(bytes, entries.len);
-    response->credential_epochs =
-        slice_make(bytes + entries.len, (tables - 1) * entries.len);
+    if (tables > 1) {
+        response->credential_epochs =
+            slice_make(bytes + entries.len, (tables - 1) * entries.len);
+    }
+}
+
+/* Hashes the name in the client's certificate. All superusers count as the same
+ * client, because an operator presents a different certificate, or none,
+ * depending on the server. */
+static uint16_t certificate_tag(const struct history_client_query *question)
+{
+    uint32_t crc = 0;
+
+    if (acl_auth_is_superuser(question->auth, question->auth_count)) {
+        return 1;
+    }
+    for (size_t i = 0; i < question->auth_count; i++) {
+        if (slice_equal_text(question->auth[i].scheme, "x509")) {
+            crc = crc32c(0, question->auth[i].id);
+        }
+    }
+    return (uint16_t)crc;
+}
+
+struct history_grant
+cursor_tags_make_grant(const struct history_client_query *question,
+                       struct slice path, zxid_t start)
+{
+    struct history_grant grant = {start, (uint64_t)certificate_tag(question)
+                                             << GRANT_MAC_BITS};
+    uint64_t tag = epoch_table_find_tag(question->epochs, start);
+    /* This message is longer than those of write_keyed_table(), so the epoch
+     * tables in a reply cannot supply a proof. */
+    uint8_t message[sizeof(start) + SHA256_DIGEST_LENGTH];
+    uint8_t key[sizeof(tag)], mac[EVP_MAX_MD_SIZE];
+    const uint8_t *done;
+
+    if (tag == 0) {
+        return grant;
+    }
+    bytes_store64(key, tag);
+    bytes_store64(message, start);
+    done = SHA256(path.ptr, path.len, message + sizeof(start));
+    CHECK(done != NULL);
+    done = HMAC(EVP_sha256(), key, sizeof(key), message, sizeof(message), mac,
+                NULL);
+    CHECK(done != NULL);
+    grant.proof |= bytes_load64(mac) >> (64 - GRANT_MAC_BITS);
+    return grant;
+}
+
+bool cursor_tags_verify_grant(const struct history_client_query *question,
+                              struct slice path, struct history_grant grant)
+{
+    return epoch_table_find_tag(question->epochs, grant.start) != 0 &&
+           cursor_tags_make_grant(question, path, grant.start).proof ==
+               grant.proof;
+}
+
+bool cursor_tags_certificate_differs(
+    const struct history_client_query *question, struct history_grant grant)
+{
+    return grant.start != 0 &&
+           grant.proof >> GRANT_MAC_BITS != certificate_tag(question);
 }

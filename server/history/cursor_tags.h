@@ -16,4 +16,19 @@ void cursor_tags_add(const struct history_client_query *question,
                      zxid_t since_zxid, struct arena *arena,
                      struct zk_history_response *response);
 
+/* Returns the grant that proves that the client has been following the path
+ * since `start`. The grant proves nothing if the server has no key for the
+ * epoch of `start`. */
+struct history_grant
+cursor_tags_make_grant(const struct history_client_query *question,
+                       struct slice path, zxid_t start);
+/* Returns true if a server of this ensemble has issued the grant for this path
+ * and the client's certificate name. */
+bool cursor_tags_verify_grant(const struct history_client_query *question,
+                              struct slice path, struct history_grant grant);
+/* Returns true if the grant was issued to a client with another certificate
+ * name, or if only one of the two clients has a certificate. */
+bool cursor_tags_certificate_differs(
+    const struct history_client_query *question, struct history_grant grant);
+
 #endif

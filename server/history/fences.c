@@ -25,16 +25,13 @@ static bool any_subtree_acl_existed(struct index *index,
     return parent.children.count > 0 && fence_is_parent_acl(acl, count);
 }
 
-/* Returns true if an enforced subtree ACL on ref.path denies access. Does not
- * check the ancestors of the path. */
-static bool subtree_acl_denies_access(struct query_context *query,
-                                      struct node_ref ref, enum zk_perm perm)
+/* Looks up the znode that stores the enforced subtree ACL of ref.path. Returns
+ * false if the path has none. */
+static bool find_subtree_acl(struct query_context *query, struct node_ref ref,
+                             struct historical_node *node)
 {
     struct index *index = ref.chapter->index;
-    const struct zk_acl *acl;
-    struct historical_node node;
     struct slice path;
-    size_t count;
 
     if (!fence_path_is_valid(ref.path)) {
         return false;
@@ -43,13 +40,35 @@ static bool subtree_acl_denies_access(struct query_context *query,
     path = fence_node_path(ref.path, FENCE_ENFORCED, query->scratch);
     /* Call index_latest_node() first, because only that function caches the
      * fact that a znode has never existed. */
-    if (index_latest_node(index, path, &node) == NODE_UNKNOWN ||
-        index_node_at(index, path, ref.position, &node) != NODE_EXISTS) {
+    return index_latest_node(index, path, node) != NODE_UNKNOWN &&
+           index_node_at(index, path, ref.position, node) == NODE_EXISTS;
+}
+
+/* Returns true if an enforced subtree ACL on ref.path denies access. Does not
+ * check the ancestors of the path. */
+static bool subtree_acl_denies_access(struct query_context *query,
+                                      struct node_ref ref, enum zk_perm perm)
+{
+    const struct zk_acl *acl;
+    struct historical_node node;
+    size_t count;
+
+    if (!find_subtree_acl(query, ref, &node)) {
         return false;
     }
-    acl = index_peek_acl(index, node.acl, &count);
+    acl = index_peek_acl(ref.chapter->index, node.acl, &count);
     return node.data.size > 0 || count == 0 ||
            !query_acl_allows(query, acl, count, perm);
+}
+
+/* Returns the path whose subtree ACLs cover a znode. A quota znode is covered
+ * like the path that it limits. */
+static struct slice covered_path(struct slice path)
+{
+    if (path_is_within(path, QUOTA_ROOT)) {
+        path = slice_after(path, QUOTA_ROOT.len);
+    }
+    return path.len == 0 ? SLICE_LITERAL("/") : path;
 }
 
 /* Returns the length of the longest common ancestor of two paths, which may be
@@ -119,10 +138,32 @@ size_t fences_find_denying(struct query_context *query, struct node_ref ref,
     if (path_is_within(ref.path, FENCES)) {
         return any_subtree_acl_existed(index, ref.position) ? FENCES.len : 0;
     }
-    if (path_is_within(subject, QUOTA_ROOT)) {
-        subject = slice_after(subject, QUOTA_ROOT.len);
-    }
-    ref.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
+    ref.path = covered_path(subject);
     len = find_outermost_denying_acl(query, ref, perm);
     return len > 0 && any_subtree_acl_existed(index, ref.position) ? len : 0;
+}
+
+bool fences_name_client(struct query_context *query, struct node_ref ref)
+{
+    struct index *index = ref.chapter->index;
+    struct slice subject = covered_path(ref.path);
+    struct historical_node node;
+
+    if (index_latest_node(index, FENCES, &node) == NODE_UNKNOWN ||
+        !any_subtree_acl_existed(index, ref.position)) {
+        return false;
+    }
+    for (size_t len = 1; len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
+        ref.path = slice_make(subject.ptr, len);
+        if ((len == 1 || len == subject.len || subject.ptr[len] == '/') &&
+            find_subtree_acl(query, ref, &node)) {
+            size_t count;
+            const struct zk_acl *acl = index_peek_acl(index, node.acl, &count);
+
+            if (query_acl_names_client(query, acl, count)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

@@ -246,6 +246,30 @@ static void add_epochs(struct query_context *query)
         cursor_tags_add(query->question, request->since_zxid, query->arena,
                         &query->response);
     }
+    /* The grant can follow these fields only if they are present. */
+    if (!slice_is_absent(query->response.grant) &&
+        slice_is_absent(query->response.epochs)) {
+        query->response.epochs = SLICE_LITERAL("");
+    }
+    if (!slice_is_absent(query->response.grant) &&
+        slice_is_absent(query->response.credential_epochs)) {
+        query->response.credential_epochs = SLICE_LITERAL("");
+    }
+}
+
+/* Fails a query that lacks a withheld value, so that no subscriber, export or
+ * undo can work from a partial view. A LOG query is still useful to a person,
+ * unless it asks for exact ACLs in order to restore the znodes. */
+static void refuse_partial_view(struct query_context *query)
+{
+    const struct zk_history_request *request = &query->request;
+
+    if ((query->response.notes & ZK_HISTORY_VALUES_WITHHELD) != 0 &&
+        (request->question != ZK_HISTORY_LOG ||
+         (request->options & ZK_HISTORY_EXACT_ACLS) != 0)) {
+        set_rejection(query, ZK_HISTORY_UNKNOWN, ZK_HISTORY_WITHHELD_REASON);
+        query->response.notes = ZK_HISTORY_VALUES_WITHHELD;
+    }
 }
 
 static void dispatch_query(struct history *history, struct query_context *query)
@@ -264,6 +288,10 @@ static void dispatch_query(struct history *history, struct query_context *query)
                !slice_equal(request->cluster, query->response.cluster)) {
         query_set_outcome_unknown(query,
                                   "the zxid belongs to a different ensemble");
+    } else if (!query_accept_subscription(query)) {
+        query_set_outcome_unknown(
+            query, "the cursor was issued for different credentials, so "
+                   "resuming from it could skip changes");
     } else if (request->question == ZK_HISTORY_FORGET) {
         handle_redaction_request(history, query);
     } else if (request->question == ZK_HISTORY_CHAPTERS) {
@@ -362,6 +390,7 @@ bool history_answer_query(struct history *history,
 
     query_context_init(&query, &history->sources, question);
     dispatch_query(history, &query);
+    refuse_partial_view(&query);
     if (query.awaited != NULL && !query.awaits_summary) {
         /* The summary provides the total for the progress. The zxids alone do
          * not tell how many operations the transactions contain. */

@@ -4,7 +4,7 @@ endif
 server_history_libhistory_a_SOURCES = \
 	server/history/query_changes.c \
 	server/history/query_log.c \
-	server/history/query_state.c \
+	server/history/query_state.c server/history/query_subscription.c \
 	server/history/query.c server/history/query.h \
 	server/history/chapter.c server/history/chapter.h \
 	server/history/fences.c \

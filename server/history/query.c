@@ -26,6 +26,7 @@ void query_context_init(struct query_context *query,
         .sources = sources,
         .question = question,
         .super = acl_auth_is_superuser(question->auth, question->auth_count),
+        .followed_since = ZK_HISTORY_NOW,
         .arena = arena_create(ARENA_SIZE),
         .scratch = arena_create(SCRATCH_SIZE),
         .window.fd = -1,
@@ -151,6 +152,19 @@ bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                    acl_check_cost(count, acl_stored_bytes(acl, count),
                                   question->auth_count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
+}
+
+bool query_acl_names_client(struct query_context *query,
+                            const struct zk_acl *acl, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!acl_id_is_world(&acl[i].id) &&
+            !slice_equal_text(acl[i].id.scheme, "ip") &&
+            query_acl_allows(query, &acl[i], 1, ZK_PERM_READ)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool query_covers_path(const struct query_context *query, struct slice path)

@@ -96,6 +96,9 @@ struct query_context {
     struct index_scope scope;
     struct chapter *live;
     bool super;
+    /* The zxid since which the client is known to have been following the
+     * requested path, or ZK_HISTORY_NOW. */
+    zxid_t followed_since;
     struct arena *arena;
     struct zk_history_entry *entries;
     size_t entries_capacity, bytes;
@@ -153,6 +156,11 @@ bool query_exceeds_work_limit(struct query_context *query, unsigned pages);
  * to the query's total work. */
 bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                       size_t count, enum zk_perm perm);
+/* Like query_acl_allows() for the READ permission, but considers only entries
+ * that name an authenticated identity, unlike those of the schemes `world` and
+ * `ip`. */
+bool query_acl_names_client(struct query_context *query,
+                            const struct zk_acl *acl, size_t count);
 /* Returns true if path is the requested znode, or lies in the requested
  * subtree. */
 bool query_covers_path(const struct query_context *query, struct slice path);
@@ -207,9 +215,17 @@ bool access_allowed_then_and_now(struct query_context *query,
  * query->interrupted. The caller must then end the page before this change. */
 bool access_allowed_to_ancestors(struct query_context *query,
                                  struct node_ref ref);
+/* Returns true if the client may read the znode's data in the given historical
+ * state. This check is in addition to the others, and concerns values that have
+ * been replaced or deleted. */
+bool access_allowed_to_value(struct query_context *query, struct node_ref ref,
+                             const struct historical_node *node);
 
 /* ---- fences.c */
 
+/* Returns true if a subtree ACL that covers ref.path at ref.position names the
+ * client. */
+bool fences_name_client(struct query_context *query, struct node_ref ref);
 /* Returns the path length of the outermost subtree ACL that denies access to
  * ref.path after the transaction at ref.position, or 0 if access is allowed. */
 size_t fences_find_denying(struct query_context *query, struct node_ref ref,
@@ -241,6 +257,13 @@ bool page_parse_cursor(struct query_context *query,
                        struct change_position *position);
 void page_set_cursor(struct query_context *query,
                      struct change_position position);
+
+/* ---- query_subscription.c */
+
+/* Sets query->followed_since, and adds a renewed grant to the response if the
+ * request has a subscription. Returns false if the subscription belongs to
+ * other credentials. */
+bool query_accept_subscription(struct query_context *query);
 
 /* ---- query_log.c, query_state.c, query_changes.c */
 

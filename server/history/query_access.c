@@ -269,3 +269,61 @@ bool access_allowed_to_ancestors(struct query_context *query,
     buf_append(&known->path, path_parent(ref.path));
     return true;
 }
+
+/* Compares the data too, because one transaction can write a znode, or even
+ * create it, several times. */
+static bool has_same_value(const struct historical_node *a,
+                           const struct historical_node *b)
+{
+    return a->czxid == b->czxid && a->mzxid == b->mzxid &&
+           a->version == b->version && a->data.size == b->data.size &&
+           a->data.crc == b->data.crc;
+}
+
+/* Returns true if the znode still held the value when the client began to
+ * follow it, or received the value later. */
+static bool was_followed(struct query_context *query, struct node_ref ref,
+                         const struct historical_node *node)
+{
+    zxid_t since = query->followed_since;
+    struct chapter *chapter = query->live;
+    struct historical_node then;
+
+    if (ref.position.zxid > since) {
+        return true;
+    }
+    if (since == ZK_HISTORY_NOW) {
+        return false;
+    }
+    while (chapter != ref.chapter && chapter->head.base > since) {
+        chapter = chapter->older;
+    }
+    /* If `since` is in a gap, the value may have been replaced in that gap. */
+    return query_get_index(query, chapter) != NULL &&
+           (chapter == query->live || since <= chapter_last_zxid(chapter, 0)) &&
+           index_node_at(chapter->index, ref.path, position_after(since),
+                         &then) == NODE_EXISTS &&
+           has_same_value(node, &then);
+}
+
+bool access_allowed_to_value(struct query_context *query, struct node_ref ref,
+                             const struct historical_node *node)
+{
+    const struct node_ref now = {query->live, position_after(UINT64_MAX),
+                                 ref.path};
+    const struct zk_acl *acl;
+    struct historical_node latest;
+    size_t count;
+
+    if (query->super || query->question->administers ||
+        was_followed(query, ref, node) ||
+        (index_latest_node(query->live->index, ref.path, &latest) ==
+             NODE_EXISTS &&
+         has_same_value(node, &latest))) {
+        return true;
+    }
+    acl = index_peek_acl(ref.chapter->index, node->acl, &count);
+    ref.position = position_after(ref.position.zxid);
+    return query_acl_names_client(query, acl, count) ||
+           fences_name_client(query, ref) || fences_name_client(query, now);
+}

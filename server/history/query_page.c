@@ -113,7 +113,7 @@ static struct slice read_value(struct query_context *query,
 }
 
 /* Sets the entry's data, or the flags that explain why it is unavailable. The
- * length of a redacted value is hidden as well. */
+ * length of a redacted or withheld value is hidden as well. */
 static void set_entry_data(struct query_context *query, struct node_ref ref,
                            const struct historical_node *node,
                            struct zk_history_entry *entry)
@@ -123,15 +123,21 @@ static void set_entry_data(struct query_context *query, struct node_ref ref,
         entry->stat.data_length = 0;
         return;
     }
-    if (node->data.kind == LOCATION_NULL) {
-        return;
-    }
     if (node->data.kind == LOCATION_ERASED ||
-        redactions_cover(&query->sources->redactor.set, ref.path,
-                         node->mzxid)) {
+        (node->data.kind != LOCATION_NULL &&
+         redactions_cover(&query->sources->redactor.set, ref.path,
+                          node->mzxid))) {
         entry->flags |= ZK_HISTORY_FORGOTTEN;
         entry->stat.data_length = 0;
-    } else if (request_includes_data(query)) {
+    } else if (!access_allowed_to_value(query, ref, node)) {
+        entry->flags |= ZK_HISTORY_WITHHELD;
+        entry->stat.data_length = 0;
+        if (request_includes_data(query)) {
+            entry->flags |= ZK_HISTORY_DATA_LOST;
+            query->response.notes |= ZK_HISTORY_VALUES_WITHHELD;
+        }
+    } else if (node->data.kind != LOCATION_NULL &&
+               request_includes_data(query)) {
         entry->data = read_value(query, ref.chapter, &node->data);
         entry->flags |= slice_is_absent(entry->data) ? ZK_HISTORY_DATA_LOST : 0;
         query->bytes += entry->data.len;

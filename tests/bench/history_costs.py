@@ -38,7 +38,7 @@ from harness import history_wire as h, zkwire
 from harness.corral_server import CorralServer
 from harness.programs import CORRAL, CORRALD
 
-CONFIG = 'maxClientCnxns=0\n4lw.commands.whitelist=*\n'
+CONFIG = 'maxClientCnxns=0\n4lw.commands.whitelist=*\n' + h.READS_PAST
 OFF = 'historyBytes=0\n'
 KEYS = '/corral-bench'
 SUBSCRIBERS = 100

@@ -78,6 +78,9 @@ class Follower:
         self.login, self.path = login, path
         self.nodes: Dict[bytes, Any] = {}
         self.place: Optional[int] = None
+        self.subscription = h.subscription()
+        # A restore ends the feed with a gap, and discards the grant's key.
+        self.before_restore = False
 
     @staticmethod
     def kept(data: Optional[bytes], stat: Dict[str, int]) -> Any:
@@ -85,6 +88,8 @@ class Follower:
 
     def apply(self, wire: h.Wire, answer: h.Fields) -> bool:
         """Applies a reply. Returns false if the subtree must be reloaded."""
+        assert not answer.get('notes', 0) & h.VALUES_WITHHELD or \
+            self.before_restore, self.login
         for entry in answer['entries']:
             path = entry['path']
             if entry['kind'] in (h.DELETED, h.EXPIRED, h.GONE):
@@ -97,25 +102,35 @@ class Follower:
                 self.nodes[path] = self.kept(entry['data'], entry['stat'])
             if entry['kind'] == h.APPEARED and not self.apply(wire, wire.query(
                     h.STATE, path, zxid=entry['zxid'], depth=h.ALL,
-                    options=h.VALUES)):
+                    options=h.VALUES, subscription=self.subscription)):
                 return False
         return answer['outcome'] in (h.ANSWERED, None)
+
+    def renew(self, answer: h.Fields) -> None:
+        if answer.get('grant'):
+            self.subscription = h.subscription(answer['grant'])
 
     def step(self, wire: h.Wire) -> str:
         if self.place is None:
             self.nodes = {}
+            self.before_restore = False
+            self.renew(wire.page(h.CHAPTERS, '/',
+                                 subscription=h.subscription()))
             self.place = wire.must('sync', path='/').zxid
             answer = wire.query(h.STATE, self.path, zxid=self.place,
-                                depth=h.ALL, options=h.VALUES)
+                                depth=h.ALL, options=h.VALUES,
+                                subscription=self.subscription)
             if not self.apply(wire, answer):
                 self.place = None
             return 'followers that read all'
         answer = wire.query(h.CHANGES, self.path, zxid=self.place, depth=h.ALL,
-                            options=h.VALUES, limit=40)
+                            options=h.VALUES, limit=40,
+                            subscription=self.subscription)
         if not self.apply(wire, answer):
             self.place = None
             return self.step(wire)
         self.place = answer['zxid']
+        self.renew(answer)
         zxid, tree = walk(wire, self.path.encode())
         if zxid != self.place:
             return 'followers beside a change'
@@ -293,6 +308,8 @@ class Run:
         self.ensemble.leader().corral('restore', '--yes', '--no-lock-wait',
                                       self.backup)
         os.unlink(self.backup)
+        for follower in self.followers:
+            follower.before_restore = True
 
     def members(self) -> None:
         leader = self.ensemble.leader()

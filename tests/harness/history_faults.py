@@ -17,8 +17,10 @@ def blocked_history(server: CorralServer, path: str) -> Iterator[None]:
     """Blocks the history thread by making it open a pipe instead of a log
     segment, so that the server rejects all queries as busy. The znode's
     history must contain a value that is not empty."""
-    with zkwire.open_session(server.address, timeout=40000) as first, \
-            zkwire.open_session(server.address, timeout=40000) as second:
+    login = server.operator_login()
+    with zkwire.open_session(server.address, login, timeout=40000) as first, \
+            zkwire.open_session(server.address, login,
+                                timeout=40000) as second:
         # Update the index first, because indexing must not open the pipe.
         wait_for(lambda: first.must('history', path=path).body['outcome'] !=
                  BUSY, 'the index')

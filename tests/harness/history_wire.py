@@ -1,6 +1,7 @@
 """The operation history on the wire, without libcorral: the numbers of
 proto/history.h, and a session that asks for whole answers."""
 
+import struct
 import time
 from typing import Any, Dict, List, Sequence, Tuple
 
@@ -11,14 +12,23 @@ LOG, STATE, CHANGES, CHAPTERS, FORGET = range(1, 6)
 NOW, START = -1, -2
 ALL = -1  # depths
 BY_TIME, VALUES, EXACT_ACLS, ONLY_DELETED, WATCH = 1, 2, 4, 8, 16
-CLOCK_WENT_BACK, WATCHING = 1, 2
+CLOCK_WENT_BACK, WATCHING, VALUES_WITHHELD = 1, 2, 64
 ANSWERED, UNKNOWN, BUSY, OFF = range(4)
 (NODE, CREATED, SET, ACL_SET, DELETED, EXPIRED, APPEARED, GONE,
  GAP) = range(9)
-NAME_ONLY, FORGOTTEN, DATA_LOST, ACL_MASKED = 1, 2, 4, 8
+NAME_ONLY, FORGOTTEN, DATA_LOST, ACL_MASKED, WITHHELD = 1, 2, 4, 8, 256
 
 Fields = Dict[str, Any]
 Request = Tuple[str, Fields]
+
+# A configuration line with which local clients read past values. ACLs still
+# apply to them.
+READS_PAST = 'administrators=ip:127.0.0.1\n'
+
+
+def subscription(grant: bytes = bytes(16)) -> bytes:
+    """Returns a request's subscription, which relies on the grant alone."""
+    return grant + struct.pack('>qi', NOW, 0)
 
 
 class Wire(zkwire.Conn):

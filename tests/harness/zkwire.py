@@ -199,7 +199,8 @@ def body_of(op, **f):
                 i64(f.get('time', 0)) + i64(f.get('sinceZxid', 0)) +
                 i64(f.get('sinceTime', 0)) + blob(f.get('user')) +
                 i32(f.get('limit', 0)) + blob(f.get('cluster')) +
-                blob(f.get('next')))
+                blob(f.get('next')) +
+                (blob(f['subscription']) if 'subscription' in f else b''))
     if op == 'endSession':
         return i64(f['session'])
     if op == 'sasl':
@@ -300,7 +301,8 @@ def parse_body(op, r):
                     'who': r.blob(), 'data': r.blob(), 'acl': r.vector(r.acl),
                     'stat': r.stat(), 'owner': r.i64()}),
                 'epochs': r.blob() if r.at < len(r.data) else None,
-                'credential_epochs': r.blob() if r.at < len(r.data) else None}
+                'credential_epochs': r.blob() if r.at < len(r.data) else None,
+                'grant': r.blob() if r.at < len(r.data) else None}
     if op in ('multi', 'multiRead'):
         return {'results': parse_multi(op, r)}
     return {}

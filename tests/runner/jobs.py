@@ -52,6 +52,7 @@ NEED_LONG = {
     'server-history_faults', 'ensemble-restore_lock_wait',
     'ensemble-replace', 'security-secure_upgrade', 'ensemble-startup_table',
     'ensemble-replace_guards', 'ensemble-protocol_versions',
+    'security-private_past',
 }
 REAL_OPTIONS = {
     'real-kubernetes_faults': ' --sequences {3}',

@@ -71,6 +71,7 @@ static void ask(struct question *q)
     struct history_client_query question = {.auth = q->identity->auth,
                                             .auth_count = 2,
                                             .now = q->now->zxid,
+                                            .session_start = 1,
                                             .administers =
                                                 q->identity->administers};
     struct client_reply reply = {.history.outcome = ZK_HISTORY_BUSY};
@@ -108,6 +109,15 @@ bool question_next_page(struct question *q)
         q->request.options &= ~ZK_HISTORY_BY_TIME;
     }
     ask(q);
+    /* Ask for less, so that the rest of the answer can still be checked. */
+    if (q->code == ZK_OK && q->page.outcome == ZK_HISTORY_UNKNOWN &&
+        (q->page.notes & ZK_HISTORY_VALUES_WITHHELD) != 0 &&
+        slice_is_absent(q->request.subscription)) {
+        q->request.options &= q->request.question == ZK_HISTORY_LOG
+                                  ? ~ZK_HISTORY_EXACT_ACLS
+                                  : ~ZK_HISTORY_VALUES;
+        ask(q);
+    }
     if (q->code != ZK_OK || q->page.outcome != ZK_HISTORY_ANSWERED) {
         if (q->code == ZK_OK && q->page.outcome != ZK_HISTORY_UNKNOWN) {
             sim_count(q->all->sim, "questions while a history is busy or off");
@@ -189,19 +199,30 @@ static bool has_data(const struct question *q,
         return (entry->flags & ZK_HISTORY_NOT_RECORDED) != 0 &&
                slice_is_absent(entry->data);
     }
+    if ((entry->flags & ZK_HISTORY_WITHHELD) != 0) {
+        return slice_is_absent(entry->data);
+    }
+    if ((q->request.options & ZK_HISTORY_VALUES) == 0 &&
+        slice_is_absent(entry->data)) {
+        return true;
+    }
     return (entry->flags & ZK_HISTORY_DATA_LOST) != 0
                ? mirror_of(q)->damaged && slice_is_absent(entry->data)
                : is_same(entry->data, data);
 }
 
-static bool has_stat(const struct zk_stat *a, const struct zk_stat *b)
+static bool has_stat(const struct zk_history_entry *entry,
+                     const struct zk_stat *b)
 {
+    const struct zk_stat *a = &entry->stat;
+    bool withheld = (entry->flags & ZK_HISTORY_WITHHELD) != 0;
+
     return a->czxid == b->czxid && a->mzxid == b->mzxid &&
            a->pzxid == b->pzxid && a->ctime == b->ctime &&
            a->mtime == b->mtime && a->version == b->version &&
            a->cversion == b->cversion && a->aversion == b->aversion &&
            a->ephemeral_owner == b->ephemeral_owner &&
-           a->data_length == b->data_length &&
+           a->data_length == (withheld ? 0 : b->data_length) &&
            a->num_children == b->num_children;
 }
 
@@ -232,6 +253,55 @@ static bool has_acl(const struct question *q,
     return same;
 }
 
+static bool names_identity(const struct question *q, const struct was *was)
+{
+    for (size_t i = 0; i < was->acl_count; i++) {
+        if (slice_equal_text(was->acl[i].id.scheme, "digest") &&
+            (was->acl[i].perms & ZK_PERM_READ) != 0 &&
+            slice_equal(was->acl[i].id.id, q->identity->auth[1].id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool holds_value(const struct moment *moment, const struct was *was)
+{
+    const struct was *other = past_find(moment, was->path);
+
+    return other != NULL && other->stat.czxid == was->stat.czxid &&
+           other->stat.mzxid == was->stat.mzxid &&
+           is_same(other->data, was->data);
+}
+
+/* Returns true if the entry's value is withheld exactly if it is private.
+ * Accepts both if a subtree ACL might name the identity. */
+static bool has_privacy(const struct question *q,
+                        const struct zk_history_entry *entry,
+                        const struct moment *then, const struct was *was)
+{
+    struct history_subscription subscription =
+        history_subscription_decode(q->request.subscription);
+    bool withheld = (entry->flags & ZK_HISTORY_WITHHELD) != 0;
+    bool has_name = slice_equal_text(q->identity->auth[1].scheme, "digest");
+
+    if (q->identity->administers || names_identity(q, was) ||
+        holds_value(q->now, was) || past_is_computed(was->path)) {
+        return !withheld;
+    }
+    if (subscription.began != 0) {
+        const struct moment *began = past_at(&q->all->past, subscription.began);
+
+        if (then >= began || holds_value(began, was)) {
+            return !withheld;
+        }
+    }
+    return withheld ||
+           (has_name &&
+            (past_find(then, SLICE_LITERAL(FENCES_PATH)) != NULL ||
+             past_find(q->now, SLICE_LITERAL(FENCES_PATH)) != NULL));
+}
+
 void question_check_node(const struct question *q,
                          const struct zk_history_entry *entry,
                          const struct moment *then)
@@ -242,8 +312,9 @@ void question_check_node(const struct question *q,
         : past_right(then, q->now, q->request.path, entry->path, q->identity) ==
                 PAST_HIDDEN
             ? "may not be read"
-        : !has_data(q, entry, was->data) ? "had other data"
-        : !has_stat(&entry->stat, &was->stat) || entry->owner != was->owner
+        : !has_privacy(q, entry, then, was) ? "is wrongly withheld or revealed"
+        : !has_data(q, entry, was->data)    ? "had other data"
+        : !has_stat(entry, &was->stat) || entry->owner != was->owner
             ? "had another stat"
         : (uint64_t)entry->flags >> ZK_HISTORY_SEQUENCE_SHIFT !=
                 was->sequence >> 31

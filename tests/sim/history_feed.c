@@ -65,11 +65,17 @@ static struct question question_of(struct histories *all, struct server *server,
                                    const struct follower *follower,
                                    int32_t question, zxid_t zxid)
 {
-    return question_make(all, server, follower->identity,
-                         (struct zk_history_request){.question = question,
-                                                     .path = follower->path,
-                                                     .depth = follower->depth,
-                                                     .zxid = zxid});
+    struct slice subscription = history_subscription_encode(
+        &(struct history_subscription){.began = follower->began}, all->arena);
+
+    return question_make(
+        all, server, follower->identity,
+        (struct zk_history_request){.question = question,
+                                    .since_zxid = question == ZK_HISTORY_STATE,
+                                    .subscription = subscription,
+                                    .path = follower->path,
+                                    .depth = follower->depth,
+                                    .zxid = zxid});
 }
 
 /* A node that is missing or closed is a state, too. */
@@ -95,9 +101,10 @@ static void begin(struct histories *all, struct server *server,
 
     if (q.request.zxid == ZK_HISTORY_START) {
         q.request.question = ZK_HISTORY_LOG;
+        q.request.subscription = (struct slice){0};
     }
     drop(follower, SLICE_LITERAL("/"));
-    follower->seen = q.now->zxid;
+    follower->seen = follower->began = q.now->zxid;
     if (question_next_page(&q)) {
         follower->place = q.page.zxid;
         memcpy(follower->cluster_id, q.page.cluster.ptr, q.page.cluster.len);
@@ -220,6 +227,10 @@ void follower_step(struct histories *all, struct server *server,
         take(&q, follower, place);
     }
     if (q.code == ZK_OK && q.page.outcome == ZK_HISTORY_UNKNOWN) {
+        if ((q.page.notes & ZK_HISTORY_VALUES_WITHHELD) != 0 &&
+            place >= follower->began) {
+            question_fail(&q, "a value after its start is withheld");
+        }
         sim_count(all->sim, "followers that were told to read anew");
         follower->has_state = false;
     } else if (follower->has_state && q.code == ZK_OK &&

@@ -28,7 +28,7 @@ struct follower {
     struct slice path;
     int32_t depth;
     bool has_state;
-    zxid_t place;
+    zxid_t began, place;
     zxid_t seen; /* The newest state of any server that has answered it. */
     uint8_t cluster_id[16];
     struct map copies;

@@ -360,9 +360,8 @@ enum cli_flags {
     CLI_HIDDEN = 8,    /* not shown in help */
     CLI_RAW_ARGS = 16, /* parses its arguments itself */
     CLI_CLIENT = 32,   /* cli->client is connected before the command runs. */
-    /* Uses the operator socket by default. Such a command must not read or
-       write application data on behalf of a user, because ACLs would not apply.
-     */
+    /* Uses the operator socket by default. ACLs then do not apply, so this
+       flag is only for commands that normally require an administrator. */
     CLI_ADMIN = 512,
     /* Changes nothing, so the command may select the system service even if
        that server is not at the default address. */

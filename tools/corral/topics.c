@@ -62,6 +62,7 @@ static const char operator_text[] =
     "\n"
     "    status  top  usage  sessions  session  4lw  quota  subtree-acl\n"
     "    server  leader  reconfig  backup  restore\n"
+    "    log  diff  undo  revert\n"
     "\n"
     "All other commands are subject to ACLs, even if root runs them. To run "
     "such a command or corral's interactive shell as the operator, add "

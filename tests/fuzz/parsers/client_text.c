@@ -110,6 +110,16 @@ static void append_hex(struct buf *out, struct slice bytes)
     }
 }
 
+static void check_cursor_without_grant(const char *text, const char *cluster)
+{
+    size_t tags = strcspn(text, "-") - strlen(cluster);
+
+    /* Only a 32-digit cluster ID can be followed by the epoch's tag. */
+    CHECK(tags == 0 || tags == 4 ||
+          (strlen(cluster) == 32 && (tags == 16 || tags == 20 || tags == 24)));
+    CHECK(strncmp(text, cluster, strlen(cluster)) == 0);
+}
+
 static void run_cursor(char *text)
 {
     struct arena *arena = arena_create(256);
@@ -129,17 +139,19 @@ static void run_cursor(char *text)
     } else if (feed_is_cursor(text)) {
         struct corral_history_options query;
         struct feed *feed;
-        size_t tags;
 
         CHECK(feed_parse_start(text, NOW_MS, &start) == NULL);
         feed = feed_create("/", &start);
         CHECK(strcmp(feed_next_query(feed, &query), "/") == 0);
-        tags = strcspn(text, "-") - strlen(query.cluster);
-        /* Only a 32-digit cluster ID can be followed by the epoch's tag. */
-        CHECK(tags == 0 || tags == 4 ||
-              (strlen(query.cluster) == 32 &&
-               (tags == 16 || tags == 20 || tags == 24)));
-        CHECK(strncmp(text, query.cluster, strlen(query.cluster)) == 0);
+        if (strcspn(text, "-") == 64) {
+            struct history_grant grant = feed_subscription(feed).grant;
+
+            append_hex(&again, history_grant_encode(grant, arena));
+            CHECK(query.cluster == NULL &&
+                  strncmp(text + 32, buf_text(&again), 32) == 0);
+        } else {
+            check_cursor_without_grant(text, query.cluster);
+        }
         feed_destroy(feed);
     }
     buf_deinit(&again);
@@ -151,7 +163,10 @@ const struct fuzz_target fuzz_cursor = {
     .texts = FUZZ_TEXTS("0000000100000002.00ff.2f61", "0123456789abcdef",
                         "0123456789abcdef00aa-0000000100000002",
                         ("0123456789abcdef0123456789abcdef"
-                         "fedcba987654321000bb00aa-0000000100000002"))};
+                         "fedcba987654321000bb00aa-0000000100000002"),
+                        ("01234567fedcba987654321000bb00aa"
+                         "00000001000000010000123456789abc"
+                         "-0000000100000002"))};
 
 /* ---- The guard's session file must survive a round trip. */
 

@@ -12,6 +12,7 @@ from harness import named_tests, seeds, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
+from harness.history_wire import READS_PAST
 from harness.zkwire import Conn
 
 BOB = ('--auth', 'digest:bob:secret')
@@ -27,7 +28,7 @@ CLOSED = [(READ | DELETE | ADMIN, 'auth', '')]
 
 @contextlib.contextmanager
 def served(config: str) -> Iterator[Tuple[Conn, Cli]]:
-    with CorralServer(CONFIG + config) as server, \
+    with CorralServer(CONFIG + READS_PAST + config) as server, \
             zkwire.open_session(server.address, 'bob:secret') as conn:
         yield conn, Cli(server.hosts)
 
@@ -246,8 +247,7 @@ def test_revert_keeps_a_znode_that_was_created_concurrently() -> None:
         raise_counter(conn, '/q/c', 7)
         create(conn, '/q/c/child')
         before = snapshot(conn, '/q')
-        for child in children(conn, '/q'):
-            cli('deleteall', child)
+        cli(stdin=b'deleteall /q/a\ndeleteall /q/b\ndeleteall /q/c\n')
         terminal = Terminal(cli, 'revert', '--deleted', '/q', home=home)
         terminal.see('Type yes')
         create(conn, '/q/c', data=b'new')

@@ -30,6 +30,7 @@ from harness.corral_cli import Cli, Follower
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, NamedPorts
 from harness.fenced import SHOP, SHOP_ACL, SUPER_CONFIG, basic
+from harness.history_wire import READS_PAST
 from harness.processes import rss_bytes
 from harness.programs import BUILD
 from harness.proxy import Proxy
@@ -132,7 +133,8 @@ def test_server_stops_sending_to_a_subscriber_that_does_not_read() -> None:
         slow = Follower(Cli(proxy.hosts), '--json', 'subscribe', '/big')
         got = until(slow, event='current')
         fill(zk, '/big', 50)
-        equal(len(changes(once(Cli(own.hosts), '--from', last_id(got)))), 51)
+        equal(len(changes(once(Cli(own.hosts), '--from', last_id(got),
+                               '/big'))), 51)
         assert proxy.bytes['down'] < 3 * PAGE, proxy.bytes
         zk.delete('/big')
         equal(len(changes(until(slow, type='deleted'))), 52)
@@ -255,12 +257,12 @@ def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
             equal(status, UNKNOWN)
             assert b'different credentials' in error, error
         both = ('-a', 'digest:shop:new', '-a', 'digest:' + SHOP)
-        for events in (once(old, '--from', cursor, '/s'),
-                       once(old, '--from', anonymous, '/s'),
-                       Cli(own.hosts).json(*both, 'subscribe', '--once',
-                                           '--from', cursor, '/s')):
-            equal([change[:2] for change in changes(events)],
-                  [('deleted', '/s/a')])
+        old('subscribe', '--once', '--from', anonymous, '/s', status=UNKNOWN)
+        Cli(own.hosts)(*both, 'subscribe', '--once', '--from', cursor, '/s',
+                       status=UNKNOWN)
+        equal([change[:2]
+               for change in changes(once(old, '--from', cursor, '/s'))],
+              [('deleted', '/s/a')])
 
 
 def released_tag(credentials: str) -> str:
@@ -280,9 +282,9 @@ def test_a_cursor_does_not_reveal_the_password() -> None:
         seen = []
         for _ in range(3):
             first, second = cursor_for('first'), cursor_for('second')
-            equal(first[:48], second[:48])  # the ensemble and the epoch
-            equal(first[52:56], second[52:56])  # the user name
-            seen.append(first[48:52])
+            equal(first[:24], second[:24])  # the ensemble and the epoch
+            equal(first[28:32], second[28:32])  # the user name
+            seen.append(first[24:28])
             with history_wire.Wire(own.address, 'shop:first') as wire:
                 wire.query(history_wire.CHANGES, '/', since_zxid=1)
             own.restart()
@@ -291,7 +293,7 @@ def test_a_cursor_does_not_reveal_the_password() -> None:
                            pathlib.Path(own.data_dir).glob('log.1.*'))
             keys = re.findall(rb'\x99\x02(.{8})', log, re.DOTALL)
             assert any(hmac.digest(key[::-1], b'epoch', 'sha256')[:7].hex()
-                       == first[32:46] for key in keys)
+                       == first[8:22] for key in keys)
             assert not any(key[::-1] in wire.received for key in keys)
         assert len(set(seen)) > 1, 'the tag does not depend on the key'
 
@@ -300,7 +302,9 @@ def test_passwords_are_checked_on_other_servers_and_after_restarts() -> None:
     with Ensemble(config=SUPER_CONFIG).running() as servers:
         cursor = last_id(once(Cli(servers.servers[0].hosts,
                                   CORRAL_AUTH='digest:' + SHOP), '/'))
-        released = cursor[:32] + released_tag(SHOP) + cursor[-17:]
+        with history_wire.Wire(servers.leader().address) as wire:
+            cluster = wire.page(history_wire.CHAPTERS, '/')['cluster'].hex()
+        released = cluster + released_tag(SHOP) + cursor[-17:]
         Cli(servers.hosts)('create', '/a', 'new')
         for member in servers.servers:
             member.stop()
@@ -340,7 +344,7 @@ def test_cursors_work_in_an_ensemble_with_an_older_release() -> None:
     check_cursors_in_a_mixed_ensemble(releases.program(releases.BASELINE))
 
 
-def test_a_cursor_stays_valid_if_credentials_are_added_or_reordered() -> None:
+def test_a_cursor_stays_valid_only_if_credentials_are_reordered() -> None:
     def logins(users: str) -> List[str]:
         return [word for user in users
                 for word in ('-a', 'digest:%s:secret' % user)]
@@ -350,10 +354,10 @@ def test_a_cursor_stays_valid_if_credentials_are_added_or_reordered() -> None:
         cursor = last_id(cli.json(*logins('ab'), 'subscribe', '--once'))
         cli('create', '/a', 'new')
         resume = ('subscribe', '--once', '--from', cursor, '/a')
-        for users in 'xab', 'axb', 'bxya':
-            equal(changes(cli.json(*logins(users), *resume)),
-                  [('created', '/a', 'new')])
-        equal(cli.result(*logins('axy'), *resume)[0], UNKNOWN)
+        equal(changes(cli.json(*logins('ba'), *resume)),
+              [('created', '/a', 'new')])
+        for users in 'xab', 'axb', 'bxya', 'axy', 'a':
+            equal(cli.result(*logins(users), *resume)[0], UNKNOWN)
 
 
 def test_the_operators_cursor_survives_a_new_operator_password() -> None:
@@ -367,7 +371,7 @@ def test_the_operators_cursor_survives_a_new_operator_password() -> None:
 
 
 def test_from_and_state_options_select_where_the_change_feed_starts() -> None:
-    with server() as own, writer(own.hosts) as zk:
+    with server(READS_PAST) as own, writer(own.hosts) as zk:
         cli = Cli(own.hosts)
         first = zk.create('/a', b'1', include_data=True)[1]
         wait_for(lambda: time.time() * 1000 > first.mtime + 1, 'the clock')
@@ -485,7 +489,7 @@ def test_http_streams_resume_from_a_cursor_and_after_a_restart() -> None:
 
 def test_stalled_http_clients_use_little_memory_and_block_nobody() -> None:
     count = 200 if LONG else 10
-    with server() as own, writer(own.hosts) as zk, \
+    with server(READS_PAST) as own, writer(own.hosts) as zk, \
             Web('--servers', own.hosts) as api, \
             contextlib.ExitStack() as links:
         fill(zk, '/big', 200)

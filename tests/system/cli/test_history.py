@@ -17,6 +17,7 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.ensemble import NamedPorts
+from harness.history_wire import READS_PAST
 from harness.kazoo_client import Kazoo
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
@@ -30,7 +31,7 @@ UNKNOWN = 11  # the exit status
 class World(NamedTuple):
     server: CorralServer
     zk: Kazoo  # authenticated as bob
-    cli: Cli  # not authenticated
+    cli: Cli  # not authenticated, but by default an administrator
     operator: Tuple[str, str]  # the options that pass the operator credentials
 
 
@@ -39,9 +40,8 @@ def bob(hosts: str) -> Kazoo:
 
 
 @contextlib.contextmanager
-def world(config: str = '') -> Generator[World, None, None]:
-    with CorralServer(CONFIG + 'administrators=ip:192.0.2.1\n' +
-                      config) as server, bob(server.hosts) as zk:
+def world(config: str = READS_PAST) -> Generator[World, None, None]:
+    with CorralServer(CONFIG + config) as server, bob(server.hosts) as zk:
         yield World(server, zk, Cli(server.hosts),
                     ('--auth-file', server.operator_file))
 
@@ -84,7 +84,7 @@ def create_many(zk: Kazoo, parent: str, count: int, data: bytes) -> None:
 # ---- reading ---------------------------------------------------------------
 
 def test_log_shows_changes_and_reveals_authors_to_administrators() -> None:
-    with world() as (_, zk, cli, operator):
+    with world('') as (_, zk, cli, operator):
         zk.create('/app', b'a\nb\nc\nd\ne\nf\n')
         zk.create('/app/x', b'1')
         middle = last(zk)
@@ -114,13 +114,14 @@ def test_log_shows_changes_and_reveals_authors_to_administrators() -> None:
         assert 'administrators can see who' in said(cli, 'log', status=0)
         assert '--user requires an administrator' in said(
             cli, 'log', '--user', 'bob', status=6)
-        equal([line for line in cli('log', '-p', '-n', '3').splitlines()
-               if line[0] == ' '],
+        equal([line for line in cli(*operator, 'log', '-p', '-n',
+                                    '3').splitlines() if line[0] == ' '],
               ['    - (ACL) world:anyone:cdrwa',
                '    + (ACL) digest:bob:x:cdrwa', '    + (ACL) world:anyone:r',
                '    - 1', '    ...', '      d', '      e', '    - f',
                '    + F'])
-        change, = cli.json('log', '-p', '/app', '--since', middle)[1:]
+        change, = cli.json(*operator, 'log', '-p', '/app', '--since',
+                           middle)[1:]
         equal((change['before']['data'][-2], change['data'][-2]), ('f', 'F'))
 
 
@@ -246,7 +247,8 @@ def test_documented_commands_recover_a_deleted_subtree() -> None:
     commands = re.findall(r'^ +\$ corral (.*)', section.split('\n## ')[0],
                           re.M)
     with tempfile.TemporaryDirectory() as run, world(
-            'operatorSocket=%s/socket\n' % run) as (server, zk, cli, operator):
+            READS_PAST + 'operatorSocket=%s/socket\n' % run
+    ) as (server, zk, cli, operator):
         local = Cli(server.hosts, CORRAL_SOCKET=run + '/socket')
         zk.create('/app/old', makepath=True)
         # This intentional deletion must not be reverted.
@@ -294,7 +296,10 @@ def test_revert_to_a_time_before_the_znode_existed_deletes_nothing() -> None:
 
 
 def test_long_revert_preview_ends_with_a_summary_of_skipped_znodes() -> None:
-    with world() as (server, zk, cli, operator):
+    with world('') as (server, zk, cli, operator):
+        cli(*operator, 'subtree-acl', 'set', '/',
+            'world:anyone:cdrwa,digest:anna:hers:r')
+        cli = Cli(server.hosts, CORRAL_AUTH='digest:anna:hers')
         zk.create('/p/app', makepath=True)
         zk.create('/p/app/a', acl=[BOB_ALL])
         zk.create('/p/app/b', ephemeral=True)
@@ -478,7 +483,7 @@ def test_undo_needs_a_path_if_the_root_is_unreadable() -> None:
 @contextlib.contextmanager
 def shifting() -> Generator[Tuple[ShimDisk, Kazoo, Cli], None, None]:
     """A server whose clock the test sets."""
-    with CorralServer(CONFIG, start=False) as server:
+    with CorralServer(CONFIG + READS_PAST, start=False) as server:
         disk = ShimDisk(SHIM, server.data_dir, power=False)
         server.env.update(disk.env)
         server.start()
@@ -555,19 +560,19 @@ def test_history_commands_use_other_servers_if_one_has_no_history() -> None:
     with NamedPorts(config='tickTime=200\n').running() as ensemble:
         leader, (new, other) = ensemble.leader(), ensemble.followers()
         with bob(leader.hosts) as zk:
-            zk.create('/s', b'password')
+            zk.create('/s', b'password', acl=[BOB_ALL, ANYONE_READS])
             zxid = last(zk)
             zk.set('/s', b'better')
-            zk.create('/t', b'old')
+            zk.create('/t', b'old', acl=[BOB_ALL, ANYONE_READS])
             zk.delete('/t')
         new.stop()
         new.config += 'historyBytes=0\n'
         new.start()
         new.wait_serving()
         cli, operator = Cli(new.hosts), ('--auth-file', leader.operator_file)
-        code, out, err = cli.result('get', '/s', '--at', zxid)
+        code, out, err = cli.result(*BOB, 'get', '/s', '--at', zxid)
         assert (code, out) == (0, b'password') and b' instead' in err, err
-        cli('revert', '--deleted', '/t', '--yes')
+        cli(*BOB, 'revert', '--deleted', '/t', '--yes')
         equal(cli('get', '/t'), 'old')
 
         assert 'administrators' in said(cli, 'log', '--redact', '/s', status=6)
@@ -578,7 +583,7 @@ def test_history_commands_use_other_servers_if_one_has_no_history() -> None:
         assert 'the current value was not redacted' in text
         for member in (leader, other):
             assert member.hosts + ': redacted' in text
-            patch = Cli(member.hosts)('log', '-p', '/s')
+            patch = Cli(member.hosts)(*BOB, 'log', '-p', '/s')
             assert 'password' not in patch and 'better' in patch, patch
 
 

@@ -14,6 +14,7 @@ from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from harness import dropin, named_tests
 from harness.corral_server import CorralServer
+from harness.history_wire import READS_PAST
 from harness.processes import capture
 from harness.programs import LIBRARIES
 
@@ -212,7 +213,8 @@ def program(library: Library) -> str:
 
 def outcomes(library: Library, mode: str) -> List[Outcome]:
     """Fails if a call crashes, hangs or harms the shared session."""
-    with CorralServer('forceSync=no\nmaxClientCnxns=0\n') as server:
+    with CorralServer('forceSync=no\nmaxClientCnxns=0\n' +
+                      READS_PAST) as server:
         done = capture([program(library), server.hosts, mode], timeout=600)
     lines = done.stdout.splitlines()
     assert done.returncode == 0, 'status %d after %s\n%s' % (

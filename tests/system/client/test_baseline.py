@@ -16,6 +16,7 @@ from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import NamedPorts
+from harness.history_wire import READS_PAST
 from harness.processes import capture
 
 GUIDES = ('docs/develop/c-library.md', 'docs/develop/recipes.md',
@@ -92,7 +93,7 @@ def test_the_fragments_in_the_guides_compile_unchanged() -> None:
 
 
 def test_the_library_reads_only_the_fields_that_the_baseline_has() -> None:
-    with CorralServer() as server:
+    with CorralServer(READS_PAST) as server:
         program = Path(server.directory, 'structs')
         baseline_programs.build(
             Path(SOURCE, 'tests/released/structs.c'), program,

@@ -18,6 +18,7 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 from harness import apache_server, libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
+from harness.history_wire import READS_PAST
 from harness.libcorral import (CONNECTION_LOSS, LOST, OK, TIMEOUT,
                                WAIT_FOREVER, Client, Handle, call, check,
                                create)
@@ -214,7 +215,7 @@ class Running(threading.Thread):
 
 def violations(fault: str) -> List[str]:
     """Makes all calls during an outage, and describes the wrong outcomes."""
-    with CorralServer('tickTime=1000\nforceSync=no\n') as server:
+    with CorralServer('tickTime=1000\nforceSync=no\n' + READS_PAST) as server:
         client = Client(server.hosts, timeout_ms=SESSION_S * 1000)
         early, late = (
             {name: row.prepare(name, client, '/%s-%s' % (when, name))
@@ -346,7 +347,7 @@ def test_repeated_calls_do_not_spin_while_the_session_is_lost() -> None:
             count += 1
         return count
 
-    with CorralServer('tickTime=1000\nforceSync=no\n') as server:
+    with CorralServer('tickTime=1000\nforceSync=no\n' + READS_PAST) as server:
         with Client(server.hosts, timeout_ms=3000) as client, \
                 ThreadPoolExecutor(len(names)) as threads:
             calls = {name: ROWS[name].prepare(name, client, '/' + name)

@@ -9,7 +9,7 @@ import shutil
 import urllib.request
 from typing import Any, List
 
-from harness import named_tests, zkwire
+from harness import history_wire, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
@@ -209,7 +209,9 @@ def test_a_cursor_is_rejected_if_its_zxid_was_reused() -> None:
                 'subscribe', '--once', *state, '--from', lost, '/',
                 status=TOO_OLD)
         # A cursor of release 0.4.0 has no epoch tag after the cluster ID.
-        for valid in kept, kept[:32] + kept[48:]:
+        with history_wire.Wire(server.address) as wire:
+            cluster = wire.page(history_wire.CHAPTERS, '/')['cluster'].hex()
+        for valid in kept, cluster + kept[28:32] + kept[-17:]:
             assert server.corral('subscribe', '--once', '--from', valid,
                                  '/').count('/new') == 3
 

@@ -15,7 +15,7 @@ from harness.checks import equal
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
-from harness.fenced import SUPER, SUPER_CONFIG, basic
+from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
 from harness.history_faults import blocked_history
 
 ODD = '<img src=x onerror=alert(1)>'
@@ -58,13 +58,26 @@ def show_changed_config() -> None:
 
 def test_the_timeline_shows_diffs_and_authors() -> None:
     show_changed_config()
-    page.see(r'- port=1↵\s+\+ port=2↵', '.is-set')
+    page.see('The previous data is withheld', '.is-set')
+    page.see('The data is withheld', '.is-created')
     page.see(r'- world:anyone:cdrwa↵\s+\+ world:anyone:cdrw↵', '.is-acl-set')
-    page.see(r'\+ host=a', '.is-created')
-    assert 'anna' not in page.text()
+    assert 'anna' not in page.text() and 'port=1' not in page.text()
     page.see('Only administrators can see who made each change')
     page.log_in(SUPER, '.login-hint button')
     page.see('by digest:anna from 127.0.0.1', '.is-set')
+    page.see(r'- port=1↵\s+\+ port=2↵', '.is-set')
+    page.see(r'\+ host=a', '.is-created')
+
+
+def test_a_login_link_logs_in_and_leaves_the_address_bar() -> None:
+    show_changed_config()
+    page.go('login=' + SUPER)
+    page.see('super', 'header')
+    assert 'login' not in page.driver.current_url
+    page.driver.get('about:blank')
+    page.driver.get(web.url.rstrip('/') + '/#login=anna:hers')
+    page.see('anna', 'header')
+    assert 'hers' not in page.driver.current_url
 
 
 def test_a_restore_applies_only_the_plan_that_was_reviewed() -> None:
@@ -84,6 +97,7 @@ def test_a_restore_applies_only_the_plan_that_was_reviewed() -> None:
 
 
 def test_a_new_transaction_appears_after_a_refresh_and_can_be_undone() -> None:
+    page.log_in(SUPER)
     anna('create', '/config', 'host=a\nport=1\n')
     show_history('/config')
     page.find('.is-created')
@@ -99,6 +113,7 @@ def test_a_new_transaction_appears_after_a_refresh_and_can_be_undone() -> None:
 
 
 def test_a_partly_applied_plan_is_reported() -> None:
+    page.log_in(SUPER)
     for path in ('/pair/a', '/pair/b'):
         web('POST', '/v1/node%s?parents' % path, 'x' * 600000)
     anna('multi', stdin=b'set /pair/a typo\nset /pair/b typo\n')
@@ -113,6 +128,7 @@ def test_a_partly_applied_plan_is_reported() -> None:
 
 
 def test_the_timeline_includes_descendants_and_loads_older_pages() -> None:
+    page.log_in(SUPER)
     web('POST', '/v1/node/long/child?parents', 'v0')
     for i in range(1, 25):
         web('PUT', '/v1/node/long/child', 'v%d' % i)
@@ -173,6 +189,7 @@ def dialog_contains(text: str) -> bool:
 
 
 def test_a_preview_reports_and_can_show_the_changes_that_it_hides() -> None:
+    page.log_in(SUPER)
     many = ''.join('%%s line %d\n' % i for i in range(3000))
     for path, value in (('/lines', many + 'last %s'),
                         ('/line', '%s' + 'x' * 1000 + 'last %s')):
@@ -188,6 +205,7 @@ def test_a_preview_reports_and_can_show_the_changes_that_it_hides() -> None:
 
 
 def test_a_large_deletion_can_be_counted_and_previewed_in_full() -> None:
+    page.log_in(SUPER)
     equal(web('POST', '/v1/multi', json.dumps(
         [{'op': 'create', 'path': '/big'}] +
         [{'op': 'create', 'path': '/big/%04d' % i} for i in range(2100)]
@@ -206,6 +224,7 @@ def test_a_large_deletion_can_be_counted_and_previewed_in_full() -> None:
 
 
 def test_redacted_values_are_not_shown() -> None:
+    page.log_in(SUPER)
     anna('create', '/token', 'hunter2')
     anna('set', '/token', 'harmless')
     equal(web('POST', '/v1/forget/token', **basic(SUPER)).status, 200)
@@ -217,7 +236,9 @@ def test_redacted_values_are_not_shown() -> None:
 
 
 def test_the_timeline_shows_a_restore() -> None:
-    anna('create', '/config', 'typo')
+    anna('create', '/config', 'typo',
+         'world:anyone:cdrwa,digest:%s:r' % hashed('anna:hers'))
+    page.log_in('anna:hers')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root('backup', directory + '/backup')
         root('restore', '--yes', directory + '/backup')

@@ -17,6 +17,7 @@ from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Api, Web, server_and_web
 from harness.ensemble import NamedPorts
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
+from harness.history_wire import READS_PAST
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -28,7 +29,7 @@ web: Web = named_tests.UNSET
 
 def script_fixture() -> Iterator[None]:
     global server, web
-    with server_and_web(SUPER_CONFIG) as (server, web):
+    with server_and_web(SUPER_CONFIG + READS_PAST) as (server, web):
         yield
 
 
@@ -91,7 +92,7 @@ def test_the_log_lists_changes_and_applies_filters() -> None:
            for one in changes],
           [('set', None, '/w=='), ('created', 'one', None)])
     equal((changes[0]['zxid'], changes[0]['time'], changes[0]['users']),
-          (second, get('node/log')['stat']['mtime'], None))
+          (second, get('node/log')['stat']['mtime'], 'digest:anna'))
     assert 'data' not in log('/log?')[1]
     whole = log('/log?recursive', SUPER)
     equal(short(whole), [('deleted', '/log/child'), ('created', '/log/child'),
@@ -157,9 +158,9 @@ def test_a_read_at_a_timestamp_returns_the_zxid_of_that_time() -> None:
 
 
 def test_responses_report_a_clock_that_went_backward() -> None:
-    with CorralServer(CONFIG, start=False) as shifted, contextlib.closing(
-            ShimDisk(SHIM, shifted.data_dir,
-                     power=False)) as clock:
+    with CorralServer(CONFIG + READS_PAST, start=False) as shifted, \
+            contextlib.closing(ShimDisk(SHIM, shifted.data_dir,
+                                        power=False)) as clock:
         shifted.env.update(clock.env)
         shifted.start()
         with Web('--servers', shifted.hosts) as other:
@@ -314,8 +315,7 @@ def test_a_restore_appears_as_a_gap_in_the_history() -> None:
     with Web('--servers', server.hosts) as fresh:
         fresh('PUT', '/v1/node/gap', 'after')
         after = fresh('GET', '/v1/history').json['chapters'][-1]
-        equal((after['cause'], after['after_gap'], after['bytes']),
-              ('replaced', True, None))
+        equal((after['cause'], after['after_gap']), ('replaced', True))
         equal([(one['type'], one.get('restored'))
                for one in fresh('GET', '/v1/log/gap').json['changes']],
               [('set', None), ('gap', True), ('created', None)])

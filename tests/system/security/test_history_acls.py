@@ -16,6 +16,11 @@ ADMINISTRATOR = 'ops:pw'
 SECRET = b'secret'
 CLOSED = [(31, 'digest', hashed(SHOP))]
 FENCES = '/zookeeper/fences'
+# A query that asks for less can succeed where a withheld value fails another.
+QUERIES = [(question, options | more)
+           for question, more in ((h.LOG, 0), (h.LOG, h.ONLY_DELETED),
+                                  (h.STATE, 0), (h.CHANGES, 0))
+           for options in (h.VALUES | h.EXACT_ACLS, h.VALUES, h.EXACT_ACLS)]
 
 server: Member = named_tests.UNSET
 root: h.Wire = named_tests.UNSET
@@ -62,13 +67,12 @@ def told(login: str, first: int, paths: Sequence[str]) -> bytes:
     with h.Wire(server.address, login) as wire:
         for zxid in range(first - 1, root.must('sync', path='/').zxid + 1):
             for path in paths:
-                for question, more in ((h.LOG, 0), (h.LOG, h.ONLY_DELETED),
-                                       (h.STATE, 0), (h.CHANGES, 0)):
+                for question, options in QUERIES:
                     for depth in 0, h.ALL:
                         fields = dict(
                             zxid=zxid, depth=depth,
                             sinceZxid=first - 1 if question == h.LOG else 0,
-                            options=h.VALUES | h.EXACT_ACLS | more)
+                            options=options)
                         page = wire.page(question, path, **fields)
                         replies += wire.received
                         while page.get('next'):
@@ -153,9 +157,9 @@ def test_a_deleted_znode_is_protected_by_its_last_acl() -> None:
 def test_a_deleted_znode_is_protected_by_its_nearest_ancestor() -> None:
     first = create('/living')
     create('/living/a')
-    create('/living/a/b', SECRET)
+    create('/living/a/b', SECRET, CLOSED + OPEN_ACL)
     delete('/living/a/b', '/living/a')
-    assert SECRET in told('', first, ['/living/a/b'])
+    assert SECRET in told(ADMINISTRATOR, first, ['/living/a/b'])
     set_acl('/living', CLOSED)
     expect_hidden(first, '/living/a', '/living/a/b')
 

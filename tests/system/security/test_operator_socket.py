@@ -108,6 +108,21 @@ def connect_raw(path: str) -> socket.socket:
     return conn
 
 
+def test_log_and_undo_read_the_past_through_the_socket() -> None:
+    with default_server():
+        CLI('create', '/color', 'blue')
+        CLI('set', '/color', 'green')
+        zxid = CLI.json('log', '/color')[0]['zxid']
+        says(0, '- blue', 'log', '-p', '/color')
+        says(0, '- blue', 'diff', '/color', '--at', hex(int(zxid, 16) - 1))
+        says(0, 'withheld', '-s', '127.0.0.1:2181', 'log', '-p', '/color')
+        says(6, '--operator', '-s', '127.0.0.1:2181', 'undo', '-y', zxid)
+        CLI('undo', '-y', zxid)
+        CLI('delete', '/color')
+        CLI('revert', '-y', '--deleted', '/color')
+        equal(CLI('get', '/color').strip(), 'blue')
+
+
 def test_only_administrative_commands_use_the_socket() -> None:
     with default_server('audit.enable=true\n') as server:
         equal(stat.S_IMODE(os.stat(DEFAULT).st_mode), 0o600)

@@ -148,7 +148,8 @@ def expect_first_value(server: CorralServer, wire: h.Wire, zxid: int) -> None:
 
 def test_indexes_that_exceed_the_size_limit_delete_no_history() -> None:
     config = 'historyBytes=20M\npreAllocSize=1024\n4lw.commands.whitelist=*\n'
-    with CorralServer(config) as server, h.Wire(server.address) as wire:
+    with CorralServer(config + h.READS_PAST) as server, \
+            h.Wire(server.address) as wire:
         zxid = write_history_with_large_index(wire)
         equal(search_all_chapters(wire), h.ANSWERED)
         wait_for(lambda: 'history_dropped' in server.log_text() or
@@ -159,7 +160,7 @@ def test_indexes_that_exceed_the_size_limit_delete_no_history() -> None:
 
 def check_indexes_are_deleted_first(subscribed: bool) -> None:
     config = 'historyBytes=1G\ndiskReserve=8M\npreAllocSize=1024\n'
-    with SmallDiskServer(160, config) as server, \
+    with SmallDiskServer(160, config + h.READS_PAST) as server, \
             h.Wire(server.address) as wire:
         zxid = write_history_with_large_index(wire)
         equal(search_all_chapters(wire), h.ANSWERED)
@@ -232,8 +233,8 @@ def test_segments_are_freed_gradually_unless_they_are_being_read() -> None:
 
 
 def test_temporarily_oversized_tree_does_not_erase_the_history() -> None:
-    with CorralServer('historyBytes=4M\nforceSync=no\n') as server, \
-            h.Wire(server.address) as wire:
+    with CorralServer('historyBytes=4M\nforceSync=no\n' +
+                      h.READS_PAST) as server, h.Wire(server.address) as wire:
         zxid = wire.must('create', path='/a', data=b'old').zxid
         wire.must('setData', path='/a', data=b'new')
         for i in range(3):

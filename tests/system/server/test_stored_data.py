@@ -17,6 +17,7 @@ from harness import SOURCE, frozen, history_wire, named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Member
+from harness.fenced import hashed
 from harness.frozen import SHOP, SUPER, Installation, Json
 from harness.processes import capture
 from harness.programs import CORRAL_DUMP
@@ -132,13 +133,17 @@ def check_history(server: Member, expected: Json) -> None:
     assert 'leaked' not in json.dumps(found)
 
 
-def check_cursor(server: Member, expected: Json) -> None:
+def check_cursor(server: Member, expected: Json, version: str) -> None:
     def changes(events: List[Json]) -> List[Any]:
         return [[event.get(key) for key in ('type', 'zxid', 'path', 'data')]
                 for event in events if 'path' in event]
 
-    found = cli(server, SHOP).json('subscribe', '--once', '--from',
-                                   expected['cursor'], '/app')
+    shop, start = cli(server, SHOP), expected['cursor']
+    if version == '0.3.0':
+        # The cursor does not record its credentials, so resume from its zxid.
+        shop('subscribe', '--once', '--from', start, '/app', status=11)
+        start = '0x' + start.partition('-')[2]
+    found = shop.json('subscribe', '--once', '--from', start, '/app')
     assert changes(found)
     equal(changes(found), changes(expected['feed']))
 
@@ -159,7 +164,9 @@ def check_directories(version: str, name: str) -> None:
     """The second start reads the files that the first start has converted."""
     expected = expectation(version, name)
     upgraded = name == 'reconfigured' and precedes_0_5_0(version)
-    with Installation(len(expected['formats']), CONFIG) as installation:
+    # The saved cursors have no grant, so their holder must read the past.
+    config = CONFIG + 'administrators=digest:%s\n' % hashed(SHOP)
+    with Installation(len(expected['formats']), config) as installation:
         servers = installation.servers
         for server, number in zip(servers, expected['formats']):
             shutil.copytree(unpacked(version) / name / str(server.id),
@@ -183,7 +190,7 @@ def check_directories(version: str, name: str) -> None:
                 check_subtree_acl(server, expected)
                 if 'history' in expected and server in gapless:
                     check_history(server, expected)
-                    check_cursor(server, expected)
+                    check_cursor(server, expected, version)
             if last:
                 check_sessions(servers[-1], expected)
                 check_quota(servers[0])

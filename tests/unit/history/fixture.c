@@ -53,6 +53,7 @@ void past_init(void)
                          .now.monotonic_ms = 1,
                          .session_id = 7,
                          .time_ms = 1000,
+                         .administers = true,
                          .conn_id = 1};
     log_set_sink(keep_line, &past.log);
     cr_assert_not_null(mkdtemp(past.dir));

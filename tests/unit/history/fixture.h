@@ -26,7 +26,7 @@ struct past {
     const char *who;
     /* These fields apply to subsequent queries. */
     const char *user; /* NULL: anonymous; "super": the superuser */
-    bool administers;
+    bool administers; /* true by default, so that no value is withheld */
     uint64_t conn_id;
     /* The last reply. */
     struct buf packet, text;

@@ -134,11 +134,13 @@ Test(history_on_demand, newer_changes_do_not_wait_for_an_older_chapter)
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
 
-    change("create /a");
+    past.administers = false; /* The authors may be in the older chapter. */
+    change("create /a @anna");
     change("create /b");
     set_many_times("/b", 20);
     begin_chapter();
     change("set /a new");
+    past.user = "anna";
     expect_text(ask(request), "set /a@23");
     cr_expect_not(slice_is_absent(past.reply.history.next));
     cr_expect_not_null(strstr(history_last_progress(past.history).text,
@@ -150,6 +152,7 @@ Test(history_on_demand, newer_changes_do_not_wait_for_an_older_chapter)
 
 Test(history_on_demand, indexing_progress_counts_each_operation_of_a_multi)
 {
+    past.administers = false; /* The authors may be in the older chapter. */
     change("create /a");
     change("create /b");
     for (int i = 0; i < 200; i++) {
@@ -167,7 +170,6 @@ Test(history_on_demand, indexing_progress_counts_each_operation_of_a_multi)
 Test(history_on_demand,
      entries_are_withheld_until_their_author_has_been_indexed)
 {
-    past.administers = true;
     past.who = "host";
     change("create /a");
     past.who = NULL;
@@ -403,7 +405,6 @@ Test(history_on_demand, path_indexes_return_the_same_results_as_the_full_index)
     struct prng prng;
 
     prng_init(&prng, 1);
-    past.administers = true;
     for (int i = 1; i < 600; i++) {
         make_random_change(&prng);
         if (i % 200 == 0) {

@@ -362,7 +362,6 @@ Test(history_query,
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
 
-    past.administers = true;
     past.who = "::1 digest:anna,sasl:bob";
     change("ephemeral /a");
     past.who = NULL;

@@ -198,6 +198,7 @@ Test(history_access, only_administrators_can_see_or_filter_by_author)
     struct zk_history_request request = about(ZK_HISTORY_LOG, "/a", 1);
 
     past.who = "10.0.0.7";
+    past.administers = false;
     change("create /a");
     expect_text(ask(request), "created /a@1");
     cr_expect_eq(past.reply.history.entries[0].session, 0);
@@ -205,6 +206,16 @@ Test(history_access, only_administrators_can_see_or_filter_by_author)
     expect_text(ask(request), "error -102");
     past.administers = true;
     expect_text(ask(request), "created /a@1 by 10.0.0.7");
+}
+
+Test(history_access, each_write_of_a_transaction_is_a_separate_value)
+{
+    past.administers = false;
+    change("create /a old; set /a new");
+    change("create /b old; delete /b; create /b new");
+    expect_text(log_of("/a"), "set /a=new@1, created /a@1 lost");
+    expect_text(log_of("/b"),
+                "created /b=new@2, deleted /b@2 lost, created /b@2 lost");
 }
 
 static void count_ring(void *arg, uint64_t conn_id, struct slice path)

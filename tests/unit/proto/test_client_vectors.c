@@ -227,15 +227,15 @@ Test(proto_client_vectors, close_session_round_trips)
     cr_assert_eq(reply.zxid, UINT64_C(0x100000006));
 }
 
-Test(proto_client_vectors, an_empty_trailer_is_the_last_field)
+Test(proto_client_vectors, a_null_trailer_is_the_last_field)
 {
-    /* The reply header and the fixed fields, an empty epoch table, and one byte
+    /* The reply header and the fixed fields, a null epoch table, and one byte
      * that must not be read as the tables of the credentials. */
     struct slice frame =
         bytes_from_hex(arena, "00000001000000000000000100000000"
                               "00000000000000000000000000000001"
                               "0000000000000000000000000000000000000000"
-                              "00000000"
+                              "ffffffff"
                               "00000001b8");
     struct client_reply reply;
 

@@ -191,7 +191,8 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
         CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
         write_historical_node, &job};
     struct cli_read_at past;
-    int status = cli_read_at_open(cli, args, path, &past);
+    int status =
+        cli_read_at_open(cli, args, path, CORRAL_HISTORY_VALUES, &past);
 
     if (status == CLI_OK) {
         write_header(export->file, path);

@@ -215,7 +215,7 @@ struct log_listing {
     int64_t lines_max;
     int64_t lines;
     int64_t gap_zxid; /* End of the newest gap entry, if gap is true. */
-    bool cut, gap, author_hidden;
+    bool cut, gap, author_hidden, withheld;
 };
 
 static int read_log_options(struct cli *cli, const struct cli_args *args,
@@ -316,7 +316,7 @@ static void print_log_entry(struct log_listing *log,
 
     if (patch && (entry->kind == CORRAL_ENTRY_SET ||
                   entry->kind == CORRAL_ENTRY_ACL_SET)) {
-        const struct corral_history_options options = {
+        struct corral_history_options options = {
             .question = CORRAL_HISTORY_STATE,
             .moment = CORRAL_AT_ZXID,
             .at = entry->zxid - 1,
@@ -324,8 +324,16 @@ static void print_log_entry(struct log_listing *log,
         struct corral_page page = cli_fetch_history_page(
             log->history.client, entry->path, &options, &state);
 
+        /* Without the value, the query still returns the earlier ACL. */
+        if ((page.notes & CORRAL_PAGE_VALUES_WITHHELD) != 0) {
+            options.flags = 0;
+            page = cli_fetch_history_page(log->history.client, entry->path,
+                                          &options, &state);
+            log->withheld = true;
+        }
         before = page.entries_count > 0 ? page.entries : NULL;
     }
+    log->withheld |= patch && (entry->flags & CORRAL_ENTRY_WITHHELD) != 0;
     if (log->cli->json) {
         print_entry_json(entry, patch, before);
     } else {
@@ -427,6 +435,11 @@ static void print_log_notices(const struct log_listing *log,
     }
     if (log->gap) {
         print_gap_notice(log);
+    }
+    if (log->withheld) {
+        cli_notice(cli, "replaced and deleted values were withheld, because "
+                        "only administrators and users whom the ACL names may "
+                        "read them; " CLI_AS_OPERATOR);
     }
     if (log->author_hidden) {
         cli_notice(cli, "only administrators can see who made the "
@@ -603,7 +616,7 @@ const struct cli_command cli_log_commands[] = {
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
      "       [PATH] | --redact [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
-     run_log, .example = "--operator log -R --deleted /app",
+     run_log, CLI_ADMIN, .example = "log -R --deleted /app",
      .notes = "Only administrators can see authors and redact values. "
               "Redaction never changes live znodes. Without -R, --redact keeps "
               "the current value of PATH in the history. With -R, it erases "
@@ -611,5 +624,5 @@ const struct cli_command cli_log_commands[] = {
               "history's copies of the current values.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
      "Compare a subtree at two points in time.", diff_options, 1, 1, run_diff,
-     .example = "diff --at 1h /app"},
+     CLI_ADMIN, .example = "diff --at 1h /app"},
     {0}};

@@ -11,6 +11,7 @@
 #include "client-lib/admin/history_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/history.h"
+#include "proto/history.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -220,7 +221,10 @@ int cli_history_report_error(const struct cli *cli,
     if (page->code == CORRAL_OK || reason[0] == '\0') {
         return cli_fail(cli, page->code, history->what, history->path);
     }
-    text = text_printf("%s: %s", history->what, reason);
+    text = text_printf("%s: %s%s", history->what, reason,
+                       strcmp(reason, ZK_HISTORY_WITHHELD_REASON) == 0
+                           ? ", or " CLI_AS_OPERATOR
+                           : "");
     status = cli_fail_with_text(cli, page->code, text, history->path);
     mem_free(text);
     return status;
@@ -272,7 +276,7 @@ static struct history_pager make_state_pager(const struct cli_read_at *past)
                                   .options = {.question = CORRAL_HISTORY_STATE,
                                               .moment = CORRAL_AT_ZXID,
                                               .at = past->zxid,
-                                              .flags = CORRAL_HISTORY_VALUES}};
+                                              .flags = past->flags}};
 }
 
 /* Resolves the point in time to a zxid and reads the znode at that zxid. A
@@ -303,7 +307,7 @@ static struct corral_page read_node(struct corral *client, void *arg)
 }
 
 int cli_read_at_open(struct cli *cli, const struct cli_args *args,
-                     const char *path, struct cli_read_at *past)
+                     const char *path, int flags, struct cli_read_at *past)
 {
     char text[80];
     int status;
@@ -311,7 +315,8 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
     *past = (struct cli_read_at){.history = {.what = args->name,
                                              .path = path,
                                              .attempt = read_node,
-                                             .arg = past}};
+                                             .arg = past},
+                                 .flags = flags};
     if (cli_has_opt(args, 'w')) {
         return cli_error(cli, CLI_USAGE, "%s: -w cannot be used with --at",
                          args->name);
@@ -374,6 +379,9 @@ const char *cli_missing_value_reason(const struct corral_entry *entry)
 {
     enum corral_why why = entry_missing_data_reason(entry);
 
+    if ((entry->flags & CORRAL_ENTRY_WITHHELD) != 0) {
+        return "the value is withheld";
+    }
     if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
         return "the history does not record quota usage; read the current "
                "value instead";

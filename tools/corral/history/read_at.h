@@ -63,16 +63,17 @@ struct cli_read_at {
     struct cli_history history;
     struct moment moment;
     int64_t zxid;
-    int notes;
+    int flags, notes;
     struct corral_page *page;
-    /* The znode with its data, or NULL after an error. */
+    /* The znode, or NULL after an error. */
     const struct corral_entry *node;
 };
-/* Reads the znode at path as of the --at option. Reports any error and returns
+/* Reads the znode at path as of the --at option. flags is CORRAL_HISTORY_VALUES
+ * to include the znode's data, or 0. Reports any error and returns
  * the exit status. The caller must call cli_read_at_deinit() even after an
  * error. */
 int cli_read_at_open(struct cli *cli, const struct cli_args *args,
-                     const char *path, struct cli_read_at *past);
+                     const char *path, int flags, struct cli_read_at *past);
 /* Parameters of cli_read_at_walk(), which visits the historical znode and its
  * descendants down to depth, parents first, and returns the exit status. flags
  * is a mask of enum corral_history_flag. */

@@ -64,7 +64,8 @@ static struct corral_page make_plan(struct corral *client, void *arg)
             .code = job->plan == NULL ? code : CORRAL_OK, .reason = ""};
     }
     page = plan_error_to_page(job->plan);
-    if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
+    if (page.code == CORRAL_NO_AUTH && page.reason[0] == '\0' &&
+        job->options.kind == CORRAL_PLAN_UNDO) {
         page.reason = "permission denied (use 'undo ZXID PATH' with a PATH "
                       "that you can read)";
     }
@@ -495,7 +496,7 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_revert_commands[] = {
     {"undo", "[--yes | --dry-run] [-p] ZXID [PATH]",
      "Undo one transaction, keeping later changes.", undo_options, 1, 2,
-     run_undo, .example = "undo 0x100000017",
+     run_undo, CLI_ADMIN, .example = "undo 0x100000017",
      .notes =
          "With PATH, only the changes at or below that path are undone. The "
          "command shows a plan, which lists the writes that will reverse the "
@@ -504,5 +505,6 @@ const struct cli_command cli_revert_commands[] = {
          "before you confirm, the command fails with exit status 5.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
      "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
-     run_revert, CLI_OVERWRITES, .example = "revert --deleted /app"},
+     run_revert, CLI_ADMIN | CLI_OVERWRITES,
+     .example = "revert --deleted /app"},
     {0}};

@@ -265,7 +265,8 @@ static void print_get_result(const struct cli *cli, const struct cli_args *args,
 static int get_from_history(struct cli *cli, const struct cli_args *args)
 {
     struct cli_read_at past;
-    int status = cli_read_at_open(cli, args, args->words[0], &past);
+    int status = cli_read_at_open(cli, args, args->words[0],
+                                  CORRAL_HISTORY_VALUES, &past);
 
     if (past.node != NULL && cli_missing_value_reason(past.node) != NULL) {
         status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
@@ -441,7 +442,10 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
     if (!cli_has_opt(args, CLI_OPTION_AT)) {
         return run_exists_or_stat(cli, args);
     }
-    status = cli_read_at_open(cli, args, args->words[0], &past);
+    status = cli_read_at_open(cli, args, args->words[0], 0, &past);
+    if (past.node != NULL && (past.node->flags & CORRAL_ENTRY_WITHHELD) != 0) {
+        cli_notice(cli, "the value is withheld, so its length is shown as 0");
+    }
     if (past.node != NULL && cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
 

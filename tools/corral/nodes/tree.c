@@ -98,7 +98,7 @@ static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
     struct historical_paths found = {.cli = cli, .paths = paths};
     struct cli_read_at past = {0};
     int status = cli_has_opt(args, CLI_OPTION_AT)
-                     ? cli_read_at_open(cli, args, path, &past)
+                     ? cli_read_at_open(cli, args, path, 0, &past)
                      : cli_collect_subtree_paths(cli, cli->client, path, paths);
 
     if (past.node != NULL) {
@@ -171,7 +171,7 @@ static int list_from_history(struct cli *cli, const struct cli_args *args,
     struct cli_paths paths = {0};
     struct historical_paths found = {.cli = cli, .paths = &paths};
     struct cli_read_at past;
-    int status = cli_read_at_open(cli, args, path, &past);
+    int status = cli_read_at_open(cli, args, path, 0, &past);
 
     if (status == CLI_OK) {
         status = cli_read_at_walk(
