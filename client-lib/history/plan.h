@@ -37,6 +37,8 @@ struct plan_row {
     /* The znode was restored earlier, and a client has deleted it again without
      * its parent. */
     bool deleted_again;
+    /* The same may have happened, but the client may not read the data. */
+    bool later_value_withheld;
     int64_t deletion_seen; /* the zxid of the deletion that was read last */
     /* The following fields are computed by plan_steps.c. */
     bool was_unfinished; /* an interrupted plan left temporary ACL entries */

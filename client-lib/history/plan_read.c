@@ -10,6 +10,7 @@
 #include "client-lib/history/plan.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
+#include "proto/history.h"
 #include "proto/path.h"
 
 #define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
@@ -204,6 +205,22 @@ static bool search_later_deletions(struct plan_reader *job)
     return path != NULL;
 }
 
+/* Returns true if a step re-creates a znode that the plan might have to skip.
+ * Only the data tells whether a later znode was a restored copy. */
+static bool depends_on_withheld_value(struct plan *plan)
+{
+    for (struct map_link *link = map_first(&plan->rows); link != NULL;
+         link = map_next(&plan->rows, link)) {
+        const struct plan_row *row = MAP_ENTRY(link, struct plan_row, link);
+
+        if (row->later_value_withheld && row->children_created == 0 &&
+            plan_row_has_action(row, CORRAL_STEP_CREATE)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Queries the next unknown state of a row. Once all states are known, builds
  * the plan's steps and starts the dry run. */
 static void fetch_missing_states(struct plan_reader *job)
@@ -239,8 +256,14 @@ static void fetch_missing_states(struct plan_reader *job)
         }
         add_parent_row(plan, row);
     }
-    if (!search_later_deletions(job)) {
-        plan_build_steps(plan);
+    if (search_later_deletions(job)) {
+        return;
+    }
+    plan_build_steps(plan);
+    if (depends_on_withheld_value(plan)) {
+        plan->out.steps_count = plan->out.changes = 0;
+        fail_plan(job, CORRAL_NO_AUTH, ZK_HISTORY_WITHHELD_REASON);
+    } else {
         plan_dry_run(plan);
     }
 }
@@ -305,10 +328,14 @@ static void handle_counters_page(struct plan_reader *job,
         if (entry_sequence(entry) > row->sequence) {
             row->sequence = entry_sequence(entry);
         }
-        row->deleted_again |=
-            keeps_later_deletion(job, row) &&
+        if (keeps_later_deletion(job, row) &&
             is_restored_copy(row->states[PLAN_THEN], entry) &&
-            !was_deleted_with_parent(job->plan, row, entry->zxid);
+            !was_deleted_with_parent(job->plan, row, entry->zxid)) {
+            bool withheld = (entry->flags & CORRAL_ENTRY_WITHHELD) != 0;
+
+            row->deleted_again |= !withheld;
+            row->later_value_withheld |= withheld;
+        }
         job->deletions_wanted -=
             entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
     }

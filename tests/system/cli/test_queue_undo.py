@@ -103,7 +103,9 @@ def test_jobs_are_restored_although_new_jobs_have_reused_their_names() -> None:
         owner('queue', 'put', '/app/q', '9')
     work(3)
     owner('deleteall', '/app/q')
-    owner('undo', '--yes', deletion)
+    # The new jobs had open ACLs, so their data is private.
+    owner('undo', '--yes', deletion, status=6)
+    owner('--auth-file', server.operator_file, 'undo', '--yes', deletion)
     expect_jobs(0)
 
 
@@ -121,7 +123,7 @@ def test_a_second_deleteall_does_not_finish_the_remaining_jobs() -> None:
 
 
 def test_undo_restores_what_an_application_re_created_and_was_cleared() -> None:
-    owner('create', '/app/config', 'default')
+    owner('create', '/app/config', 'default', 'creator')
     before = owner('ls', '-R', '/app')
     owner('deleteall', '/app')
     deletion = hex(last_change('/app'))

@@ -155,6 +155,25 @@ def test_no_undo_works_from_a_partial_view() -> None:
         equal(anna('get', '/app/open').strip(), '2')
 
 
+def test_an_undo_fails_if_it_cannot_compare_a_later_znode() -> None:
+    """The data decides whether the later znode was a restored copy."""
+    with CorralServer() as server:
+        anyone, anna = Cli(server.hosts), login(server.hosts, ANNA)
+        for path in '/a', '/b':
+            anna('create', path, 'hers', 'creator')
+        anna('multi', stdin=b'delete /a\ndelete /b\n')
+        deletion = last_change(anna, '/')
+        anyone('create', '/a', 'other')
+        anyone('delete', '/a')
+        status, plan, error = anna.result('undo', '--yes', deletion)
+        equal((status, plan), (NO_AUTH, b''))
+        assert b'replaced and deleted values' in error, error
+        equal(anna('ls', '/').split(), ['zookeeper'])
+        anna('undo', '--yes', deletion, '/b')
+        operator(server, 'undo', '--yes', deletion, '/a')
+        equal([anna('get', path) for path in ('/a', '/b')], ['hers'] * 2)
+
+
 def test_a_subscriber_resumes_on_any_server_after_elections() -> None:
     with Ensemble(servers=3, config='forceSync=no\n') as ensemble:
         ensemble.start().wait_serving()
