@@ -192,6 +192,11 @@ entries_make_zxid_lookup(enum corral_moment moment, int64_t at)
                                            .limit = 1};
 }
 
+int64_t entries_state_since_zxid(enum corral_moment moment)
+{
+    return moment == CORRAL_AT_NOW ? INT64_MAX : 0;
+}
+
 int64_t entries_zxid_from_page(enum corral_moment moment,
                                const struct corral_page *page)
 {

@@ -56,5 +56,10 @@ entries_make_zxid_lookup(enum corral_moment moment, int64_t at);
  * entries_make_zxid_lookup(). */
 int64_t entries_zxid_from_page(enum corral_moment moment,
                                const struct corral_page *page);
+/* Returns the since_zxid for the STATE queries that read a point in time. A
+ * read of the present uses the query of the change feed, so that it may finish
+ * even if a value is replaced between its pages. Other reads must not, because
+ * their session may be older than its current user. */
+int64_t entries_state_since_zxid(enum corral_moment moment);
 
 #endif

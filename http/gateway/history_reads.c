@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/admin/history_json.h"
+#include "client-lib/history/entries.h"
 #include "http/gateway/history_calls.h"
 #include "proto/path.h"
 
@@ -152,13 +153,14 @@ static void start_historical_read(struct call *call,
     reader->limit = limit;
     reader->pager.client = call->client;
     reader->pager.path = call->path;
-    reader->pager.options =
-        (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
-                                        .moment = at.kind,
-                                        .at = at.at,
-                                        .flags = flags,
-                                        .depth = depth,
-                                        .wait_ms = HISTORY_WAIT_MS};
+    reader->pager.options = (struct corral_history_options){
+        .question = CORRAL_HISTORY_STATE,
+        .moment = at.kind,
+        .at = at.at,
+        .since_zxid = entries_state_since_zxid(at.kind),
+        .flags = flags,
+        .depth = depth,
+        .wait_ms = HISTORY_WAIT_MS};
     request_next_page(reader);
 }
 

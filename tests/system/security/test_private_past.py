@@ -10,6 +10,7 @@ import json
 import os
 import signal
 import subprocess
+import urllib.request
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 
 from harness import baseline_programs, history_wire as h, named_tests, releases
@@ -131,6 +132,28 @@ def test_names_and_current_values_stay_readable() -> None:
               [('withheld', 0)] * 3)
         cli('undo', '--yes', last_change(cli, '/app/kept'))
         equal(cli('ls', '/app'), '')
+
+
+def test_an_export_of_the_present_survives_a_concurrent_write() -> None:
+    """The export is too large for the buffers, so it waits for its reader."""
+    with CorralServer('forceSync=no\n') as server, Web(server.hosts) as web, \
+            h.Wire(server.address) as wire:
+        def check(export: Any) -> None:
+            export.read(1)
+            wire.must('setData', path='/z', data=b'later')
+            assert SECRET.encode() in export.read()
+            wire.must('setData', path='/z', data=SECRET.encode())
+
+        for number in range(80):
+            wire.must('create', path='/%d' % number, data=b'x' * 200000)
+        wire.must('create', path='/z', data=SECRET.encode())
+        with Cli(server.hosts).start('export', '--at', 'now', '/',
+                                     stdout=subprocess.PIPE) as process:
+            check(process.stdout)
+        equal(process.returncode, 0)
+        with urllib.request.urlopen(web.url.rstrip('/') +
+                                    '/v1/export/?at=now') as response:
+            check(response)
 
 
 def test_no_undo_works_from_a_partial_view() -> None:

@@ -271,12 +271,14 @@ void cli_history_deinit(struct cli_history *history)
 
 static struct history_pager make_state_pager(const struct cli_read_at *past)
 {
-    return (struct history_pager){.client = past->history.client,
-                                  .path = past->history.path,
-                                  .options = {.question = CORRAL_HISTORY_STATE,
-                                              .moment = CORRAL_AT_ZXID,
-                                              .at = past->zxid,
-                                              .flags = past->flags}};
+    return (struct history_pager){
+        .client = past->history.client,
+        .path = past->history.path,
+        .options = {.question = CORRAL_HISTORY_STATE,
+                    .moment = CORRAL_AT_ZXID,
+                    .at = past->zxid,
+                    .since_zxid = entries_state_since_zxid(past->moment.kind),
+                    .flags = past->flags}};
 }
 
 /* Resolves the point in time to a zxid and reads the znode at that zxid. A
