@@ -125,8 +125,9 @@ def test_names_and_current_values_stay_readable() -> None:
         cli('delete', '/app/password')
         equal(cli('get', '--at', zxid, '/app/kept').strip(), 'still')
         equal(cli('ls', '--at', zxid, '/app').split(), ['kept', 'password'])
-        assert b'withheld' in cli.result('stat', '--at', zxid,
-                                         '/app/password')[2]
+        for words in ['stat'], ['ls', '-s']:
+            assert b'withheld' in cli.result(*words, '--at', zxid,
+                                             '/app/password')[2], words
         equal([(one['data_missing'], one['stat']['bytes'])
                for one in cli.json('log', '-p', '/app/password')],
               [('withheld', 0)] * 3)

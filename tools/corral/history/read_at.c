@@ -371,6 +371,15 @@ void cli_read_at_add_json(const struct cli_read_at *past, struct json *json)
     }
 }
 
+void cli_read_at_report_withheld_length(const struct cli *cli,
+                                        const struct cli_read_at *past)
+{
+    if (past->node != NULL &&
+        (past->node->flags & CORRAL_ENTRY_WITHHELD) != 0) {
+        cli_notice(cli, "the value is withheld, so its length is shown as 0");
+    }
+}
+
 void cli_read_at_deinit(struct cli_read_at *past)
 {
     corral_page_free(past->page);

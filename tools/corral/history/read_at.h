@@ -88,6 +88,9 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
  * It does nothing if past is NULL. */
 struct json;
 void cli_read_at_add_json(const struct cli_read_at *past, struct json *json);
+/* Prints a notice if the znode's stat lacks the length of a withheld value. */
+void cli_read_at_report_withheld_length(const struct cli *cli,
+                                        const struct cli_read_at *past);
 void cli_read_at_deinit(struct cli_read_at *past);
 /* Returns a static string that explains why the entry's value is unavailable,
  * or NULL if the value is available. */

@@ -443,9 +443,7 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
         return run_exists_or_stat(cli, args);
     }
     status = cli_read_at_open(cli, args, args->words[0], 0, &past);
-    if (past.node != NULL && (past.node->flags & CORRAL_ENTRY_WITHHELD) != 0) {
-        cli_notice(cli, "the value is withheld, so its length is shown as 0");
-    }
+    cli_read_at_report_withheld_length(cli, &past);
     if (past.node != NULL && cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
 

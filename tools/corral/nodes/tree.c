@@ -188,6 +188,9 @@ static int list_from_history(struct cli *cli, const struct cli_args *args,
         }
         json_close(&json, ']');
         cli_read_at_add_json(&past, &json);
+        if (cli_has_opt(args, 's')) {
+            cli_read_at_report_withheld_length(cli, &past);
+        }
         finish_listing(cli, &json, &past.node->stat, cli_has_opt(args, 's'));
     }
     cli_paths_deinit(&paths);
