@@ -6,7 +6,8 @@
 #include "proto/history.h"
 #include "proto/restore_znode.h"
 
-#define NO_VALUE (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST)
+#define NO_VALUE \
+    (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST | CORRAL_ENTRY_WITHHELD)
 
 const char *entries_copy_text(struct arena *arena, const char *text)
 {
@@ -189,6 +190,11 @@ entries_make_zxid_lookup(enum corral_moment moment, int64_t at)
                                            .at = at,
                                            .since_zxid = INT64_MAX,
                                            .limit = 1};
+}
+
+int64_t entries_state_since_zxid(enum corral_moment moment)
+{
+    return moment == CORRAL_AT_NOW ? INT64_MAX : 0;
 }
 
 int64_t entries_zxid_from_page(enum corral_moment moment,
