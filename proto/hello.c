@@ -99,7 +99,8 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
         pb_get_optional_bytes(in->has_operator_digest, &in->operator_digest);
     hello->lineage =
         lineage_decode(pb_get_optional_bytes(in->has_lineage, &in->lineage));
-    hello->zookeeper_committed = in->zookeeper_committed;
+    hello->zookeeper_committed =
+        zxid_make(in->committed_epoch, in->committed_counter);
     return 0;
 }
 
@@ -144,9 +145,10 @@ void hello_encode(const struct hello *hello, struct buf *out)
                          HELLO_SIZE_MAX;
     }
     if (hello->zookeeper_committed != 0) {
-        to.zookeeper_committed = hello->zookeeper_committed;
-        to.has_zookeeper_committed = true;
-        to.has_zookeeper_committed =
+        to.committed_epoch = zxid_epoch(hello->zookeeper_committed);
+        to.committed_counter = zxid_counter(hello->zookeeper_committed);
+        to.has_committed_epoch = to.has_committed_counter = true;
+        to.has_committed_epoch = to.has_committed_counter =
             HELLO_SIZE_MIN + peer__hello__get_packed_size(&to) <=
             HELLO_SIZE_MAX;
     }

@@ -5,7 +5,7 @@
 
 #define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
 #define SKEW_MS_MAX INT64_C(600000)
-#define AGE_MS_MAX (20 * 365 * DAY_MS)
+#define AGE_MS_MAX (DAY_MS * 365 * 20)
 /* One epoch passes within the default wait for locks, so the next recovery
  * overtakes a recovery that has granted a lock. */
 #define RECENT_MS_PER_EPOCH INT64_C(30000)

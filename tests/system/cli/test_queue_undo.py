@@ -115,14 +115,15 @@ def test_a_second_deleteall_does_not_finish_the_remaining_jobs() -> None:
     owner('undo', '--yes', hex(deletion))
     work(2)
     for words in (('undo', hex(deletion)),
-                  ('revert', '--deleted', '--at', hex(deletion - 1), '/app/q')):
+                  ('revert', '--deleted', '--at', hex(deletion - 1),
+                   '/app/q')):
         owner('deleteall', '/app/q')
         owner(*words, '--yes')
         equal(owner('queue', 'count', '/app/q'), '8\n', words)
     expect_jobs(2)
 
 
-def test_undo_restores_what_an_application_re_created_and_was_cleared() -> None:
+def test_undo_restores_what_was_re_created_and_cleared_again() -> None:
     owner('create', '/app/config', 'default', 'creator')
     before = owner('ls', '-R', '/app')
     owner('deleteall', '/app')

@@ -163,10 +163,10 @@ Test(proto_peer_handshake, lineage_round_trips)
                                   .deleted = 6,
                                   .znodes = {{7, 8}, {9, -10}},
                                   .znodes_count = 2};
-    in.zookeeper_committed = 11;
+    in.zookeeper_committed = zxid_make(11, 12);
     encode(&in);
     cr_assert_eq(decode(&out), 0);
-    cr_assert_eq(out.zookeeper_committed, 11);
+    cr_assert_eq(out.zookeeper_committed, zxid_make(11, 12));
     cr_assert_eq(out.lineage.znodes_count, 2);
     cr_assert_eq(out.lineage.znodes[1].ctime_ms, -10);
     bytes = lineage_encode(&in.lineage, sent);
