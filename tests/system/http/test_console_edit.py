@@ -252,7 +252,7 @@ def test_unsaved_text_survives_navigation_and_remote_changes() -> None:
     page.see('Another client modified', '.data .notice')
     equal(typed(), 'typed')
     equal(web('DELETE', '/v1/node/left').status, 204)
-    page.see(r'does not exist(?s:.*)Deleted(?s:.*)- theirs', '.node')
+    page.see(r'does not exist(?s:.*)Deleted(?s:.*)is withheld', '.node')
     equal(typed(), 'typed')
     page.click('#save')
     page.click('dialog button', 'Recreate')

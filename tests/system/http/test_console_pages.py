@@ -118,6 +118,7 @@ def test_json_is_formatted_before_it_is_compared() -> None:
     root('create', '/config', old)
     root('set', '/config', new)
     root('set', '/config', new + ' ')
+    page.log_in(SUPER)
     page.go('/config?tab=history')
     page.see('Formatted as JSON', 'li:nth-child(2) .difference')
     equal([mark.get_attribute('textContent') for mark in
@@ -138,6 +139,7 @@ def test_distant_changes_in_long_json_are_shown() -> None:
     numbers = list(range(3000))
     web('POST', '/v1/node/long', json.dumps(['old', *numbers, 'old']))
     web('PUT', '/v1/node/long', json.dumps(['new', *numbers, 'new']))
+    page.log_in(SUPER)
     page.go('/long?tab=history')
     page.find('.is-set .new', 'new')
 
