@@ -245,16 +245,20 @@ def test_first_scaling_succeeds_while_a_pod_is_down() -> None:
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait')
         corral.settle(3)
-        # The pod's volume ties it to the cordoned node.
-        node = corral.pods()[2]['spec']['nodeName']
-        corral.kubectl('cordon', node)
+        corral.kubectl('cordon', *cluster.NODES)
         try:
             corral.kubectl('delete', 'pod', 'corral-2')
             corral.kubectl('scale', 'statefulset', 'corral', '--replicas=4')
+            # Bypass the scheduler, so that only the new pod starts.
+            wait_for(lambda: 3 in corral.pods(), 'the new pod')
+            corral.kubectl('create', '-f', '-', stdin=json.dumps({
+                'apiVersion': 'v1', 'kind': 'Binding',
+                'metadata': {'name': 'corral-3'},
+                'target': {'kind': 'Node', 'name': cluster.NODES[0]}}))
             wait_for(lambda: corral.voters() == [0, 1, 2, 3], 'the new voter')
             assert not is_ready(corral.pods()[2])
         finally:
-            corral.kubectl('uncordon', node)
+            corral.kubectl('uncordon', *cluster.NODES)
         corral.settle(4)
 
 
