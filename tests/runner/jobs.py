@@ -40,6 +40,7 @@ END_TO_END = [
     'tests/packages/test_getting_started.py',
     'tests/packages/test_quickstart.py',
     'tests/packages/test_secure_ensemble_page.py',
+    'tests/packages/test_default_access.py',
 ]
 # These scripts take long, so each runs as two jobs with half of the cases.
 HALVED = {'client-client_recipes', 'client-examples', 'interop-dropin'}
