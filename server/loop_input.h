@@ -55,9 +55,11 @@ struct lineage loop_lineage(const struct loop *loop);
 enum lineage_relation loop_relation(const struct loop *loop,
                                     const struct lineage *theirs,
                                     bool same_cluster_id);
-/* These functions keep ZooKeeper's last committed zxid across restarts. */
-void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid);
-zxid_t loop_load_zookeeper_committed(const struct loop *loop);
+/* These functions call takeover_save_committed() and its counterpart. */
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid,
+                                   uint64_t refused);
+zxid_t loop_load_zookeeper_committed(const struct loop *loop,
+                                     uint64_t *refused);
 
 /* Returns the digest of this server's operator credentials, for the handshake
  * between servers. The slice's ptr is NULL if there are no credentials. */

@@ -146,14 +146,15 @@ enum lineage_relation loop_relation(const struct loop *loop,
     return inspect_relation(loop->replica, theirs, same_cluster_id);
 }
 
-void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid,
+                                   uint64_t refused)
 {
-    takeover_save_committed(loop->config, zxid);
+    takeover_save_committed(loop->config, zxid, refused);
 }
 
-zxid_t loop_load_zookeeper_committed(const struct loop *loop)
+zxid_t loop_load_zookeeper_committed(const struct loop *loop, uint64_t *refused)
 {
-    return takeover_load_committed(loop->config);
+    return takeover_load_committed(loop->config, refused);
 }
 
 bool loop_has_migrated(const struct loop *loop)

@@ -138,7 +138,7 @@ bool import_first_run(const struct config *config, bool enabled,
     }
     if (action == IMPORT) {
         /* ZooKeeper may have been given other data since the last import. */
-        takeover_save_committed(config, 0);
+        takeover_save_committed(config, 0, 0);
     }
     may_start =
         action == SKIP || (action == IMPORT && run_import(import, &why));

@@ -34,29 +34,36 @@ bool takeover_is_outdated(const struct config *config, uint64_t stamp)
     return now != stamp && now != APACHE_STAMP_NO_FILES;
 }
 
-void takeover_save_committed(const struct config *config, uint64_t zxid)
+void takeover_save_committed(const struct config *config, uint64_t zxid,
+                             uint64_t refused)
 {
     char *path = text_printf("%s/" COMMITTED_FILE, config->data_dir);
-    int fd = zxid != 0 ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    bool is_empty = zxid == 0 && refused == 0;
+    int fd = is_empty ? -1 : open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     /* Overwrite the fixed-length text, because O_TRUNC could lose the zxid. */
     if (fd >= 0) {
-        (void)dprintf(fd, "0x%016" PRIx64 "\n", zxid);
+        (void)dprintf(fd, "0x%016" PRIx64 "\n0x%016" PRIx64 "\n", zxid,
+                      refused);
         (void)close(fd);
-    } else if (zxid == 0) {
+    } else if (is_empty) {
         (void)unlink(path);
     }
     mem_free(path);
 }
 
-uint64_t takeover_load_committed(const struct config *config)
+uint64_t takeover_load_committed(const struct config *config, uint64_t *refused)
 {
     char *path = text_printf("%s/" COMMITTED_FILE, config->data_dir);
     struct buf text = {0};
-    uint64_t zxid = text_file_read_raw(path, EPOCH_FILE_MAX, &text) == 0
-                        ? strtoull(buf_text(&text), NULL, 16)
-                        : 0;
+    uint64_t zxid = 0;
+    char *end;
 
+    *refused = 0;
+    if (text_file_read_raw(path, EPOCH_FILE_MAX, &text) == 0) {
+        zxid = strtoull(buf_text(&text), &end, 16);
+        *refused = strtoull(end, NULL, 16);
+    }
     buf_deinit(&text);
     mem_free(path);
     return zxid;
@@ -194,7 +201,7 @@ void takeover_after_epochs(void *takeover, const struct store_op *op)
 
     if (!state->done && op->import_stamp == 0 && op->epoch_current != 0) {
         state->stamp = 0;
-        takeover_save_committed(state->config, 0);
+        takeover_save_committed(state->config, 0, 0);
         state->done = lock_zookeeper_out(state->config);
         state->lockout_failed = !state->done;
     }

@@ -28,11 +28,14 @@ struct takeover {
 bool takeover_is_outdated(const struct config *config, uint64_t stamp);
 
 /* These functions save and load the last zxid that ZooKeeper has reported as
- * committed to a fresh import. Loading returns 0 if no zxid is stored, and
- * saving 0 deletes the file. Errors are ignored, because the running process
- * still knows the zxid. */
-void takeover_save_committed(const struct config *config, uint64_t zxid);
-uint64_t takeover_load_committed(const struct config *config);
+ * committed to a fresh import, and the set of members whose older imports this
+ * server has refused. Both are 0 if the file is missing, and saving two zeros
+ * deletes the file. Errors are ignored, because the running process still
+ * knows the values. */
+void takeover_save_committed(const struct config *config, uint64_t zxid,
+                             uint64_t refused);
+uint64_t takeover_load_committed(const struct config *config,
+                                 uint64_t *refused);
 
 /* Logs the reason and returns ERR_INVALID if this user lacks permission to
  * write the lockout. */

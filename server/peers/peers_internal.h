@@ -334,6 +334,9 @@ struct net_peer {
     bool voter_ran_zookeeper;
     /* The last zxid that ZooKeeper has reported as committed, or 0. */
     zxid_t zookeeper_committed;
+    /* The members whose imports were refused as older, with one bit for each
+     * index in members. */
+    uint64_t refused_imports;
     bool imports_outdated; /* an outdated import has been refused */
     /* The deadline for identifying the other voters, or 0 unless this process
      * started as a voter without data. */

@@ -27,7 +27,8 @@ void peer_zookeeper_start(struct net_peer *net)
 {
     net->replaces_zookeeper = loop_lineage(net->loop).fresh;
     if (net->replaces_zookeeper) {
-        net->zookeeper_committed = loop_load_zookeeper_committed(net->loop);
+        net->zookeeper_committed =
+            loop_load_zookeeper_committed(net->loop, &net->refused_imports);
     }
     if (peer_is_voter(&net->members[net->self]) && has_no_data(net)) {
         net->identify_until_ms = clock_monotonic_ms() + IDENTIFY_MS_MAX;

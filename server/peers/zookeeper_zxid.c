@@ -51,7 +51,7 @@ void peer_zookeeper_note_committed(struct net_peer *net, zxid_t zxid)
 {
     if (zxid > net->zookeeper_committed && loop_lineage(net->loop).fresh) {
         net->zookeeper_committed = zxid;
-        loop_save_zookeeper_committed(net->loop, zxid);
+        loop_save_zookeeper_committed(net->loop, zxid, net->refused_imports);
     }
 }
 
@@ -123,6 +123,7 @@ bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
     struct net_peer *net = conn->net;
     zxid_t leader_zxid = conn->accepted ? own->zxid : other->zxid;
     struct peer_zookeeper *state;
+    uint64_t bit = UINT64_C(1) << (index % MEMBERS_MAX);
     bool is_older;
 
     if (index == SIZE_MAX || !peer_is_voter(&net->members[index])) {
@@ -139,11 +140,17 @@ bool peer_zookeeper_import_is_stale(const struct peer_conn *conn, size_t index,
         return false;
     }
     /* This test works even if the polls cannot reach a client port. */
-    is_older = state->ran_later &&
+    is_older = (state->ran_later || (net->refused_imports & bit) != 0) &&
                (other->epoch < own->epoch ||
                 (other->epoch == own->epoch && other->zxid < own->zxid));
     if (!is_older && leader_zxid >= net->zookeeper_committed) {
         return false;
+    }
+    /* A restart must not end the refusal, although it clears ran_later. */
+    if (is_older && (net->refused_imports & bit) == 0) {
+        net->refused_imports |= bit;
+        loop_save_zookeeper_committed(net->loop, net->zookeeper_committed,
+                                      net->refused_imports);
     }
     if (!net->imports_outdated) {
         log_event(LOG_ERROR, "imports_outdated",

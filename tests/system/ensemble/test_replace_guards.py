@@ -374,6 +374,10 @@ def test_old_copy_of_a_volume_does_not_complete_the_majority() -> None:
         servers.replace(stale)
         stale.wait_log('has imported older files')
         equal([first.mode(), stale.mode()], [None, None])
+        # Without polls, only the stored refusal protects the writes.
+        first.stop()
+        wait_for_another_refusal(first.start())
+        equal([first.mode(), stale.mode()], [None, None])
         servers.replace(last)
         servers.wait_serving()
         equal(top_znodes(stale), ['early', 'late', 'middle'])

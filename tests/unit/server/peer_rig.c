@@ -86,15 +86,18 @@ enum lineage_relation loop_relation(const struct loop *loop,
 }
 
 /* The rig never has a fresh import. */
-void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid)
+void loop_save_zookeeper_committed(const struct loop *loop, zxid_t zxid,
+                                   uint64_t refused)
 {
     (void)loop;
+    (void)refused;
     cr_assert_fail("saved the zxid %" PRIu64 " without an import", zxid);
 }
 
-zxid_t loop_load_zookeeper_committed(const struct loop *loop)
+zxid_t loop_load_zookeeper_committed(const struct loop *loop, uint64_t *refused)
 {
     (void)loop;
+    *refused = 0;
     return 0;
 }
 
