@@ -235,7 +235,7 @@ size_t fences_find_denying(struct query_context *query, struct node_ref ref,
 
 /* Returns true if the page has space for another entry. An empty page always
  * has space. Pass NULL as node for an entry that contains only a name. */
-bool page_has_space(const struct query_context *query, struct slice path,
+bool page_has_space(struct query_context *query, struct node_ref ref,
                     const struct historical_node *node);
 struct zk_history_entry *page_add_entry(struct query_context *query,
                                         enum zk_history_kind kind,

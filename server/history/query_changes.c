@@ -24,7 +24,7 @@ static bool add_change_if_space(struct query_context *query,
                                 const struct historical_change *change,
                                 bool name_only)
 {
-    if (!page_has_space(query, ref.path, name_only ? NULL : &change->node)) {
+    if (!page_has_space(query, ref, name_only ? NULL : &change->node)) {
         return false;
     }
     (void)page_add_change(query, ref, change, name_only);

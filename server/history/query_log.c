@@ -126,7 +126,7 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
             return false;
         }
         if (should_report_change(query, ref, &found)) {
-            if (!page_has_space(query, found.path, &found.change.node)) {
+            if (!page_has_space(query, ref, &found.change.node)) {
                 return false;
             }
             (void)page_add_change(query, ref, &found.change, false);
@@ -153,6 +153,7 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
     zxid_t base = chapter->head.base;
     struct change_position gap = {
         base < log->before.zxid ? base : log->before.zxid, GAP_PART};
+    const struct node_ref ref = {chapter, gap, query->request.path};
     struct zk_history_entry *entry;
 
     if (gap.zxid <= query->request.since_zxid ||
@@ -162,12 +163,10 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
           chapter_last_zxid(chapter->older, 0) >= gap.zxid))) {
         return true;
     }
-    if (!page_has_space(query, query->request.path, NULL)) {
+    if (!page_has_space(query, ref, NULL)) {
         return false;
     }
-    entry = page_add_entry(query, ZK_HISTORY_GAP,
-                           (struct node_ref){chapter, gap, query->request.path},
-                           NULL);
+    entry = page_add_entry(query, ZK_HISTORY_GAP, ref, NULL);
     entry->time = chapter->head.began_ms;
     entry->flags |= chapter_follows_restore(chapter) ? ZK_HISTORY_RESTORED : 0;
     advance_cursor(log, gap);

@@ -112,6 +112,15 @@ static struct slice read_value(struct query_context *query,
                                              : (struct slice){0};
 }
 
+static bool is_redacted(const struct query_context *query, struct node_ref ref,
+                        const struct historical_node *node)
+{
+    return node->data.kind == LOCATION_ERASED ||
+           (node->data.kind != LOCATION_NULL &&
+            redactions_cover(&query->sources->redactor.set, ref.path,
+                             node->mzxid));
+}
+
 /* Sets the entry's data, or the flags that explain why it is unavailable. The
  * length of a redacted or withheld value is hidden as well. */
 static void set_entry_data(struct query_context *query, struct node_ref ref,
@@ -123,10 +132,7 @@ static void set_entry_data(struct query_context *query, struct node_ref ref,
         entry->stat.data_length = 0;
         return;
     }
-    if (node->data.kind == LOCATION_ERASED ||
-        (node->data.kind != LOCATION_NULL &&
-         redactions_cover(&query->sources->redactor.set, ref.path,
-                          node->mzxid))) {
+    if (is_redacted(query, ref, node)) {
         entry->flags |= ZK_HISTORY_FORGOTTEN;
         entry->stat.data_length = 0;
     } else if (!access_allowed_to_value(query, ref, node)) {
@@ -188,15 +194,24 @@ static struct zk_stat build_stat(const struct historical_node *node)
     };
 }
 
-bool page_has_space(const struct query_context *query, struct slice path,
+bool page_has_space(struct query_context *query, struct node_ref ref,
                     const struct historical_node *node)
 {
     size_t count = query->response.entries_count;
-    size_t value =
-        node != NULL && request_includes_data(query) ? node->data.size : 0;
+    size_t bytes = query->bytes + ref.path.len;
 
-    return count == 0 || (count != (size_t)query->request.limit &&
-                          query->bytes + path.len + value < PAGE_BYTES);
+    if (count == 0) {
+        return true;
+    }
+    if (count == (size_t)query->request.limit || bytes >= PAGE_BYTES) {
+        return false;
+    }
+    /* A hidden value takes no space, or the page's end would reveal its size.
+     */
+    return node == NULL || !request_includes_data(query) ||
+           bytes + node->data.size < PAGE_BYTES ||
+           is_redacted(query, ref, node) ||
+           !access_allowed_to_value(query, ref, node);
 }
 
 struct zk_history_entry *page_add_entry(struct query_context *query,

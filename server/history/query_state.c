@@ -209,7 +209,7 @@ static void report_nodes(struct subtree_walk *walk)
             walk->readable ? &walk->node : NULL;
         struct zk_history_entry *entry;
 
-        if (!page_has_space(query, walk->ref.path, node) ||
+        if (!page_has_space(query, walk->ref, node) ||
             (response->entries_count > 0 &&
              (query->steps > STEPS_MAX ||
               query_exceeds_work_limit(query, 1)))) {
