@@ -314,6 +314,9 @@ void api_fences_read_for_export(struct call *call, call_fn *next);
  * by the subtree ACLs. */
 struct export_node;
 void subtree_write_export(struct call *call, const struct export_node *node);
+/* Begins the last line of a listing. The caller must end the stream. */
+void subtree_write_summary(struct call *call, int64_t nodes, int64_t limit,
+                           int64_t unreadable);
 
 /* Replies with at most limit children, including their data and stats. list
  * describes the page like a result of corral_children_page(), and is copied. */

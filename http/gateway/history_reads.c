@@ -29,6 +29,7 @@ struct historical_read {
     bool known;     /* True once zxid and notes are set. */
     bool in_flight; /* a page request is outstanding */
     int64_t limit, shown;
+    int64_t unreadable; /* the znodes of a tree that the caller may not read */
     /* the number of children seen, including those skipped by the "after"
      * parameter */
     int64_t seen;
@@ -278,6 +279,7 @@ static void write_child(struct historical_read *reader,
     }
     json_open(&call->json, NULL, '{');
     json_text(&call->json, "name", name);
+    (void)json_write_if_data_missing(&call->json, child);
     json_stat(&call->json, (child->flags & CORRAL_ENTRY_NAME_ONLY) != 0
                                ? NULL
                                : &child->stat);
@@ -347,6 +349,8 @@ static void handle_tree_page(struct historical_read *reader,
          i++) {
         const char *path = page->entries[i].path;
 
+        reader->unreadable +=
+            (page->entries[i].flags & CORRAL_ENTRY_NAME_ONLY) != 0;
         if (match == NULL ||
             strcasestr(strrchr(path, '/') + 1, match) != NULL) {
             call_set_resume_callback(call, request_next_page, reader);
@@ -356,10 +360,8 @@ static void handle_tree_page(struct historical_read *reader,
         }
     }
     if (!request_page_if_more(reader)) {
-        json_int(call_begin_reply(call, NULL), "nodes", reader->shown);
-        if (reader->shown >= reader->limit) {
-            json_bool(&call->json, "limited", true);
-        }
+        subtree_write_summary(call, reader->shown, reader->limit,
+                              reader->unreadable);
         json_point_in_time(&call->json, reader->zxid, reader->notes);
         finish_stream(reader);
     }

@@ -23,6 +23,7 @@ struct subtree {
     enum kind kind;
     struct walk walk;
     int64_t nodes, limit; /* reported znodes, and their maximum */
+    int64_t unreadable;   /* the znodes that a listing has skipped */
     int code;             /* the first error */
     char *about;          /* the path that caused the first error */
 };
@@ -91,16 +92,18 @@ void subtree_write_export(struct call *call, const struct export_node *node)
     call_write_line(call);
 }
 
-static void write_summary(struct subtree *job)
+void subtree_write_summary(struct call *call, int64_t nodes, int64_t limit,
+                           int64_t unreadable)
 {
-    struct call *call = job->call;
     struct json *json = call_begin_reply(call, NULL);
 
-    json_int(json, "nodes", job->nodes);
-    if (job->nodes >= job->limit) {
+    json_int(json, "nodes", nodes);
+    if (unreadable > 0) {
+        json_int(json, "unreadable", unreadable);
+    }
+    if (nodes >= limit) {
         json_bool(json, "limited", true);
     }
-    call_end_stream(call);
 }
 
 static void finish_job(void *arg)
@@ -110,7 +113,9 @@ static void finish_job(void *arg)
     if (job->code != CORRAL_OK) {
         call_fail_stream(job->call, job->code, job->about);
     } else {
-        write_summary(job);
+        subtree_write_summary(job->call, job->nodes, job->limit,
+                              job->unreadable);
+        call_end_stream(job->call);
     }
     mem_free(job->about);
     mem_free(job);
@@ -165,13 +170,15 @@ static void on_node_visited(void *arg, const struct walk_node *node)
     }
 }
 
-/* A listing skips unreadable znodes. Any other error fails the call. */
+/* A listing counts unreadable znodes. Any other error fails the call. */
 static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct subtree *job = arg;
 
     (void)listing;
-    if (code != CORRAL_NO_AUTH || job->kind != LIST) {
+    if (code == CORRAL_NO_AUTH && job->kind == LIST) {
+        job->unreadable++;
+    } else {
         fail_job(job, code, path);
     }
 }

@@ -141,6 +141,8 @@ def check_unreadable_znode_on_apache(cli: Cli, client: Kazoo,
     with Web('--servers', hosts) as web:
         equal(web('GET', '/v1/find/app?name=small').lines()[-1],
               {'nodes': 1, 'visited': 5, 'unreadable': 1})
+        equal(web('GET', '/v1/tree/app').lines()[-1],
+              {'nodes': 5, 'unreadable': 1})
 
 
 def test_find_and_du_fall_back_to_a_traversal_on_zookeeper() -> None:
@@ -177,6 +179,8 @@ def test_find_skips_and_counts_unreadable_subtrees() -> None:
             lines = web('GET', '/v1/find?name=many').lines()
             equal(lines[0], {'path': '/many', 'kind': None, 'stat': None})
             equal(lines[-1]['unreadable'], 1)
+            for path in '/v1/tree', '/v1/tree?at=now':
+                equal(web('GET', path).lines()[-1]['unreadable'], 1)
 
 
 def test_a_command_that_skips_a_subtree_names_it_and_fails() -> None:

@@ -131,8 +131,24 @@ def test_names_and_current_values_stay_readable() -> None:
         equal([(one['data_missing'], one['stat']['bytes'])
                for one in cli.json('log', '-p', '/app/password')],
               [('withheld', 0)] * 3)
+        with Web('--servers', server.hosts) as web:
+            equal([child.get('data_missing') for child in web(
+                'GET', '/v1/children/app?stat&at=' + zxid).json['children']],
+                [None, 'withheld'])
         cli('undo', '--yes', last_change(cli, '/app/kept'))
         equal(cli('ls', '/app'), '')
+
+
+def test_the_end_of_a_page_does_not_reveal_a_withheld_length() -> None:
+    with CorralServer() as server:
+        with h.Wire(server.address) as wire:
+            Cli(server.hosts)('create', '/app')
+            for value in b'x' * 500000, b'public':
+                wire.must('setData', path='/app', data=value, version=-1)
+        with h.Wire(server.address) as wire:
+            page = wire.query(h.LOG, '/app', options=h.VALUES)
+            equal([entry['data'] for entry in page['entries']],
+                  [b'public', None, None])
 
 
 def test_an_export_of_the_present_survives_a_concurrent_write() -> None:
