@@ -350,7 +350,13 @@ static void run_state_machine(struct http_conn *conn)
         more = (conn->state == CONN_HEAD && parse_request_head(conn)) ||
                (conn->state == CONN_BODY && read_request_body(conn));
         if (send_output(conn) && conn->state == CONN_SENT) {
-            if (conn->closing) {
+            if (conn->resets) {
+                const struct linger at_once = {.l_onoff = 1};
+
+                (void)setsockopt(conn->stream.fd, SOL_SOCKET, SO_LINGER,
+                                 &at_once, sizeof(at_once));
+                conn->failed = true;
+            } else if (conn->closing) {
                 start_lingering_close(conn);
             } else {
                 conn->state = CONN_HEAD;

@@ -96,6 +96,7 @@ struct http_conn {
     int64_t since_ms;
     bool served;  /* at least one request has been dispatched */
     bool closing; /* close the connection after this response */
+    bool resets;  /* close it with a TCP reset, which reports a failure */
     bool ended;   /* the client has closed its sending side */
     bool failed;  /* the connection must be destroyed */
     /* The state machine is running and will send any new output, so no wake-up

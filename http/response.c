@@ -267,6 +267,8 @@ void http_abort_stream(struct http_request *request)
     }
     if (request->conn != NULL) {
         request->conn->closing = true;
+        /* In HTTP/1.0, an ordinary close would complete the response. */
+        request->conn->resets = request->head.old;
     }
     finish_response(request);
 }

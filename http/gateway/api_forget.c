@@ -12,6 +12,7 @@ static void reply_with_redaction_result(struct call *call,
 {
     int code = reports_overall_code(reports);
     bool whole = reports_are_complete(reports);
+    bool succeeded = whole && redaction_is_replicated(reports);
     struct json *json;
 
     if (code == CORRAL_NO_AUTH) {
@@ -24,13 +25,16 @@ static void reply_with_redaction_result(struct call *call,
     }
     json = call_begin_reply(call, call->path);
     redaction_write_json(reports, json);
-    if (!whole) {
+    if (!succeeded) {
         json_text(json, "error", "INCOMPLETE");
-        json_text(json, "message",
-                  "the redaction is incomplete on at least one server; repeat "
+        json_text(
+            json, "message",
+            whole
+                ? FORGET_NOT_REPLICATED
+                : "the redaction is incomplete on at least one server; repeat "
                   "the request");
     }
-    call_reply(call, whole ? 200 : 503);
+    call_reply(call, succeeded ? 200 : 503);
 }
 
 static void redact_on_all_servers(struct call *call)

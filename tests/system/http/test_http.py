@@ -227,6 +227,9 @@ def test_an_export_fails_if_password_hashes_are_hidden() -> None:
     for path, status in ('hidden', 18), ('hidden/child', 22):
         equal(subprocess.run(['curl', '-sf', web.url + '/v1/export/' + path],
                              stdout=subprocess.DEVNULL).returncode, status)
+    # HTTP/1.0, which nginx uses by default, has no final chunk to omit.
+    equal(subprocess.run(['curl', '-sf0', web.url + '/v1/export/hidden'],
+                         stdout=subprocess.DEVNULL).returncode, 56)
     # A browser would discard the error if the response were aborted.
     with web.open('GET', '/v1/export/hidden', Corral_Token='any') as answer:
         equal(json.loads(answer.read().splitlines()[-1]), last)
