@@ -36,8 +36,8 @@ int descriptor_move_to_high_fd(int fd)
 
 /* Discards recorded data that does not apply to this file or this boot. A
  * copied file does not share the original's lock, so its sessions may belong to
- * a running program. After a reboot, unrelated processes may have the recorded
- * PIDs and start times. */
+ * a running program. The same is true on a clone of the disk, which cannot be
+ * told from a reboot. */
 static void discard_foreign_records(struct state *state,
                                     const struct stat *status)
 {
@@ -49,14 +49,14 @@ static void discard_foreign_records(struct state *state,
     if (state->copied) {
         session_file_deinit(file);
     }
-    file->inode = status->st_ino;
     if (text_file_read_first_line("/proc/sys/kernel/random/boot_id", &boot,
                                   &why) == 0) {
         if (file->boot[0] != '\0' && strcmp(file->boot, buf_text(&boot)) != 0) {
-            memset(file->processes, 0, sizeof(file->processes));
+            session_file_deinit(file);
         }
         (void)snprintf(file->boot, sizeof(file->boot), "%s", buf_text(&boot));
     }
+    file->inode = status->st_ino;
     buf_deinit(&boot);
 }
 

@@ -3,9 +3,11 @@
 or malformed, and after a power failure."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
+import uuid
 from pathlib import Path
 from typing import Any, Callable, Dict, Tuple
 
@@ -101,6 +103,23 @@ def test_a_copied_state_file_does_not_close_live_sessions() -> None:
         shutil.copy(state, state + '-copy')
         with Guard(s.hosts, state + '-copy', 'true',
                    prefix=CONTAINER) as second:
+            equal(second.wait(), 0)
+        assert s.zk.exists(path)
+        guard.ask()
+
+
+def test_the_clone_of_a_disk_does_not_close_live_sessions() -> None:
+    """On a clone, the file has its recorded inode, but the boot differs."""
+    s = servers('corral')
+    path = s.path()
+    with state_file() as state, holder(s, state, path) as guard:
+        guard.held()
+        clone = Path(shutil.copy(state, state + '-clone'))
+        text = re.sub(r'(?m)^boot .*', 'boot %s' % uuid.uuid4(),
+                      clone.read_text())
+        clone.write_text(re.sub(r'(?m)^inode .*',
+                                'inode %d' % clone.stat().st_ino, text))
+        with Guard(s.hosts, str(clone), 'true') as second:
             equal(second.wait(), 0)
         assert s.zk.exists(path)
         guard.ask()
