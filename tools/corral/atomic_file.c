@@ -159,18 +159,30 @@ static int open_output(const struct cli *cli, struct atomic_file *file)
         "(specify a file name)");
 }
 
+/* Makes a file private that the shell has opened with the user's umask. Errors
+ * are ignored, because the file can belong to another user. */
+static void restrict_mode(FILE *stream)
+{
+    struct stat status;
+
+    if (fstat(fileno(stream), &status) == 0 && S_ISREG(status.st_mode)) {
+        (void)fchmod(fileno(stream), status.st_mode & S_IRWXU);
+    }
+}
+
 int atomic_file_open(const struct cli *cli, const char *name,
                      struct atomic_file *file)
 {
-    int status;
+    int status = CLI_OK;
 
     *file = (struct atomic_file){.name = name, .file = stdout};
-    if (strcmp(name, "-") == 0) {
-        return CLI_OK;
+    if (strcmp(name, "-") != 0) {
+        file->target = mem_copy_text(name);
+        status = open_output(cli, file);
     }
-    file->target = mem_copy_text(name);
-    status = open_output(cli, file);
-    if (status != CLI_OK) {
+    if (status == CLI_OK) {
+        restrict_mode(file->file);
+    } else {
         mem_free(file->target);
         mem_free(file->part);
     }

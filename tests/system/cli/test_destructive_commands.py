@@ -17,7 +17,7 @@ from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG, hashed
 from harness.processes import capture
-from harness.programs import CORRALD
+from harness.programs import CORRAL, CORRALD
 
 server: CorralServer = named_tests.UNSET
 cli: Cli = named_tests.UNSET
@@ -108,9 +108,12 @@ def test_output_files_are_private() -> None:
         cli('export', '/app', 'new')
         cli('export', '/app', 'replaced')
         cli('backup', 'export', 'saved', '/app', 'extracted')
+        for name, words in ('redirected', '/app'), ('named', '/app /dev/fd/1'):
+            capture(['sh', '-c', '"$0" export %s >%s' % (words, name),
+                     CORRAL], 0, env=cli.env)
     finally:
         os.umask(umask)
-    for name in 'saved', 'new', 'replaced', 'extracted':
+    for name in 'saved', 'new', 'replaced', 'extracted', 'redirected', 'named':
         equal((name, stat.S_IMODE(os.stat(name).st_mode)), (name, 0o600))
 
 
