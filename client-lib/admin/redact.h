@@ -30,6 +30,10 @@ bool redaction_is_replicated(const struct reports *reports);
  * "still_on_disk" and "archives", and the message "backups". */
 void redaction_write_json(const struct reports *reports, struct json *json);
 
+#define FORGET_NOT_REPLICATED                                              \
+    "the redaction was not replicated, so the values may become readable " \
+    "again; correct the cause of history_forget_not_replicated in the "    \
+    "servers' logs, and repeat the redaction"
 #define FORGET_BACKUPS                                                   \
     "backups, exports and quarantined data (damaged.N, left.N, lost.N) " \
     "are not redacted; delete them manually"

@@ -221,6 +221,44 @@ static bool depends_on_withheld_value(struct plan *plan)
     return false;
 }
 
+/* Returns the first step that the client lacks the permission to plan, or NULL.
+ */
+static const struct corral_step *find_unreadable_step(const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        const struct corral_step *step = &plan->out.steps[i];
+
+        if (step->why == CORRAL_WHY_UNREADABLE ||
+            step->why == CORRAL_WHY_ACL_MASKED) {
+            return step;
+        }
+    }
+    return NULL;
+}
+
+/* Builds the steps and starts the dry run, unless the client's view of the
+ * znodes is partial. */
+static void finish_reading(struct plan_reader *job)
+{
+    struct plan *plan = job->plan;
+    const struct corral_step *unreadable;
+
+    plan_build_steps(plan);
+    unreadable = find_unreadable_step(plan);
+    if (depends_on_withheld_value(plan)) {
+        plan->out.steps_count = plan->out.changes = 0;
+        fail_plan(job, CORRAL_NO_AUTH, ZK_HISTORY_WITHHELD_REASON);
+    } else if (unreadable != NULL) {
+        plan_complete(plan, CORRAL_NO_AUTH,
+                      "no permission to read the data or the complete ACL of "
+                      "%.512s (authenticate, or specify a path that excludes "
+                      "this znode)",
+                      unreadable->path);
+    } else {
+        plan_dry_run(plan);
+    }
+}
+
 /* Queries the next unknown state of a row. Once all states are known, builds
  * the plan's steps and starts the dry run. */
 static void fetch_missing_states(struct plan_reader *job)
@@ -256,15 +294,8 @@ static void fetch_missing_states(struct plan_reader *job)
         }
         add_parent_row(plan, row);
     }
-    if (search_later_deletions(job)) {
-        return;
-    }
-    plan_build_steps(plan);
-    if (depends_on_withheld_value(plan)) {
-        plan->out.steps_count = plan->out.changes = 0;
-        fail_plan(job, CORRAL_NO_AUTH, ZK_HISTORY_WITHHELD_REASON);
-    } else {
-        plan_dry_run(plan);
+    if (!search_later_deletions(job)) {
+        finish_reading(job);
     }
 }
 

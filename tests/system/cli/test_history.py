@@ -307,7 +307,7 @@ def test_long_revert_preview_ends_with_a_summary_of_skipped_znodes() -> None:
         zk.delete('/p/app/b')
         zk.delete('/p', recursive=True)
         code, out, err = cli.result('revert', '--deleted', '/p')
-        equal((code, out.decode().splitlines()[-2:]), (2, [
+        equal((code, out.decode().splitlines()[-2:]), (6, [
             '1 skipped: ephemeral znodes cannot be restored',
             '1 skipped: no permission to read the znode']))
         assert b'--operator' in err and b'nothing was changed' in err, err
@@ -409,15 +409,24 @@ def test_revert_lists_the_znodes_it_cannot_restore_with_reasons() -> None:
         zxid = last(zk)
         zk.delete('/k', recursive=True)
         cli(*operator, 'log', '--redact', '/k/erased')
-        equal(steps(cli, 'revert', '/k', '-R', '--at', zxid, '--yes'), [
+        words = ['revert', '/k', '-R', '--at', zxid, '--yes']
+        equal(steps(cli, *words, status=6), [
             'create /k', 'stays /k/erased forgotten',
             'stays /k/masked acl-masked', 'stays /k/masked/below no-parent',
             'create /k/queue', 'create /k/queue/n-0000000001',
             'stays /k/shut unreadable'])
+        assert 'complete ACL of /k/masked' in said(cli, *words, status=6)
+        equal(zk.exists('/k'), None)
+        equal(steps(cli, *BOB, *words), [
+            'create /k', 'stays /k/erased forgotten', 'create /k/masked',
+            'create /k/masked/below', 'create /k/queue',
+            'create /k/queue/n-0000000001', 'create /k/shut'])
         assert 'redacted' in said(cli, 'get', '/k/erased', '--at', zxid,
                                   status=UNKNOWN)
         code, out, err = cli.result(*BOB, 'export', '/k', '--at', zxid)
-        assert code == 0 and b'erased' in err and b'erased' not in out
+        assert code == UNKNOWN and b'erased' in err and b'erased' not in out
+        cli(*BOB, 'import', '--to', '/copy', stdin=out)
+        equal(sorted(zk.get_children('/copy')), ['masked', 'queue', 'shut'])
         zxid = last(zk)
         cli(*operator, 'quota', 'set', '/k', '-n', '50')
         found = steps(cli, *operator, 'revert', '/', '-R', '--at', zxid, '-y',

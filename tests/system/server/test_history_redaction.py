@@ -9,8 +9,9 @@ from harness import history_wire as h, named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
+from harness.corral_web import Web
 from harness.ensemble import Ensemble, Member, NamedPorts
-from harness.fenced import SUPER, SUPER_CONFIG
+from harness.fenced import SUPER, SUPER_CONFIG, basic
 
 CONFIG = SUPER_CONFIG + 'forceSync=no\n'
 PARENT = '/zookeeper/redactions'
@@ -199,6 +200,22 @@ def test_a_client_cannot_block_redactions_by_filling_their_parent() -> None:
             assert replies[-1].err != 0, replies
             for _ in range(8):
                 assert redact(server.address, '/key')
+
+
+def test_a_redaction_that_is_not_replicated_fails() -> None:
+    with CorralServer(CONFIG + 'memoryMax=128M\n') as server, \
+            h.Wire(server.address) as wire:
+        leak(server.address, '/key')
+        for size in 500000, 5000, 0:
+            while wire.ask('create', path='/fill-', flags=2,
+                           data=bytes(size)).err == 0:
+                pass
+        cli = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        status, _, err = cli.result('log', '--redact', '/key')
+        assert status == 1 and b'was not replicated' in err, (status, err)
+        with Web('-s', server.hosts) as web:
+            answer = web('POST', '/v1/forget/key', **basic(SUPER))
+        equal((answer.status, answer.json['error']), (503, 'INCOMPLETE'))
 
 
 def test_a_recursive_acl_change_skips_the_redactions() -> None:

@@ -29,6 +29,7 @@ struct export
     FILE *file;
     bool no_acl;
     uint64_t nodes;
+    bool is_partial; /* A subtree was skipped because the history lacks it. */
     /* Path of the first znode whose ACL has masked passwords, or NULL. */
     char *masked;
     /* True once a backup's /zookeeper/fences has been found to hold subtree
@@ -166,8 +167,9 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
     } else if (cli_missing_value_reason(node) != NULL) {
-        /* The history no longer has this znode's data. Skip its subtree without
-         * failing, so that the other znodes are still exported. */
+        /* The history no longer has this znode's data. Skip its subtree, so
+         * that the other znodes are still exported. */
+        job->export->is_partial = true;
         (void)cli_error(job->cli, CLI_OK,
                         "export: skipping %.512s and its descendants: %s",
                         node->path, cli_missing_value_reason(node));
@@ -244,7 +246,8 @@ static int check_keeper(struct cli *cli, const struct cli_args *args,
 }
 
 static int export_to_file(struct cli *cli, struct corral *client,
-                          const struct cli_args *args, struct atomic_file *file)
+                          const struct cli_args *args, struct atomic_file *file,
+                          bool *is_partial)
 {
     const char *path = args->words[0];
     struct export export = {.file = file->file,
@@ -280,20 +283,23 @@ static int export_to_file(struct cli *cli, struct corral *client,
     }
     mem_free(export.masked);
     file->count = export.nodes;
+    *is_partial = export.is_partial;
     return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
 
 static int run_export(struct cli *cli, const struct cli_args *args)
 {
     struct atomic_file file;
+    bool is_partial = false;
     int status =
         atomic_file_open(cli, args->count > 1 ? args->words[1] : "-", &file);
 
-    return status != CLI_OK
-               ? status
-               : atomic_file_finish(
-                     cli, &file, "znodes",
-                     export_to_file(cli, cli->client, args, &file));
+    if (status == CLI_OK) {
+        status = export_to_file(cli, cli->client, args, &file, &is_partial);
+        status = atomic_file_finish(cli, &file, "znodes", status);
+    }
+    /* Keep a partial export, because no later attempt could export more. */
+    return status == CLI_OK && is_partial ? CLI_UNKNOWN : status;
 }
 
 /* ---- from a backup --------------------------------------------------------

@@ -78,14 +78,6 @@ static void print_redaction_reports(const struct cli *cli,
         notes |= report->notes;
     }
     (void)puts(FORGET_BACKUPS);
-    if (!redaction_is_replicated(reports)) {
-        cli_println(
-            cli, CLI_YELLOW,
-            "warning: the redaction was not replicated, so servers that "
-            "are added later may show the values. See "
-            "history_forget_not_replicated in the servers' logs, and run "
-            "the command again");
-    }
     if ((notes & FORGET_STILL_IN_TREE) != 0) {
         cli_println(
             cli, CLI_YELLOW,
@@ -200,6 +192,10 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
                            ? "READ permission in every subtree ACL"
                            : "READ permission in any subtree ACL on the path")
                  : cli_check_reports(cli, "log --redact", &reports);
+    if (any && !redaction_is_replicated(&reports)) {
+        status = cli_error(cli, status != CLI_OK ? status : CLI_FAILED,
+                           "log --redact: " FORGET_NOT_REPLICATED);
+    }
     reports_deinit(&reports);
     return status;
 }

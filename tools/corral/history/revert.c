@@ -303,11 +303,9 @@ static void print_suggestions(const struct plan_job *job)
     suggest_revert_deleted(job);
     /* Warn that the plan may be incomplete, because the search for a deletion
      * skips znodes that this client cannot read. */
-    if ((job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
-         plan->cause->session == 0 &&
-         (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
-        count_unchanged_steps(plan, CORRAL_WHY_UNREADABLE) > 0 ||
-        count_unchanged_steps(plan, CORRAL_WHY_ACL_MASKED) > 0) {
+    if (job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
+        plan->cause->session == 0 &&
+        (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) {
         cli_notice(job->cli,
                    "znodes and ACLs that you cannot read are skipped; to "
                    "restore them as the superuser " CLI_AS_OPERATOR);
