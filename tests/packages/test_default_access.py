@@ -244,9 +244,9 @@ def measure(deployment: Deployment, names: Sequence[str],
 
 
 def check(found: Dict[str, str], field: str) -> None:
-    equal(['%s: %r instead of %r' % (name, columns, getattr(TABLE[name], field))
-           for name, columns in found.items()
-           if columns != getattr(TABLE[name], field)], [])
+    """Fails with the rows whose columns differ from the table."""
+    equal({name: columns for name, columns in found.items()
+           if columns != getattr(TABLE[name], field)}, {})
 
 
 def check_corral(deployment: Deployment, field: str, private_acl: str) -> None:
@@ -254,7 +254,8 @@ def check_corral(deployment: Deployment, field: str, private_acl: str) -> None:
     deployment.administer('export / /var/backups/export')
     deployment.administer('backup /var/backups/backup')
     server = deployment.server
-    corral = 'corral -s %s %s ' % (server.name, deployment.administrator.corral)
+    corral = 'corral -s %s %s ' % (server.name,
+                                   deployment.administrator.corral)
     with running(server, corral + 'web --listen 127.0.0.1:%d' % WEB_PORT) \
             as web, running(server, corral + 'proxy --user root '
                             '--listen 127.0.0.1:%d' % PROXY_PORT):
@@ -327,8 +328,8 @@ def test_corral_exposes_no_more_than_zookeeper() -> None:
               'zookeeper')
     for name in shared:
         row = TABLE[name]
-        assert set(row.binary + row.image + row.secure) <= set(row.zookeeper), \
-            name
+        allowed = set(row.binary + row.image + row.secure)
+        assert allowed <= set(row.zookeeper), name
 
 
 if __name__ == '__main__':
