@@ -153,8 +153,8 @@ static char *find_list_beside(const char *file, const char *standard_name)
 }
 
 /* Applies the lists, and keeps the keys that the old context, if any, denies.
- * Errors are ignored, so that an operator can still query a server whose list
- * is invalid. */
+ * Errors are ignored, so that a running client still applies the valid lines.
+ */
 static void deny_revoked_keys(struct secure *secure,
                               const struct tls_context *old)
 {
@@ -170,6 +170,28 @@ static void deny_revoked_keys(struct secure *secure,
     tls_context_set_revoked(secure->context, &list);
     tls_revoked_deinit(&list);
     buf_deinit(&text);
+}
+
+/* Fails if a list is unreadable or malformed, because the client could trust a
+ * revoked key. An operator can still query a server whose list is invalid. */
+static int check_revoked_keys(const struct secure *secure)
+{
+    int code = CORRAL_OK;
+
+    for (size_t i = FILE_CA_LIST; i < FILES && code == CORRAL_OK; i++) {
+        struct tls_revoked list = {0};
+        struct buf text = {0}, why = {0};
+
+        if (secure->files[FILE_SERVER_LIST] == NULL &&
+            secure->files[i] != NULL &&
+            tls_revoked_read(&list, secure->files[i], &text, &why) != 0) {
+            code = reason_bad_arguments("TLS: %s", buf_text(&why));
+        }
+        tls_revoked_deinit(&list);
+        buf_deinit(&text);
+        buf_deinit(&why);
+    }
+    return code;
 }
 
 /* Returns settings that have no context yet. */
@@ -209,6 +231,9 @@ int secure_create(const struct corral_options *options, struct secure **secure)
     }
     made = copy_options(options);
     code = load_tls_context(made);
+    if (code == CORRAL_OK) {
+        code = check_revoked_keys(made);
+    }
     if (code != CORRAL_OK) {
         secure_release(made);
         return code;

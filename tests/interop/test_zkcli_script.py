@@ -568,6 +568,10 @@ def test_the_java_settings_for_tls_and_sasl_apply() -> None:
                              '-Djava.security.auth.login.config=%s' % jaas)})):
             assert 'sasl: bob\n' in done.stdout, done
             assert 'x509: ' in done.stdout, done
+        done = home.run('zkCli.sh', '-server', hosts, 'whoami', env={
+            'CLIENT_JVMFLAGS': '-Dzookeeper.ssl.crl=true -D' +
+            ' -D'.join(settings)})
+        assert done.returncode == 2 and 'ssl.crl is' in done.stderr, done
         equal(home.run('zkCli.sh', '-client-configuration', 'missing', 'ls',
                        '/').returncode, 2)
 

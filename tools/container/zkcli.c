@@ -101,6 +101,26 @@ static bool apply_trust_store(const struct properties *properties)
     return true;
 }
 
+/* Prints an error and returns true if a property requests a revocation check,
+ * which the script would otherwise skip silently. */
+static bool requests_revocation_check(const struct properties *properties)
+{
+    static const char *const keys[] = {
+        "zookeeper.ssl.crl", "zookeeper.ssl.crl.enable", "zookeeper.ssl.ocsp",
+        "zookeeper.ssl.ocsp.enable"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        if (property_is(properties, keys[i], "true")) {
+            (void)fprintf(stderr,
+                          "zkCli.sh: %s is not supported (remove it, and list "
+                          "revoked keys in revoked.txt)\n",
+                          keys[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns false after printing an error. */
 static bool apply_tls(struct properties *properties)
 {
@@ -110,7 +130,8 @@ static bool apply_tls(struct properties *properties)
         !property_is(properties, "zookeeper.ssl.client.enable", "true")) {
         return true;
     }
-    if (!read_password_file(properties, "keyStore") ||
+    if (requests_revocation_check(properties) ||
+        !read_password_file(properties, "keyStore") ||
         !read_password_file(properties, "trustStore")) {
         return false;
     }

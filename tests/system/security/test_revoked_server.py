@@ -64,6 +64,19 @@ def test_each_tls_option_refuses_the_server() -> None:
     Cli(tap.hosts)(*tls, '--tls-insecure', 'whoami')
 
 
+def test_an_invalid_list_is_not_ignored() -> None:
+    cert('revoke', 'localhost')
+    file = Path(admin, 'revoked.txt')
+    words = '--tls-dir', admin, '--auth', AUTH, 'whoami'
+    file.write_text(''.join('x' + line for line in
+                            file.read_text().splitlines(True)))
+    assert b'revoked.txt' in Cli(tap.hosts).result(*words)[2]
+    Cli(tap.hosts)(*words, status=2)
+    file.unlink()
+    file.mkdir()  # Even root cannot read a directory.
+    Cli(tap.hosts)(*words, status=2)
+
+
 def test_the_library_refuses_the_server() -> None:
     files = [ctypes.create_string_buffer((admin + name).encode())
              for name in ('/ca.crt', '/tls.crt', '/tls.key')]
