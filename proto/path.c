@@ -198,3 +198,22 @@ size_t path_depth(struct slice path)
     }
     return depth;
 }
+
+size_t path_prefix_between(struct slice path, size_t low, size_t high)
+{
+    size_t middle = low + (high - low) / 2;
+    size_t end = middle;
+
+    while (end < high && end < path.len && path.ptr[end] != '/') {
+        end++;
+    }
+    if (end > low && end < high) {
+        return end;
+    }
+    for (end = middle; end > low; end--) {
+        if (path.ptr[end] == '/') {
+            return end;
+        }
+    }
+    return 0;
+}

@@ -42,5 +42,9 @@ struct slice path_with_sequence(struct slice path, uint64_t sequence,
 int path_text_compare(const char *a, const char *b);
 /* Returns the number of names in a valid path, which is 0 for the root. */
 size_t path_depth(struct slice path);
+/* Returns an offset between low and high (exclusive) at which a component of
+ * the path ends, close to the midpoint. Returns 0 if there is none. This allows
+ * a binary search among the ancestors of a path. */
+size_t path_prefix_between(struct slice path, size_t low, size_t high);
 
 #endif

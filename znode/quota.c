@@ -240,28 +240,6 @@ static struct quota_account *enclosing_account(const struct quotas *quotas,
     return account->above;
 }
 
-/* Returns an offset between low and high (exclusive) at which a component of
- * the path ends, close to the midpoint. Returns 0 if there is none. */
-static size_t component_end_near_middle(struct slice path, size_t low,
-                                        size_t high)
-{
-    size_t middle = low + (high - low) / 2;
-    size_t end = middle;
-
-    while (end < high && end < path.len && path.ptr[end] != '/') {
-        end++;
-    }
-    if (end > low && end < high) {
-        return end;
-    }
-    for (end = middle; end > low; end--) {
-        if (path.ptr[end] == '/') {
-            return end;
-        }
-    }
-    return 0;
-}
-
 /* Returns the account of the longest prefix of path that has one, or NULL.
  *
  * If a prefix exists below /zookeeper/quota, so do all shorter prefixes. A
@@ -288,7 +266,7 @@ static struct quota_account *find_innermost_account(const struct tree *tree,
     }
     memcpy(text, QUOTA_ROOT.ptr, QUOTA_ROOT.len);
     memcpy(text + QUOTA_ROOT.len, path.ptr, path.len);
-    while ((len = component_end_near_middle(path, there, missing)) > 0) {
+    while ((len = path_prefix_between(path, there, missing)) > 0) {
         const struct znode *found =
             tree_find_from_ancestor(tree, anchor, QUOTA_ROOT.len + there,
                                     slice_make(text, QUOTA_ROOT.len + len));
