@@ -17,9 +17,12 @@
 #define QUOTA_PERMISSIONS                                                     \
     "READ permission in any subtree ACL (fence) on the path, and permission " \
     "to change the znodes below " QUOTA_ROOT
+#define QUOTA_HARD_PERMISSION                                             \
+    "where other clients may change quotas, a hard limit requires ADMIN " \
+    "permission on the path"
 #define QUOTA_CLOSED                                       \
     "changing a quota requires an administrator who also " \
-    "has " QUOTA_PERMISSIONS
+    "has " QUOTA_PERMISSIONS "; " QUOTA_HARD_PERMISSION
 
 /* A quota's limits or usage. A field is -1 if it is not set. */
 struct quota {

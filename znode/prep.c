@@ -266,6 +266,9 @@ static enum zk_code prepare_create(struct prep_work *work,
     if (code != ZK_OK || !path_is_valid(path)) {
         return code != ZK_OK ? code : ZK_BAD_ARGUMENTS;
     }
+    if (!prep_may_store_data(work, path, create->data)) {
+        return ZK_NO_AUTH;
+    }
     entry = pending_entry_for_create(pending, path);
     if (entry == NULL) {
         return ZK_NODE_EXISTS;
@@ -373,7 +376,8 @@ static enum zk_code prepare_set_data(struct prep_work *work,
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
     node = pending_view(entry);
-    if (!prep_has_permission(work, node, ZK_PERM_WRITE)) {
+    if (!prep_has_permission(work, node, ZK_PERM_WRITE) ||
+        !prep_may_store_data(work, set->path, set->data)) {
         return ZK_NO_AUTH;
     }
     /* data_len includes the effect of outstanding proposals and of the earlier

@@ -93,9 +93,9 @@ bool prep_may_change_rules(const struct tree *tree,
  * subtree ACLs or quota limits is in flight, or a deletion that the limits do
  * not reflect yet, such as the close of a session with many ephemerals. */
 bool prep_can_accept_request(const struct prep *prep);
-/* Returns true if any client may change quota limits, as in ZooKeeper. This is
- * the case while no administrator is configured and no subtree ACL is
- * enforced. */
+/* Returns true if quota limits are not reserved for administrators. This is the
+ * case while no administrator is configured and no subtree ACL is enforced. A
+ * hard limit then still requires the ADMIN permission on the quota's path. */
 bool prep_anyone_may_set_quotas(const struct tree *tree,
                                 struct slice administrators);
 

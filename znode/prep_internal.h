@@ -148,6 +148,11 @@ enum zk_code prep_restore_znode(struct prep_work *work,
  * special rules for /zookeeper. Call this before looking up the znode. */
 enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
                                  enum zk_perm perm);
+/* Returns false if the data would set a hard quota, which blocks writes, and
+ * the client is neither an administrator nor has the ADMIN permission on the
+ * quota's path. If that path does not exist, its nearest ancestor decides. */
+bool prep_may_store_data(const struct prep_work *work, struct slice path,
+                         struct slice data);
 /* Validates the ACL of a create and stores it in txn. For a znode that defines
  * a subtree ACL, this also validates the rest of the request. */
 enum zk_code prep_create_acl(struct prep_work *work,

@@ -1,6 +1,8 @@
 /* Checks writes against the subtree ACLs on the leader, and protects the znodes
  * that define subtree ACLs, quotas and redactions. */
+#include "base/check.h"
 #include "proto/path.h"
+#include "proto/quota_limits.h"
 #include "proto/redaction.h"
 #include "znode/prep_internal.h"
 #include "znode/quota.h"
@@ -106,6 +108,48 @@ static enum zk_code authorize_quota_access(struct prep_work *work,
                                       context->author.auth_count)
                ? ZK_OK
                : ZK_NO_AUTH;
+}
+
+/* Finds the znode at path, or else its nearest ancestor. The binary search
+ * bounds the cost for a path with many components. */
+static void find_nearest_znode(const struct pending *pending, struct slice path,
+                               struct pending_view *nearest)
+{
+    size_t existing = 0, missing = path.len + 1, len;
+
+    CHECK(pending_find(pending, SLICE_LITERAL("/"), nearest));
+    while ((len = path_prefix_between(path, existing, missing)) > 0) {
+        struct pending_view view;
+
+        if (pending_find(pending, slice_make(path.ptr, len), &view)) {
+            *nearest = view;
+            existing = len;
+        } else {
+            missing = len;
+        }
+    }
+}
+
+bool prep_may_store_data(const struct prep_work *work, struct slice path,
+                         struct slice data)
+{
+    const struct prep_context *context = work->context;
+    struct quota_limits limits;
+    struct pending_view limited;
+
+    if (!quota_is_limits_path(path) ||
+        acl_auth_is_listed(context->administrators, context->author.auth,
+                           context->author.auth_count)) {
+        return true;
+    }
+    quota_limits_parse(data, &limits);
+    if (limits.count_hard < 0 && limits.bytes_hard < 0) {
+        return true;
+    }
+    find_nearest_znode(&work->prep->pending,
+                       slice_after(path_parent(path), QUOTA_ROOT.len),
+                       &limited);
+    return prep_has_permission(work, &limited, ZK_PERM_ADMIN);
 }
 
 enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,

@@ -56,6 +56,32 @@ static int64_t parse_limit(const char *text, const char *key)
     return limit;
 }
 
+/* Returns true unless the data sets a hard limit on a subtree that the client
+ * does not administer. */
+static bool may_store_data(struct write *w, struct slice path,
+                           struct slice data)
+{
+    const struct slice root = SLICE_LITERAL(MODEL_QUOTA_ROOT);
+    const char *text;
+
+    if (!path_is_within(path, root) || data.len == 0 ||
+        !slice_equal_text(path_name(path), "zookeeper_limits") ||
+        model_is_administrator(w->view)) {
+        return true;
+    }
+    path = slice_after(path_parent(path), root.len);
+    text = (const char *)join(w, "", data, "").ptr;
+    if (path.len == 0 || path_is_within(path, SLICE_LITERAL("/zookeeper")) ||
+        (parse_limit(text, "countHardLimit=") < 0 &&
+         parse_limit(text, "byteHardLimit=") < 0)) {
+        return true;
+    }
+    while (!write_draft(w, path)->exists) {
+        path = path_parent(path);
+    }
+    return model_acl_allows(w->view, write_draft(w, path)->acl, ZK_PERM_ADMIN);
+}
+
 static bool exceeds(int64_t used, int64_t more, int64_t limit)
 {
     return limit >= 0 && more > 0 && used + more > limit;
@@ -336,6 +362,9 @@ enum zk_code write_create(struct write *w, const struct client_request *request,
     if (code != ZK_OK) {
         return code;
     }
+    if (!may_store_data(w, path, data)) {
+        return ZK_NO_AUTH;
+    }
     parent = write_draft(w, path_parent(path));
     node = write_draft(w, path);
     if (node->exists) {
@@ -434,6 +463,9 @@ enum zk_code write_set_data(struct write *w,
     enum zk_code code = check_access(w, request->path, ZK_PERM_WRITE);
     struct model_state *node = write_draft(w, request->path);
 
+    if (code == ZK_OK && !may_store_data(w, request->path, request->data)) {
+        code = ZK_NO_AUTH;
+    }
     if (code == ZK_OK) {
         code = charge_quotas(w, request->path, 0,
                              (int64_t)request->data.len - node->data_len);

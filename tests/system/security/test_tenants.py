@@ -9,6 +9,8 @@ from kazoo.security import make_digest_acl_credential
 
 from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, Member
+from harness.processes import capture
+from harness.programs import CORRAL
 from harness.zkwire import NO_AUTH, NO_NODE, QUOTA_EXCEEDED
 
 SEQUENTIAL = 2
@@ -80,6 +82,57 @@ def test_new_quota_applies_to_requests_pipelined_after_it() -> None:
                                  flags=SEQUENTIAL)
     codes = [client.conn.read_reply().err for _ in range(21)]
     assert codes == [0, 0] + [QUOTA_EXCEEDED] * 19, codes
+
+
+def test_hard_quota_requires_admin_permission_on_its_path() -> None:
+    member = ENSEMBLE.followers()[0]
+    owner, other = Client(member, 'owner:pw'), Client(member, 'other:pw')
+    owner_id = make_digest_acl_credential('owner', 'pw')
+    limits = '/zookeeper/quota/owned/zookeeper_limits'
+    missing = '/zookeeper/quota/owned/a/b/zookeeper_limits'
+    # Everyone has every permission except ADMIN.
+    owner.create('/owned', acl=[(31, 'digest', owner_id),
+                                (15, 'world', 'anyone')])
+    for path in '/owned', '/owned/a', '/owned/a/b', '/unborn':
+        other.create('/zookeeper/quota' + path)
+    for hard in b'countHardLimit=0', b'count=5,bytes=-1=;byteHardLimit=9':
+        for path in limits, missing:
+            assert other.code('create', path, data=hard) == NO_AUTH
+        other.create(limits, data=b'count=5;countHardLimit=-1')
+        assert other.code('setData', limits, data=hard) == NO_AUTH
+        assert owner.code('setData', limits, data=hard) == 0
+        assert operator(member).code('setData', limits, data=hard) == 0
+        assert other.code('delete', limits) == 0
+    body = other.conn.ask('multi', ops=[
+        ('create', {'path': limits}),
+        ('setData', {'path': limits, 'data': hard})]).body
+    assert [result[2]['err'] for result in body['results']] == [0, NO_AUTH]
+    owner.create(missing, data=hard)
+    other.create('/zookeeper/quota/unborn/zookeeper_limits', data=hard)
+    other.create('/owned/open')
+    other.create('/zookeeper/quota/owned/open')
+    other.create('/zookeeper/quota/owned/open/zookeeper_limits', data=hard)
+
+
+def test_commands_cannot_set_a_hard_quota_on_a_foreign_path() -> None:
+    member = ENSEMBLE.leader()
+    quota = '/zookeeper/quota/foreign'
+
+    def anonymous(*words: str, status: int, text: str = '') -> Any:
+        return capture([CORRAL, '-s', member.hosts, *words], status,
+                       input=text)
+
+    member.corral('create', '/foreign')
+    member.corral('setacl', '/foreign', 'read')
+    assert 'ADMIN permission' in anonymous('quota', 'set', '/foreign', '-N',
+                                           '1', status=6).stderr
+    anonymous('quota', 'set', '/foreign', '-n', '1', status=0)
+    member.corral('quota', 'set', '/foreign', '-N', '1')
+    exported = anonymous('export', quota, status=0).stdout
+    member.corral('quota', 'delete', '/foreign')
+    anonymous('import', '-', status=6, text=exported)
+    assert Client(member).code('exists',
+                               quota + '/zookeeper_limits') == NO_NODE
 
 
 def assert_fenced(member: Member) -> None:

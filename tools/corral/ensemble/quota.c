@@ -54,9 +54,16 @@ static char *full_quota_path(struct cli *cli, const char *path)
 static int report_change_result(struct cli *cli, const struct cli_args *args,
                                 int code)
 {
-    return code == CORRAL_NO_AUTH
-               ? cli_fail_needs_admin_with(cli, args->name, QUOTA_PERMISSIONS)
-               : cli_fail(cli, code, "quota", args->words[0]);
+    int status;
+
+    if (code != CORRAL_NO_AUTH) {
+        return cli_fail(cli, code, "quota", args->words[0]);
+    }
+    status = cli_fail_needs_admin_with(cli, args->name, QUOTA_PERMISSIONS);
+    if (!cli->json) {
+        cli_notice(cli, QUOTA_HARD_PERMISSION);
+    }
+    return status;
 }
 
 /* ---- set ----------------------------------------------------------------- */
