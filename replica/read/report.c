@@ -4,9 +4,26 @@
 
 #include "base/array_size.h"
 #include "base/check.h"
+#include "proto/server_id.h"
 #include "replica/replica_internal.h"
 
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)
+
+/* Returns the highest ID that a joining server must not take, because a removed
+ * server with that ID would receive data again. An observer counts only if it
+ * has connected, so that failed joins do not use up the IDs. */
+static uint64_t highest_used_id(const struct replica *r)
+{
+    uint64_t highest = r->members.voter_id_max;
+
+    /* A join never chooses SERVER_NUMBER_MAX. */
+    for (uint64_t id = highest + 1; id < SERVER_NUMBER_MAX; id++) {
+        if (r->members.last_versions[id] != 0) {
+            highest = id;
+        }
+    }
+    return highest;
+}
 
 /* Returns the settings for corrald --join in one page. */
 static enum zk_code settings_report(struct replica *r, struct report_page *page)
@@ -14,7 +31,7 @@ static enum zk_code settings_report(struct replica *r, struct report_page *page)
     size_t start = page->lines->len;
 
     buf_printf(page->lines, "voterIdMax=%llu\n",
-               (unsigned long long)r->members.voter_id_max);
+               (unsigned long long)highest_used_id(r));
     buf_append(page->lines, r->config.shared_settings);
     return page->lines->len - start > page->bytes_max ? ZK_MARSHALLING_ERROR
                                                       : ZK_OK;

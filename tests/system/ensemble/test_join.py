@@ -439,16 +439,24 @@ def test_the_id_of_a_removed_server_is_not_reused(_: str) -> None:
         equal(Joiner(e).start().wait_voter(), 4)
 
 
-def test_removed_server_with_the_same_id_is_named(_: str) -> None:
-    named_tests.require_long()
-    # The ID of an observer is reused, because failed joins add observers.
-    with Ensemble(servers=2, observers=1, config=IMPATIENT).running() as e:
+def test_the_id_of_a_removed_observer_is_not_reused(_: str) -> None:
+    with Ensemble(servers=2, observers=1, config=SMALL).running() as e:
         e.servers[0].corral('server', 'remove', '3')
-        new = Joiner(e)
-        new.fails('no removed server 3 is still running')
-        equal(new.voters(), 2)
         e.servers[2].stop()
-        equal(new.start().wait_voter(), 3)
+        equal(Joiner(e).start().wait_voter(), 4)
+
+
+def test_a_running_removed_server_is_known_after_a_restart(_: str) -> None:
+    with Ensemble(servers=2, observers=1, config=SMALL).running() as e:
+        one, removed = e.servers[0], e.servers[2]
+        one.corral('server', 'remove', '3')
+        one.corral('create', '/private', 'written after the removal')
+        one.stop()
+        one.start().wait_serving()
+        one.wait_log('event=peer_up link=election id=3 ')
+        equal(Joiner(e).start().wait_voter(), 4)
+        assert not any(b'after the removal' in file.read_bytes()
+                       for file in Path(removed.data_dir).glob('log.*'))
 
 
 def test_zookeeper_is_refused(_: str) -> None:
