@@ -382,7 +382,6 @@ int boot_open(const struct config *config, struct membership *membership,
 
     *store = previous->store;
     *replica = NULL;
-    membership->was_replaced |= previous->replaced;
     if (previous->store == NULL) {
         err = open_store(config, membership, previous->replaced, store);
     }

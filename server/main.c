@@ -266,6 +266,8 @@ static int run_server(struct service *service)
     while (again) {
         archive_start(&service->config);
         err = loop_create(&service->config, &membership, &restart_state, &loop);
+        /* A later loop belongs to an ensemble that already exists. */
+        service->config.bootstrap = false;
         audit_write_server_event("serverStart",
                                  err == 0 ? "success" : "failure");
         again = err == 0;

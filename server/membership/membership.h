@@ -28,8 +28,6 @@ struct membership {
     bool ensemble;
     /* This server is following ZooKeeper, and has no clients or peers. */
     bool follows_sources;
-    /* True once a new ensemble has replaced this server's ensemble. */
-    bool was_replaced;
     struct server_line *servers; /* sorted by id */
     size_t servers_count;
     /* The group.N and weight.N lines or NULL, as in struct config. */
@@ -120,6 +118,7 @@ enum start_refusal {
     START_UNCONFIRMED_MEMBERS_FILE,
     START_QUARANTINED_MEMBER,
     START_NEEDS_OWN_LINE,
+    START_BOOTSTRAP_WITH_DATA,
     START_REVERTED,
 };
 

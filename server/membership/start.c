@@ -203,12 +203,27 @@ static enum start_refusal check_standalone(struct decision *decision,
     return START_ALLOWED;
 }
 
+/* Returns true if --bootstrap is left over from an earlier start. If the option
+ * stayed in the start command, the server could form an empty ensemble after it
+ * has lost its disk. */
+static bool bootstrap_is_left_over(struct decision *decision)
+{
+    const struct durable_state *durable = decision->facts->durable;
+
+    return decision->facts->config->bootstrap &&
+           (durable->zxid_last != 0 || durable->zxid_checkpoint != 0 ||
+            durable->recovering || ask(decision, FACT_QUARANTINED_AS_MEMBER));
+}
+
 /* Refuses to start if the configuration does not suit the data. */
 static enum start_refusal check_role(struct decision *decision,
                                      struct start_plan *plan)
 {
     const struct start_facts *facts = decision->facts;
 
+    if (bootstrap_is_left_over(decision)) {
+        return START_BOOTSTRAP_WITH_DATA;
+    }
     if (facts->config->sources_count == 0 &&
         cluster_is_following(facts->cluster_id)) {
         return START_UNFINISHED_MIGRATION;
@@ -229,7 +244,7 @@ static bool is_quarantined_member_alone(struct decision *decision)
            facts->durable->zxid_last == 0 &&
            facts->durable->zxid_checkpoint == 0 &&
            !membership_has_other_servers(facts->membership) && !config->joins &&
-           !config->bootstrap && config->sources_count == 0 &&
+           config->sources_count == 0 &&
            ask(decision, FACT_QUARANTINED_AS_MEMBER);
 }
 
@@ -324,6 +339,14 @@ void start_format_refusal(enum start_refusal refusal, uint64_t stored_id,
                      "voters, or 'corrald --new-ensemble' to continue from the "
                      "older copy and lose all later writes");
             break;
+        case START_BOOTSTRAP_WITH_DATA:
+            buf_append_text(
+                out, "--bootstrap is only for the first start of an ensemble, "
+                     "but this server has data, or its data was quarantined; "
+                     "remove the option from the start command. To form an "
+                     "empty ensemble instead, first move everything except "
+                     "myid out of dataDir and dataLogDir");
+            break;
     }
 }
 
@@ -368,8 +391,7 @@ static void decide_flags(struct decision *decision, struct start_plan *plan)
         planned.servers_count = 0;
         planned.ensemble = !config->standalone_enabled;
     }
-    /* An emptied server must wait for the new ensemble, and not form one. */
-    plan->bootstrap = config->bootstrap && !planned.was_replaced;
+    plan->bootstrap = config->bootstrap;
     /* A nonzero membership version means that the members were copied from an
      * existing ensemble. ZooKeeper also puts this version in the names of its
      * dynamic files. */

@@ -53,6 +53,29 @@ def test_unmodified_standalone_servers_form_an_ensemble() -> None:
         assert one.log_text().count('event=own_data_left') == 1
 
 
+def test_bootstrap_is_accepted_only_at_the_first_start() -> None:
+    def check_refused(member: Member) -> None:
+        assert member.start().wait_exit(60) == 1
+        member.wait_log('remove the option from the start command')
+
+    with Ensemble(servers=3, args=['--bootstrap']) as e:
+        one, two, three = e.servers
+        alone(one, ['ls', '/'])
+        for member in one, two:
+            member.start()
+        for member in one, two:
+            member.wait_serving()
+        one.corral('create', '/x', 'y')
+        three.start().wait_serving()
+        one.stop()
+        check_refused(one)
+        shell(CORRALD, '--quarantine', '--yes', one.config_path)
+        check_refused(one)
+        one.args = []
+        one.start().wait_serving()
+        assert one.corral('get', '/x') == 'y'
+
+
 def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
     with Ensemble(servers=3) as e:
         one, two, three = e.servers

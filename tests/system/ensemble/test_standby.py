@@ -165,15 +165,15 @@ def test_a_primary_region_that_kept_running_loses_its_writes_on_rejoining(
 
 
 def test_a_replaced_sole_voter_rejoins_although_it_may_bootstrap() -> None:
-    with Ensemble(servers=1, observers=1, config=ONE_VOTER).running() as e:
+    with Ensemble(servers=1, observers=1, config=ONE_VOTER,
+                  args=['--bootstrap']).running() as e:
         primary, standby = e.servers
         stop_when_current(standby)
-        primary.stop()
-        new_ensemble(standby, '--yes')
+        standby.args = []
+        new_ensemble(standby, answer='yes\n')
         standby.start().wait_serving()
         write(standby, '/standby')
-        primary.args.append('--bootstrap')
-        rejoin(primary.start())
+        rejoin(primary)
         equal(names(primary), ['standby'])
         equal(primary.log_text().count('event=replaced '), 1)
         keep_going(e)

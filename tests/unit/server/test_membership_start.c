@@ -158,7 +158,6 @@ Test(membership_start, an_emptied_member_does_not_run_alone)
 Test(membership_start, a_quarantined_member_does_not_run_alone)
 {
     const unsigned member = FACT(WAS_QUARANTINED) | FACT(QUARANTINED_AS_MEMBER);
-    bool *const intents[] = {&w.config.joins, &w.config.bootstrap};
     zxid_t *const zxids[] = {&w.durable.zxid_last, &w.durable.zxid_checkpoint};
 
     begin("a1 a3");
@@ -167,9 +166,9 @@ Test(membership_start, a_quarantined_member_does_not_run_alone)
     cr_expect_eq(decide(FACT(WAS_QUARANTINED)).refusal, START_ALLOWED);
     for (size_t i = 0; i < 2; i++) {
         cr_expect_eq(decide(member).refusal, START_QUARANTINED_MEMBER);
-        *intents[i] = true;
+        w.config.joins = true;
         cr_expect_eq(decide(member).refusal, START_ALLOWED);
-        *intents[i] = false;
+        w.config.joins = false;
         *zxids[i] = 1;
         cr_expect_eq(decide(member).refusal, START_ALLOWED);
         *zxids[i] = 0;
@@ -202,6 +201,25 @@ Test(membership_start, the_cluster_id_decides_about_a_migration)
     cr_expect_eq(decide(0).refusal, START_UNFINISHED_MIGRATION);
 }
 
+Test(membership_start, bootstrap_is_refused_at_later_starts)
+{
+    zxid_t *const zxids[] = {&w.durable.zxid_last, &w.durable.zxid_checkpoint};
+
+    begin("a1 a2 a3");
+    w.config.bootstrap = true;
+    w.durable.epoch_accepted = 1; /* The first election was interrupted. */
+    cr_expect_eq(decide(0).refusal, START_ALLOWED);
+    for (size_t i = 0; i < 2; i++) {
+        *zxids[i] = 1;
+        cr_expect_eq(decide(0).refusal, START_BOOTSTRAP_WITH_DATA);
+        *zxids[i] = 0;
+    }
+    cr_expect_eq(decide(FACT(QUARANTINED_AS_MEMBER)).refusal,
+                 START_BOOTSTRAP_WITH_DATA);
+    w.durable.recovering = true;
+    cr_expect_eq(decide(0).refusal, START_BOOTSTRAP_WITH_DATA);
+}
+
 Test(membership_start, an_empty_server_may_have_to_wait_for_an_ensemble)
 {
     begin("a1 a2 a3");
@@ -209,7 +227,7 @@ Test(membership_start, an_empty_server_may_have_to_wait_for_an_ensemble)
     cr_expect_not(decide(0).members_of_record || w.plan.wants_snapshot);
     cr_expect(w.plan.bootstrap);
     cr_expect(decide(FACT(WAS_QUARANTINED)).wants_snapshot);
-    w.membership.was_replaced = true;
+    w.config.bootstrap = false;
     cr_expect_not(decide(0).bootstrap);
     w.config.db_autocreate = false;
     cr_expect(decide(0).members_of_record);
