@@ -92,6 +92,18 @@ check_ports() {
         die "ports already in use:${taken%;}; use a different --base-port"
 }
 
+# Generates the secret with which the servers authenticate each other. Only a
+# new ensemble gets a secret, because servers that have joined an existing
+# ensemble would not know it.
+create_secret() {
+    [ ! -f "$dir/members" ] || return 0
+    secret=$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')
+    if [ ${#secret} != 64 ] ||
+        ! (umask 077 && echo "$secret" >"$dir/quorum.secret"); then
+        die "cannot generate $dir/quorum.secret"
+    fi
+}
+
 # Exits if the data directory was created for a different number of servers or
 # observers, because this script does not reconfigure an ensemble.
 check_members() {
@@ -114,6 +126,9 @@ write_configs() {
             echo "# This file is overwritten at each start. To add settings,"
             echo "# put them in extra.cfg in the parent directory."
             printf 'dataDir=%s/%s/data\n' "$dir" "$id" | sed 's/\\/\\\\/g'
+            [ ! -f "$dir/quorum.secret" ] ||
+                printf 'quorumSecretFile=%s/quorum.secret\n' "$dir" |
+                sed 's/\\/\\\\/g'
             echo "tickTime=2000"
             echo "initLimit=10"
             echo "syncLimit=5"
@@ -299,6 +314,7 @@ say_how() {
     say "Press Ctrl-C to stop all servers."
 }
 
+create_secret
 check_members
 check_ports
 write_configs

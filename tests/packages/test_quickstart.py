@@ -11,6 +11,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+from pathlib import Path
 from typing import Iterator
 
 from kazoo.client import KazooClient
@@ -239,6 +240,27 @@ def test_one_command_runs_an_ensemble_until_ctrl_c():
             os.kill(run.process.pid, signal.SIGTERM)
             assert run.end() == 0, run.text()
             assert run.members() == [], run.members()
+
+
+def test_only_a_new_ensemble_gets_a_generated_secret() -> None:
+    def run_with_secret(place: str, expected: bool) -> None:
+        with Run(place, free_base(3)) as run:
+            leader = run.wait_line('server ([123]) is the leader').group(1)
+            assert run.interrupt() == 0, run.text()
+        log = Path(place, 'data', leader, 'corrald.log').read_text()
+        assert ('secret=yes' in log) == expected, log
+
+    secrets = set()
+    for _ in range(2):
+        with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
+            file = Path(place, 'data', 'quorum.secret')
+            run_with_secret(place, True)
+            assert file.stat().st_mode & 0o777 == 0o600
+            secrets.add(file.read_text())
+            if len(secrets) == 1:
+                file.unlink()  # as in a directory that predates the secret
+                run_with_secret(place, False)
+    assert len(secrets) == 2
 
 
 def test_an_ensemble_runs_with_the_utilities_of_busybox() -> None:

@@ -102,6 +102,56 @@ def test_bundled_compose_file_keeps_data_across_restarts() -> None:
         run(*compose, 'down', '--volumes')
 
 
+def bundled_services() -> Dict[str, Any]:
+    with open(os.path.join(SOURCE, 'compose.yaml')) as file:
+        return dict(yaml.safe_load(file)['services'])
+
+
+def without_secret(service: Dict[str, Any]) -> Dict[str, Any]:
+    return {key: value for key, value in service.items()
+            if key not in ('entrypoint', 'command')}
+
+
+def test_bundled_compose_file_generates_and_requires_a_secret() -> None:
+    with Project(bundled_services()) as project:
+        project.up()
+        one, two, three = project.down_and_up()
+        for server in one, two, three:
+            assert 'secret=yes' in server.log()
+        assert one.exec('stat', '-c', '%a', '/secret/quorum.secret'
+                        ).stdout == '600\n'
+        three.stop()
+        for server in one, two:  # The requirement must survive a restart.
+            server.stop()
+            server.up()
+        one.wait_healthy()
+        create(one, '/private')
+        three.service = without_secret(three.service)
+        three.up()
+        wait_for(lambda: 'only one of the two servers uses a shared secret'
+                 in three.log(), 'the refusal', 60)
+        assert not exists(three, '/private')
+
+
+def test_bundled_compose_file_adds_the_secret_one_server_at_a_time() -> None:
+    new = bundled_services()
+    with Project({name: without_secret(service)
+                  for name, service in new.items()}) as project:
+        servers = project.up()
+        with client(*servers) as kazoo:
+            session = kazoo.client_id
+            for server in servers:
+                server.service = new[server.name]
+                project.compose('up', '--detach', '--no-deps', server.name)
+                for other in servers:
+                    other.wait_healthy()
+                kazoo.retry(kazoo.ensure_path, '/' + server.name)
+            assert kazoo.client_id == session
+        for server in servers:
+            wait_for(lambda: 'event=quorum_secret_required' in server.log(),
+                     'the requirement', 60)
+
+
 def test_curator_on_the_host_survives_restarts_of_the_bundled_file() -> None:
     compose = ['docker-compose', '--project-directory', SOURCE]
     hosts = 'localhost:2181,localhost:2182,localhost:2183'
@@ -128,8 +178,7 @@ def test_curator_on_the_host_survives_restarts_of_the_bundled_file() -> None:
 def test_the_sidecar_example_hides_restarts_from_kazoo() -> None:
     with open(os.path.join(SOURCE, 'contrib/docker/sidecar.yaml')) as file:
         services = yaml.safe_load(file)['services']
-    with open(os.path.join(SOURCE, 'compose.yaml')) as file:
-        services.update(yaml.safe_load(file)['services'])
+    services.update(bundled_services())
     with Project(services) as project:
         project.compose('up', '--detach')
         proxy, app, *servers = project.servers
