@@ -652,16 +652,6 @@ uint64_t servers_query_number(const struct server_access *access,
     return query_one_server(access, address).number;
 }
 
-bool servers_has_cluster_id(const struct server_access *access,
-                            const char *address,
-                            const uint8_t id[CLUSTER_ID_SIZE])
-{
-    struct server_data data = query_one_server(access, address).data;
-
-    return data.state == DATA_COMPLETE &&
-           memcmp(data.cluster_id, id, CLUSTER_ID_SIZE) == 0;
-}
-
 void servers_query_lock_wait(const struct server_access *access,
                              struct buf *text)
 {

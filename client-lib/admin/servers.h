@@ -61,11 +61,6 @@ int servers_query_status(const struct server_access *access,
  * are ignored. */
 uint64_t servers_query_number(const struct server_access *access,
                               const char *address);
-/* Returns true if the server at the client address "host:port" reports that its
- * data has this cluster ID. The hosts in access are ignored. */
-bool servers_has_cluster_id(const struct server_access *access,
-                            const char *address,
-                            const uint8_t id[CLUSTER_ID_SIZE]);
 /* Appends a description of the wait for locks after a recovery, if any of the
  * hosts in access reports that wait. Does not discover other servers. */
 void servers_query_lock_wait(const struct server_access *access,

@@ -3,6 +3,7 @@
 cannot reach any server may still be running."""
 
 import os
+import shutil
 
 from harness import named_tests, releases, zkwire
 from harness.checks import equal
@@ -12,6 +13,8 @@ from harness.kazoo_client import Kazoo
 from harness.keep_going import keep_going
 from harness.lock_wait import (TIMED_OUT, is_in_use, lock_holder, lock_wait,
                                recover)
+from harness.processes import capture
+from harness.programs import CORRALD
 from harness.server_process import ServerProcess
 
 LONG_WAIT = 'maxSessionTimeout=600000\n'
@@ -53,7 +56,7 @@ def test_without_the_wait_two_clients_hold_the_lock() -> None:
     assert holders_overlap(60000, '--no-lock-wait')
 
 
-def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
+def test_only_the_option_skips_the_wait() -> None:
     with CorralServer(LONG_WAIT) as server:
         backup = back_up(server)
         zkwire.open_session(server.address).must(
@@ -61,10 +64,12 @@ def test_without_ephemeral_znodes_only_the_option_starts_a_wait() -> None:
         server.corral('restore', '--yes', '--lock-wait', '--no-lock-wait',
                       backup, status=2)
         assert 'held back' in server.corral('restore', backup, status=2)
-        assert 'held back' not in server.corral('restore', '--yes', backup)
+        assert 'held back' not in server.corral('restore', '--yes',
+                                                '--no-lock-wait', backup)
         equal(lock_wait(server), None)
-        for _ in range(2):  # Both placeholder sessions have the same ID.
-            text = server.corral('restore', '--yes', '--lock-wait', backup)
+        # Both placeholder sessions have the same ID.
+        for words in [], ['--lock-wait']:
+            text = server.corral('restore', '--yes', *words, backup)
             session = lock_wait(server)['session']
             assert 'corral session close ' + session in text, text
             server.corral('session', 'close', session)
@@ -91,6 +96,31 @@ def test_a_backup_from_another_ensemble_starts_a_wait() -> None:
         for server in e.servers:
             server.corral('lock', '--wait', '0', '/lock', '--', 'true',
                           status=TIMED_OUT)
+
+
+def test_a_backup_from_another_import_of_the_same_data_starts_a_wait() -> None:
+    """Both servers have the same cluster ID, but neither knows the other's
+    lock holders."""
+    def corrald(server: ServerProcess, *words: str) -> None:
+        capture([CORRALD, *words, os.path.join(server.directory, 'zoo.cfg')],
+                status=0)
+
+    with CorralServer() as source, CorralServer() as old, \
+            CorralServer(LONG_WAIT) as new:
+        source.corral('create', '/app')
+        source.stop()
+        data = os.path.join(source.directory, 'zookeeper')
+        corrald(source, '--export', data)
+        for server in old, new:
+            server.stop()
+            shutil.rmtree(os.path.join(server.directory, 'data'))
+            corrald(server, '--import', data)
+            server.start()
+        backup = back_up(old)
+        abandon_ephemeral(old)
+        new.corral('restore', '--yes', backup)
+        new.corral('lock', '--wait', '0', '/lock', '--', 'true',
+                   status=TIMED_OUT)
 
 
 def test_the_wait_covers_the_longest_stored_session_timeout() -> None:

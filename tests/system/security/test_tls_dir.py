@@ -86,7 +86,7 @@ def test_only_the_administrator_can_write_to_a_new_ensemble() -> None:
         backup = os.path.join(e.directory, 'backup')
         corral(e, 'admin', 'backup', backup)
         assert 'Healthy' in corral(e, 'alice', 'status')
-        assert 'held back' not in corral(e, 'admin', 'restore', '-y', backup)
+        assert 'held back' in corral(e, 'admin', 'restore', '-y', backup)
         with tls_ensemble(servers=1).running() as new:
             assert 'held back' in corral(new, 'admin', 'restore', '-y', backup)
             equal(corral(new, 'alice', 'get', '/app/a').strip(), 'secret')

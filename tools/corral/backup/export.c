@@ -535,10 +535,8 @@ const struct cli_command cli_copy_commands[] = {
               "znodes. Only administrators can restore a backup. While a "
               "subtree ACL is enforced, a restore requires the superuser.\n"
               "\n"
-              "If the backup comes from another ensemble, or the replaced tree "
-              "contained ephemeral znodes, new locks and ephemeral znodes are "
-              "delayed for at least maxSessionTimeout, so that former lock "
-              "holders time out. The command itself does not wait. If such a "
-              "delay is already in progress, it restarts, even with "
-              "--no-lock-wait.\n"},
+              "New locks and ephemeral znodes are then delayed for at least "
+              "maxSessionTimeout, so that former lock holders time out. The "
+              "command itself does not wait. If such a delay is already in "
+              "progress, it restarts, even with --no-lock-wait.\n"},
     {0}};

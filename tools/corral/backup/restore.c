@@ -42,9 +42,8 @@ struct restore {
      * Errors are not reported during that search. */
     bool again;
     bool lock_wait_reported;
-    /* The wait for locks that the options select; see choose_first_step(). */
-    enum zk_restore_step first_step;
-    const uint8_t *cluster_id; /* Identifies the backup's ensemble. */
+    /* False if the user has chosen not to wait for former lock holders. */
+    bool delays_locks;
     /* The czxid of the new tree's config znode, or 0 if unknown. */
     int64_t zxid;
     int64_t before; /* The czxid of the old tree's config znode. */
@@ -78,8 +77,8 @@ const struct cli_option cli_restore_options[] = {
     {OPTION_MIN_ZXID, "min-zxid", "ZXID",
      .help = "make new zxids and fencing tokens greater than ZXID"},
     {OPTION_LOCK_WAIT, "lock-wait",
-     .help = "delay new locks even if the backup comes from this ensemble "
-             "and the replaced tree has no ephemeral znodes"},
+     .help = "delay new locks until former lock holders have timed out (the "
+             "default)"},
     {OPTION_NO_LOCK_WAIT, "no-lock-wait",
      .help = "do not delay new locks; use this option only if all former lock "
              "holders have stopped"},
@@ -88,17 +87,12 @@ const struct cli_option cli_restore_options[] = {
 static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
                             struct restore *restore)
 {
-    bool always = cli_has_opt(args, OPTION_LOCK_WAIT);
-    bool never = cli_has_opt(args, OPTION_NO_LOCK_WAIT);
-
-    if (always && never) {
+    restore->delays_locks = !cli_has_opt(args, OPTION_NO_LOCK_WAIT);
+    if (cli_has_opt(args, OPTION_LOCK_WAIT) && !restore->delays_locks) {
         return cli_error(
             cli, CLI_USAGE,
             "restore: --lock-wait and --no-lock-wait cannot be used together");
     }
-    restore->first_step = always  ? ZK_RESTORE_BEGIN_WAIT
-                          : never ? ZK_RESTORE_BEGIN_NO_WAIT
-                                  : ZK_RESTORE_BEGIN_WAIT_IF_HELD;
     return CLI_OK;
 }
 
@@ -177,7 +171,7 @@ static int read_fences(struct cli *cli, struct fence_list *fences)
 }
 
 static int confirm_restore(struct cli *cli, const char *name,
-                           const struct backup_file *file, bool may_wait)
+                           const struct backup_file *file, bool delays_locks)
 {
     struct fence_list fences = {0};
     char time[40], text[1024];
@@ -199,8 +193,8 @@ static int confirm_restore(struct cli *cli, const char *name,
                    "close all sessions.",
                    (int64_t)cli->answer->number + 1, cli->hosts, name, time);
     cli_warn(cli, text);
-    if (may_wait) {
-        cli_warn(cli, "New locks and other ephemeral znodes may then be held "
+    if (delays_locks) {
+        cli_warn(cli, "New locks and other ephemeral znodes will then be held "
                       "back for maxSessionTimeout (see --no-lock-wait).");
     }
     if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
@@ -273,21 +267,14 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
     }
 }
 
-/* Returns the step that begins the restore on the server at host. The tree of
- * one ensemble does not show the lock holders of another ensemble, so the
- * servers must wait unless the backup is known to be their own. */
-static enum zk_restore_step choose_first_step(struct cli *cli,
-                                              const struct restore *restore,
-                                              const char *host)
+/* Returns the step that begins the restore. The wait is needed even if the
+ * replaced tree has no locks, because another ensemble may have granted them.
+ * An equal cluster ID does not rule that out: all copies of a data directory
+ * and all imports of the same ZooKeeper data share their ID. */
+static enum zk_restore_step choose_first_step(const struct restore *restore)
 {
-    if (restore->again) {
-        return ZK_RESTORE_BEGIN_NO_WAIT;
-    }
-    if (restore->first_step == ZK_RESTORE_BEGIN_WAIT_IF_HELD &&
-        !cli_server_has_cluster_id(cli, host, restore->cluster_id)) {
-        return ZK_RESTORE_BEGIN_WAIT;
-    }
-    return restore->first_step;
+    return restore->delays_locks && !restore->again ? ZK_RESTORE_BEGIN_WAIT
+                                                    : ZK_RESTORE_BEGIN_NO_WAIT;
 }
 
 /* Connects to each of the hosts in turn and asks it to begin the restore, until
@@ -316,7 +303,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
             status = send_restore_step(cli, restore,
-                                       choose_first_step(cli, restore, host),
+                                       choose_first_step(restore),
                                        (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -612,8 +599,7 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
 int cli_restore(struct cli *cli, const struct cli_args *args)
 {
     struct backup_file file;
-    struct restore restore = {.hosts = cli->hosts,
-                              .cluster_id = file.head.cluster_id};
+    struct restore restore = {.hosts = cli->hosts};
     struct tree *tree = NULL;
     int status = backup_file_open(cli, args->words[0], &file);
     int code;
@@ -634,8 +620,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = replay_if_requested(cli, args, &file, &tree);
     }
     if (status == CLI_OK && !cli_has_opt(args, 'y')) {
-        status = confirm_restore(cli, args->words[0], &file,
-                                 !cli_has_opt(args, OPTION_NO_LOCK_WAIT));
+        status = confirm_restore(cli, args->words[0], &file, restore.delays_locks);
     }
     if (status == CLI_OK) {
         status = find_leader(cli, &restore);

@@ -132,17 +132,6 @@ uint64_t cli_query_server_number(struct cli *cli, const char *address)
     return number;
 }
 
-bool cli_server_has_cluster_id(struct cli *cli, const char *address,
-                               const uint8_t id[CLUSTER_ID_SIZE])
-{
-    struct server_login *logins = make_credentials(cli);
-    struct server_access access = make_server_access(cli, logins);
-    bool same = servers_has_cluster_id(&access, address, id);
-
-    mem_free(logins);
-    return same;
-}
-
 bool cli_report_lock_wait(struct cli *cli)
 {
     /* Unreachable servers are likely, and must not delay the command much. */

@@ -19,9 +19,6 @@ int cli_redact_on_all_servers(struct cli *cli,
                               struct reports *reports);
 /* Calls servers_query_number() with the options from the command line. */
 uint64_t cli_query_server_number(struct cli *cli, const char *address);
-/* Calls servers_has_cluster_id() with the options from the command line. */
-bool cli_server_has_cluster_id(struct cli *cli, const char *address,
-                               const uint8_t id[CLUSTER_ID_SIZE]);
 /* Returns true if the server with this ID reports that it is the leader. */
 bool cli_server_is_leader(struct cli *cli, const char *id);
 /* Returns true, after telling the user, if the servers are holding back locks
