@@ -18,6 +18,7 @@ corral_SOURCES = \
 	tools/corral/args.c \
 	tools/corral/backup/backup.c tools/corral/backup/backup.h \
 	tools/corral/backup/backup_file.c tools/corral/backup/backup_file.h \
+	tools/corral/backup/builtin_acls.c tools/corral/backup/builtin_acls.h \
 	tools/corral/recipes/barriers.c \
 	tools/corral/cert/cert.c \
 	tools/corral/cert/certificate.c tools/corral/cert/certificate.h \

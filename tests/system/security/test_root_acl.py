@@ -111,5 +111,36 @@ def test_tls_dir_protects_the_root_without_administrators() -> None:
         Cli('')('--socket', socket[-1], 'setacl', '/', 'world:anyone:r')
 
 
+def test_a_restore_does_not_open_the_builtin_znodes() -> None:
+    builtin = '/', '/zookeeper', '/zookeeper/quota'
+    with CorralServer() as source, CorralServer(ADMINISTRATORS) as target:
+        def acls() -> list:
+            return [target.corral('getacl', path) for path in builtin]
+
+        empty, used, closed = (source.directory + name
+                               for name in ('/empty', '/used', '/closed'))
+        source.corral('backup', empty)
+        source.corral('create', '/a', 'saved')
+        source.corral('set', '/', 'root')
+        source.corral('backup', used)
+        source.corral('setacl', '/', 'read')
+        source.corral('backup', closed)
+        bob = Cli(target.hosts, CORRAL_AUTH=BOB)
+        for path in builtin:
+            target.corral('setacl', path, 'world:anyone:r,%s:cdrwa' % APP)
+        before = acls()
+        # Bob is an administrator, but cannot read the password hash.
+        bob('restore', '--yes', used, status=DENIED)
+        bob('get', '/a', status=3)
+        for backup in empty, used:
+            assert 'keeping the current ACL of /,' in \
+                target.corral('restore', '--yes', backup)
+            equal(acls(), before)
+            Cli(target.hosts)('create', '/b', status=DENIED)
+        equal([bob('get', path) for path in ('/', '/a')], ['root', 'saved'])
+        target.corral('restore', '--yes', closed)
+        equal(acls(), [source.corral('getacl', '/'), *before[1:]])
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

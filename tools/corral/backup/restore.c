@@ -19,6 +19,7 @@
 #include "proto/txn.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
+#include "tools/corral/backup/builtin_acls.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "znode/tree.h"
@@ -51,6 +52,7 @@ struct restore {
     /* Hosts from /zookeeper/config, into which cli->hosts may point. */
     struct buf members;
     struct buf piece;
+    struct builtin_acls builtins;
     uint64_t bytes;
     /* Numbers of znodes read, and of the ephemerals among them, which are not
      * restored. */
@@ -383,7 +385,7 @@ static int buffer_znode_records(struct restore *restore, struct slice records,
         restore->brings_fences |= slice_equal_text(znode.path, FENCES_PATH);
         if (zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
             restore->ephemerals++;
-        } else {
+        } else if (!builtin_acls_take(&restore->builtins, &znode)) {
             record_put_raw(&restore->piece, entry.key, sealed);
         }
     }
@@ -454,7 +456,9 @@ static void buffer_znode(struct restore *restore, const struct tree *tree,
     record.ctime_ms = stat.ctime;
     record.mtime_ms = stat.mtime;
     record.acl = tree_acl(tree, znode_acl_id(node), &record.acl_count);
-    record_put_znode(&restore->piece, &record);
+    if (!builtin_acls_take(&restore->builtins, &record)) {
+        record_put_znode(&restore->piece, &record);
+    }
 }
 
 static int send_tree(struct cli *cli, struct restore *restore,
@@ -472,10 +476,19 @@ static int send_tree(struct cli *cli, struct restore *restore,
             status = send_chunk(cli, restore);
         }
     }
+    arena_destroy(arena);
+    return status;
+}
+
+/* Sends the built-in znodes, and any other records that are still buffered. */
+static int send_last_records(struct cli *cli, struct restore *restore)
+{
+    int status = builtin_acls_append(cli, restore->client, &restore->builtins,
+                                     &restore->piece);
+
     while (status == CLI_OK && restore->piece.len > 0) {
         status = send_chunk(cli, restore);
     }
-    arena_destroy(arena);
     return status;
 }
 
@@ -634,6 +647,9 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
                               : send_tree(cli, &restore, tree);
         cli_progress_end(&restore.progress);
     }
+    if (status == CLI_OK) {
+        status = send_last_records(cli, &restore);
+    }
     /* In the shell, Ctrl-C does not interrupt a restore that is held back. */
     if (status == CLI_OK && cli_is_interrupted(cli)) {
         status = cli_signal_exit_status(cli, cli->signal);
@@ -657,6 +673,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         cli->hosts = restore.hosts;
     }
     fence_list_deinit(&restore.fences);
+    builtin_acls_deinit(&restore.builtins);
     buf_deinit(&restore.piece);
     buf_deinit(&restore.members);
     mem_free(restore.given);
