@@ -114,7 +114,7 @@ def test_a_backup_from_another_import_of_the_same_data_starts_a_wait() -> None:
         for server in old, new:
             server.stop()
             shutil.rmtree(os.path.join(server.directory, 'data'))
-            corrald(server, '--import', data)
+            corrald(server, '--import', data, '--import-log', 'none')
             server.start()
         backup = back_up(old)
         abandon_ephemeral(old)
