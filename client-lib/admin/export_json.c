@@ -128,3 +128,27 @@ void export_json_fence(struct json *json, const struct export_fence *fence)
         json_acl(json, "acl", fence->acl.items, fence->acl.count, true);
     }
 }
+
+struct slice export_fence_ancestor(struct slice path, int levels)
+{
+    for (; levels > 0 && path.len > 1; levels--) {
+        path = path_parent(path);
+    }
+    return path;
+}
+
+struct slice export_hidden_fence(const struct export_node *node, bool is_root)
+{
+    int levels = node->details != NULL ? node->details->fence_levels
+                 : is_root             ? 0
+                                       : -1;
+
+    return levels == 0 || (levels > 0 && is_root)
+               ? export_fence_ancestor(slice_from_text(node->path), levels)
+               : (struct slice){0};
+}
+
+void export_json_hidden_fence(struct json *json, struct slice path)
+{
+    json_bytes(json, EXPORT_FENCE, path);
+}

@@ -70,6 +70,18 @@ struct export_fence export_fence_from_list(const struct listed_fence *fence);
 bool export_includes_fence(const char *root, const struct export_fence *fence);
 void export_json_fence(struct json *json, const struct export_fence *fence);
 
+/* A client that may not read the subtree ACLs exports only their paths, so that
+ * an import can refuse an unprotected destination.
+ *
+ * Returns the path that must be recorded before the znode, or an absent slice.
+ * The result points into node->path. is_root is true for the first znode of the
+ * export, which counts as protected if nothing is known about it. */
+struct slice export_hidden_fence(const struct export_node *node, bool is_root);
+/* Returns the ancestor that is `levels` above path. A subtree ACL above the
+ * chroot is recorded as "/". */
+struct slice export_fence_ancestor(struct slice path, int levels);
+void export_json_hidden_fence(struct json *json, struct slice path);
+
 /* The reasons for refusing an export from ClickHouse Keeper. */
 #define EXPORT_KEEPER_RISK                                                     \
     "the server appears to be ClickHouse Keeper, because /keeper/api_version " \

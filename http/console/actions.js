@@ -1,8 +1,8 @@
 /* Dialogs that create, copy, move, export and import znodes. Each dialog
  * asks for confirmation and then shows the progress of the operation. */
 import { api, apiPath, join, nameOf, parentOf } from "./api.js";
-import { createNodes, exportSiblings, moveSubtree, omitsFences, parseExport,
-    readSiblings } from "./copies.js";
+import { createNodes, exportSiblings, moveSubtree, parseExport, readSiblings }
+    from "./copies.js";
 import { createWithFences, escapesHiddenFence } from "./copy_fences.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
@@ -63,13 +63,16 @@ const FENCES_UNREADABLE = "The ensemble has subtree ACLs, which only a superuser
     + "read, and only if the console does not use a chroot.";
 
 /**
- * Warns the user if a copy or an export may lack subtree ACLs.
- * @param {boolean} omitted
+ * Throws if a znode would leave a subtree ACL that the user may not read.
+ * @param {string} verb
+ * @param {import("./copies.js").Copy} copy
+ * @param {import("./copies.js").Rename} rename
  */
-function reportOmittedFences(omitted) {
-    if (omitted) {
-        showToast("Subtree ACLs were not included, so a copy may be accessible to more "
-            + `clients than the original. ${FENCES_UNREADABLE}`, "error");
+function checkHiddenFences(verb, copy, rename) {
+    if (escapesHiddenFence(copy, rename)) {
+        throw new Error(`Nothing was ${verb}, because private znodes could become `
+            + `public. ${FENCES_UNREADABLE} Log in as a superuser, or export the znodes `
+            + "and use “corral import --no-subtree-acls”.");
     }
 }
 
@@ -137,10 +140,10 @@ export function copyNodes(paths) {
     return promptForTarget("Copy", paths,
         "The copy includes all descendants, except for ephemeral znodes.",
         async (copy, rename, status, signal) => {
+            checkHiddenFences("copied", copy, rename);
             await createWithFences(copy, rename,
                 () => createNodes(copy.nodes, rename, status, signal));
             reportSkippedEphemerals(copy.ephemerals);
-            reportOmittedFences(escapesHiddenFence(copy, rename));
         });
 }
 
@@ -160,12 +163,7 @@ export function moveNodes(paths) {
                 throw new Error(`Cannot move ${escapeInvisible(ephemerals[0].path)}: `
                     + "ephemeral znodes belong to their sessions.");
             }
-            if (escapesHiddenFence(copy, rename)) {
-                throw new Error("Nothing was moved, because the move could make private "
-                    + `znodes public. ${FENCES_UNREADABLE} Log in as a superuser, or copy `
-                    + "the znodes to a place that you know is protected and then delete "
-                    + "the originals.");
-            }
+            checkHiddenFences("moved", copy, rename);
             await createWithFences(copy, rename,
                 () => moveSubtree(nodes, rename, status, signal));
         });
@@ -187,16 +185,15 @@ export async function exportNodes(paths) {
                 escapeInvisible(top)}.`),
         h("p", { class: "hint" }, COPY_LIMITS_HINT),
     ], "Export", async (_form, status, signal) => {
-        const { file, fencesOmitted } = paths.length > 1
+        const file = paths.length > 1
             ? await exportSiblings(paths, signal)
-            : await api.call(apiPath("export", top), { signal }).then(async (response) =>
-                ({ file: await response.blob(), fencesOmitted: omitsFences(response) }));
+            : await api.call(apiPath("export", top), { signal })
+                .then((response) => response.blob());
 
         /* Parsing throws if the download was truncated. */
         parseExport(new Uint8Array(await file.arrayBuffer()));
         showProgress(status, "", 1);
         download(file, `${nameOf(top) || "root"}.jsonl`);
-        reportOmittedFences(fencesOmitted);
         return true;
     });
 }

@@ -6,11 +6,11 @@ import { showProgress, showToast } from "./dialogs.js";
 import { escapeInvisible, formatCount, toBase64 } from "./text.js";
 
 /** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, ttl_ms?: number, sequence?: number, fence_levels?: number, stat?: import("./api.js").Stat}} Exported */
-/** @typedef {{fence: string, trial?: boolean, acl: import("./api.js").Permission[]}} ExportedFence */
+/** @typedef {{fence: string, trial?: boolean, acl?: import("./api.js").Permission[]}} ExportedFence */
 /**
  * The contents of a subtree. Parents precede their children. "fences" lists the
- * subtree ACLs that affect the subtree, unless "fencesOmitted" is true because
- * the user may not read them.
+ * subtree ACLs that affect the subtree. They have no "acl" if the user who read
+ * the subtree may not read them. "fencesOmitted" is true if that is this user.
  * @typedef {{root: string, nodes: Exported[], ephemerals: Exported[], fences: ExportedFence[], fencesOmitted: boolean}} Copy
  */
 /** @typedef {(path: string) => string} Rename */
@@ -37,14 +37,6 @@ function emptyCopy(root) {
 }
 
 /**
- * Returns true if an export lacks subtree ACLs that may affect its znodes.
- * @param {Response} response
- */
-export function omitsFences(response) {
-    return response.headers.has("Corral-Fences");
-}
-
-/**
  * Reads all znodes of a subtree.
  * @param {string} path
  * @param {(count: number, bytes: number) => void} tell
@@ -55,7 +47,8 @@ export function omitsFences(response) {
 export async function readSubtree(path, tell, signal = undefined) {
     const response = await api.call(apiPath("export", path),
         { query: { stat: true, fenced: true }, signal });
-    const copy = { ...emptyCopy(path), fencesOmitted: omitsFences(response) };
+    const copy = { ...emptyCopy(path),
+        fencesOmitted: response.headers.has("Corral-Fences") };
     let whole = false, bytes = 0;
 
     for await (const line of readJsonLines(response)) {
@@ -114,15 +107,13 @@ export async function exportSiblings(paths, signal) {
             break; /* Only the first znode, which is the parent, is needed. */
         }
     }
-    const { nodes, ephemerals, fences, fencesOmitted } =
-        await readSiblings(paths, () => { }, signal);
+    const { nodes, ephemerals, fences } = await readSiblings(paths, () => { }, signal);
     const all = found.concat(nodes, ephemerals);
     const lines = [{ corral_export: 1, root }, ...fences,
         ...all.map((node) => ({ ...node, stat: undefined, fence_levels: undefined })),
         { nodes: all.length }];
 
-    return { file: new Blob(lines.map((line) => `${JSON.stringify(line)}\n`)),
-        fencesOmitted };
+    return new Blob(lines.map((line) => `${JSON.stringify(line)}\n`));
 }
 
 /**
@@ -264,8 +255,9 @@ function validateExportLine(line) {
  * @returns {string | null}
  */
 function validateFenceLine(line) {
-    if (line.acl === undefined || !["undefined", "boolean"].includes(typeof line.trial)) {
-        return "a subtree ACL must have an “acl”, and “trial” must be true or false";
+    if (!["undefined", "boolean"].includes(typeof line.trial) ||
+        (line.trial && line.acl === undefined)) {
+        return "“trial” must be true or false, and a dry run must have an “acl”";
     }
     return checkKeys(line, ["fence", "trial", "acl"]) ??
         validateExportLine({ path: line.fence, data: null, acl: line.acl });

@@ -47,6 +47,9 @@ function planFences(copy, rename, existing) {
 
     for (const top of topPaths(copy)) {
         for (const { fence: source, trial = false, acl } of copy.fences) {
+            if (acl === undefined) {
+                continue;
+            }
             const inherited = !coversPath(top, source);
             const fence = { path: rename(inherited ? top : source), trial, acl };
             const covering = existing.filter((other) =>
@@ -189,7 +192,16 @@ async function staysWithinFences({ nodes, fences }, rename) {
  * @param {() => Promise<void>} create creates the znodes
  */
 export async function createWithFences(copy, rename, create) {
-    const existing = copy.fences.length === 0 ? undefined
+    const hidden = copy.fences.filter(({ acl }) => acl === undefined);
+
+    /* The source of a copy or move is checked by escapesHiddenFence(). */
+    if (!copy.fencesOmitted &&
+        !await staysWithinFences({ ...copy, fences: hidden }, rename)) {
+        throw new Error("No znodes were created, because they would leave a subtree ACL "
+            + "that the exporting user could not read. Use “corral import”, either after "
+            + "protecting the destination or with --no-subtree-acls.");
+    }
+    const existing = copy.fences.length === hidden.length ? undefined
         : await api.json("/fences").catch(async (error) => {
             const covered = await staysWithinFences(copy, rename);
 

@@ -99,6 +99,7 @@ static void on_export_fences(void *arg, const struct corral_result *result)
     if (code == CORRAL_NO_AUTH || code == CORRAL_UNIMPLEMENTED ||
         (code == CORRAL_OK && client_has_chroot(call->client))) {
         http_add_header(call->request, "Corral-Fences", "omitted");
+        call->hides_fences = code != CORRAL_UNIMPLEMENTED;
         fence_list_deinit(call->fences);
     } else if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
         call_fail(call, code, call->path);

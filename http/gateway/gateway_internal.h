@@ -177,6 +177,7 @@ struct call {
     /* the subtree ACLs, saved while the servers' counts of denied requests are
      * collected, or until an export writes its first line */
     struct fence_list *fences;
+    bool hides_fences; /* an export may not read the subtree ACLs */
     struct children_pager children; /* used by /v1/children */
     struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;

@@ -76,12 +76,17 @@ static void write_export_fences(struct call *call)
 void subtree_write_export(struct call *call, const struct export_node *node)
 {
     int stat = http_query(call->request, "stat") != NULL ? EXPORT_STAT : 0;
+    struct slice fence = export_hidden_fence(node, !call->streams);
     struct json *json;
 
     if (!call->streams) {
         export_json_header(call_begin_reply(call, NULL), call->path);
         call_write_line(call);
         write_export_fences(call);
+    }
+    if (call->hides_fences && !slice_is_absent(fence)) {
+        export_json_hidden_fence(call_begin_reply(call, NULL), fence);
+        call_write_line(call);
     }
     json = call_begin_reply(call, NULL);
     export_json_node(json, node, EXPORT_ACL_LAST | stat);

@@ -94,7 +94,9 @@ def test_moves_and_imports_keep_znodes_private() -> None:
     page.click('dialog button', 'Cancel')
     root('get', '/moved', status=3)
     act('Copy', '/shop/cart', '/public')
-    page.see('Subtree ACLs were not included', '.toast')
+    page.see('Nothing was copied.*superuser', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    root('create', '/public', 'apples')
     for source, target in ('/public', '/shop/in'), ('/shop/in', '/shop/copy'):
         act('Move', source, target)
         page.see('^%s$' % target.rpartition('/')[2], '.node h1')
@@ -163,6 +165,9 @@ def test_a_tenant_can_import_only_within_the_exported_subtree_acl() -> None:
                      {'path': path, 'data': ''})
         page.see('No znodes were created', 'dialog .error')
         page.click('dialog button', 'Cancel')
+    import_lines({'fence': '/other'}, {'path': '/other/new', 'data': ''})
+    page.see('exporting user could not read', 'dialog .error')
+    page.click('dialog button', 'Cancel')
     # The second subtree ACL belonged to the chroot of the export.
     root('subtree-acl', 'set', '/', 'open')
     import_lines({'fence': '/', 'acl': 'open'}, {'fence': '/', 'acl': 'read'},

@@ -386,9 +386,8 @@ def test_exports_and_backups_include_subtree_acls() -> None:
         with open(after, 'rb') as backup:
             equal(root('backup', 'export', '-', '/shop', stdin=backup.read()),
                   root('backup', 'export', after, '/shop'))
-        says(people.shop, 0, 'subtree ACLs, which are not exported',
-             '-q', 'export', '/shop/cart', file)
-        says(people.stranger, 1, 'permission denied', 'import', file)
+        people.shop('export', '/shop/cart', file)
+        says(people.stranger, 6, 'subtree ACL of /shop', 'import', file)
         people.stranger('import', '--skip-existing', '--to', '/shop', file,
                         status=6)
         people.shop('import', '--to', '/shop/copy', file)
@@ -399,8 +398,10 @@ def test_exports_and_backups_include_subtree_acls() -> None:
                 equal(answer.lines()[1],
                       {'fence': '/shop', 'acl': [SHOP_ENTRY]})
                 assert 'Corral-Fences' not in answer.headers
-                equal(web('GET', url, **basic(SHOP)).headers['Corral-Fences'],
-                      'omitted')
+                answer = web('GET', url, **basic(SHOP))
+                equal(answer.headers['Corral-Fences'], 'omitted')
+                equal(answer.lines()[1],
+                      {'fence': '/shop/cart' if query else '/shop'})
         with Web('--servers', server.hosts + '/shop') as web:
             equal(web('GET', '/v1/export/cart',
                       **basic(SUPER)).headers['Corral-Fences'], 'omitted')
@@ -516,6 +517,42 @@ def test_a_tenant_can_import_wherever_the_exported_subtree_acl_applies(
         says(shop, 6, '--no-subtree-acls', 'import', '--to', '/shop/d', whole)
         root('subtree-acl', 'remove', '/shop/a')
         says(shop, 6, '--no-subtree-acls', 'import', '--skip-existing', whole)
+
+
+def test_the_export_of_a_tenant_needs_a_protected_destination() -> None:
+    with alone() as (server, people), alone() as (_, other):
+        root, shop = people.root, people.shop
+        file = server.directory + '/export'
+        root('subtree-acl', 'set', '/shop', SHOP_ACL)
+        other.root('deleteall', '/shop')
+        other.root('subtree-acl', 'set', '/safe', SHOP_ACL)
+        for words in ['/shop'], ['/shop/cart'], ['--at', 'now', '/shop/cart']:
+            shop('export', *words, file)
+            for user in shop, root:
+                says(user, 6, '--no-subtree-acls', 'import', '--to', '/x', file)
+                user('import', '--overwrite', file)
+                user('import', '--overwrite', '--to', '/shop/copy', file)
+                shop('deleteall', '/shop/copy')
+            for user in other.shop, other.root:
+                says(user, 6, '--no-subtree-acls', 'import', file)
+                user('import', '--to', '/safe', file)
+                user('deleteall', '/safe')
+        equal(other.root('ls', '/').split(), ['zookeeper'])
+        shop('import', '--no-subtree-acls', '--to', '/open', file)
+        # The export of an unprotected subtree can be imported anywhere.
+        shop('export', '/open', file)
+        other.anybody('import', file)
+        # A subtree ACL below the exported path counts too.
+        shop('export', '/', file)
+        says(other.root, 6, 'subtree ACL of /shop',
+             'import', '--overwrite', file)
+        other.root('subtree-acl', 'set', '/shop', SHOP_ACL)
+        other.root('import', '--overwrite', file)
+        # The subtree ACL is above the chroot.
+        jailed = Cli(server.hosts + '/shop/cart', CORRAL_AUTH='digest:' + SHOP)
+        jailed('export', '/', file)
+        jailed('import', '--to', '/inside', file)
+        says(shop, 6, '--no-subtree-acls', 'import', '--to', '/x', file)
 
 
 def test_the_subtree_acl_of_the_root_does_not_replace_that_of_a_chroot(

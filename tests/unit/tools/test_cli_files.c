@@ -145,7 +145,7 @@ Test(cli_export_format, parse_error_names_the_unknown_or_invalid_field)
          "\"::1\",\"perms\":\"r\",\"perm\":\"\"}]}",
          "\"perm\""},
         {"{\"corral_export\":1,\"root\":\"/\",\"no_acl\":true}", "\"no_acl\""},
-        {"{\"fence\":\"/a\"}", "\"acl\""},
+        {"{\"fence\":\"/a\",\"trial\":true}", "\"acl\""},
         {"{\"fence\":\"a\",\"acl\":\"read\"}", "\"fence\""},
         {"{\"fence\":\"/a\",\"acl\":[]}", "ACL"},
         {"{\"fence\":\"/a\",\"acl\":\"read\",\"path\":\"/a\"}", "\"path\""},

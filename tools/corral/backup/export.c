@@ -11,6 +11,7 @@
 #include "client-lib/keeper_ops.h"
 #include "client-lib/result.h"
 #include "client-lib/session/server_kind.h"
+#include "proto/path.h"
 #include "proto/record.h"
 #include "proto/txn.h"
 #include "tools/corral/atomic_file.h"
@@ -34,6 +35,8 @@ struct export
     /* True once a backup's /zookeeper/fences has been found to hold subtree
      * ACLs, rather than the znodes of an application. */
     bool has_fences;
+    /* True if the ensemble has subtree ACLs that this client may not read. */
+    bool hides_fences;
 };
 
 #define NO_ACL_OPTION                    \
@@ -63,9 +66,24 @@ static void write_line(struct export *export, struct export_node node)
     }
 }
 
+static void write_hidden_fence(const struct export *export, struct slice path)
+{
+    struct json json = cli_json_begin(NULL, NULL);
+
+    export_json_hidden_fence(&json, path);
+    cli_write_json(export->file, &json);
+}
+
 static void write_node(void *arg, const struct walk_node *node)
 {
-    write_line(arg, export_node_from_walk(node));
+    struct export *export = arg;
+    const struct export_node line = export_node_from_walk(node);
+    struct slice fence = export_hidden_fence(&line, export->nodes == 0);
+
+    if (export->hides_fences && !slice_is_absent(fence)) {
+        write_hidden_fence(export, fence);
+    }
+    write_line(export, line);
 }
 
 static void write_header(FILE *file, const char *path)
@@ -99,17 +117,16 @@ static void write_fence(const struct export *export,
     cli_write_json(export->file, &json);
 }
 
-/* Writes the current subtree ACLs that affect path. A client that cannot read
- * them gets a warning instead. Subtree ACLs must precede the znodes, so that a
+/* Writes the current subtree ACLs that affect path, or sets hides_fences if the
+ * client may not read them. Subtree ACLs must precede the znodes, so that a
  * truncated file does not lose them. Returns the exit status. */
-static int write_fences(struct cli *cli, const struct export *export,
+static int write_fences(struct cli *cli, struct export *export,
                         const char *path)
 {
     struct fence_list list = {0};
     char *chroot = cli_prepend_chroot(cli, "/");
     char *root = cli_prepend_chroot(cli, path);
     int code = export->no_acl ? CORRAL_OK : cli_fences_read(cli, path, &list);
-    char *warning;
 
     for (size_t i = 0; code == CORRAL_OK && i < list.count; i++) {
         struct export_fence fence = export_fence_from_list(&list.items[i]);
@@ -128,18 +145,13 @@ static int write_fences(struct cli *cli, const struct export *export,
     fence_list_deinit(&list);
     mem_free(root);
     mem_free(chroot);
-    if (code != CORRAL_NO_AUTH && code != CORRAL_UNIMPLEMENTED) {
-        return cli_fail(cli, code, "export", path);
+    export->hides_fences = code == CORRAL_NO_AUTH;
+    if (code == CORRAL_UNIMPLEMENTED) {
+        cli_warn(cli, "the ensemble has subtree ACLs, which are not exported "
+                      "because this server does not enforce them");
+        return CLI_OK;
     }
-    warning = text_printf(
-        "the ensemble has subtree ACLs, which are not exported because "
-        "%s; an imported copy may be accessible to more clients than "
-        "the original",
-        code == CORRAL_NO_AUTH ? "only the superuser can read them"
-                               : "this server does not support them");
-    cli_warn(cli, warning);
-    mem_free(warning);
-    return CLI_OK;
+    return export->hides_fences ? CLI_OK : cli_fail(cli, code, "export", path);
 }
 
 /* ---- from the history ---------------------------------------------------- */
@@ -178,6 +190,27 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
     }
 }
 
+/* Returns the path of the subtree ACL that covers root or its nearest existing
+ * ancestor. The history does not show which znodes are protected, so root
+ * itself counts as protected if no such subtree ACL is found. */
+static struct slice find_hidden_fence(struct corral *client, const char *root)
+{
+    struct slice path = slice_from_text(root);
+
+    for (;; path = path_parent(path)) {
+        char *text = text_copy(path);
+        int levels, code = cli_read_fence_levels(client, text, &levels);
+
+        mem_free(text);
+        if (levels >= 0) {
+            return export_fence_ancestor(path, levels);
+        }
+        if (code != CORRAL_NO_NODE || path.len == 1) {
+            return slice_from_text(root);
+        }
+    }
+}
+
 static int export_from_history(struct cli *cli, const struct cli_args *args,
                                struct export *export)
 {
@@ -197,6 +230,9 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
     if (status == CLI_OK) {
         write_header(export->file, path);
         status = write_fences(cli, export, path);
+    }
+    if (status == CLI_OK && export->hides_fences) {
+        write_hidden_fence(export, find_hidden_fence(cli->client, path));
     }
     if (status == CLI_OK) {
         status = cli_read_at_walk(cli, &past, &walk);
@@ -497,7 +533,7 @@ const struct cli_command cli_copy_commands[] = {
      .notes = "The export contains the znode and its descendants, except "
               "/zookeeper. Without --at, an export can include changes that "
               "were made while it was running. Only the superuser can export "
-              "subtree ACLs. If password hashes in an ACL are hidden from you, "
+              "the entries of subtree ACLs. If password hashes in an ACL are hidden from you, "
               "the export fails unless you specify --no-acl. FILE gets mode "
               "0600.\n"},
     {"import",

@@ -68,13 +68,17 @@ static const char *parse_node(struct export_line *node, struct buf *why)
 
 static const char *parse_fence(struct export_line *line, struct buf *why)
 {
+    cJSON *acl = cJSON_GetObjectItemCaseSensitive(line->json, "acl");
+
     line->fence = input_text(line->json, EXPORT_FENCE);
     line->trial = input_bool(line->json, "trial");
     if (!path_is_valid(slice_from_text(line->fence))) {
         return "\"" EXPORT_FENCE "\" is not a valid znode path";
     }
-    (void)input_parse_acl(cJSON_GetObjectItemCaseSensitive(line->json, "acl"),
-                          &line->acl, why);
+    if (acl == NULL) {
+        return line->trial ? "a dry-run subtree ACL must have an \"acl\"" : NULL;
+    }
+    (void)input_parse_acl(acl, &line->acl, why);
     return NULL;
 }
 
@@ -93,7 +97,7 @@ static void parse_line_object(struct export_line *node, struct buf *why)
                      : NULL;
     } else if (has_key(json, EXPORT_FENCE) ||
                has_key(json, EXPORT_FENCE "_base64")) {
-        reason = input_validate_object(json, EXPORT_FENCE " acl", "trial", why)
+        reason = input_validate_object(json, EXPORT_FENCE, "acl trial", why)
                      ? parse_fence(node, why)
                      : NULL;
     } else if (has_key(json, EXPORT_END) && !has_key(json, "path")) {

@@ -25,7 +25,8 @@ struct export_line {
     int64_t ttl_ms;
     const void *data;
     size_t len;
-    /* The ACL of the znode or subtree; an empty list means the open ACL. */
+    /* The ACL of the znode or subtree. An empty list means the open ACL for a
+     * znode, and unknown entries for a subtree ACL. */
     struct corral_acl_list acl;
 };
 /* Parses one line into node, which the caller must release with

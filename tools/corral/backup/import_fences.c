@@ -9,9 +9,6 @@
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/admin/fence_change.h"
-#include "client-lib/restore_znode.h"
-#include "client-lib/session/server_kind.h"
-#include "client-lib/wait.h"
 #include "proto/path.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/ensemble/fence.h"
@@ -265,32 +262,6 @@ static int add_fence(struct fence_plan *plan, const struct export_line *line)
 
 /* ---- Importing without permission to read the subtree ACLs ---- */
 
-struct levels_call {
-    struct waiter *waiter;
-    int levels;
-};
-
-static void on_fence_levels(void *arg, int code,
-                            const struct corral_entry *entry, int fence_levels)
-{
-    struct levels_call *call = arg;
-
-    (void)entry;
-    call->levels = fence_levels;
-    waiter_complete_with_code(call->waiter, code);
-}
-
-static int read_fence_levels(struct corral *client, const char *path,
-                             int *levels)
-{
-    struct levels_call call = {.waiter = waiter_create()};
-    int code = client_get_znode(client, path, on_fence_levels, &call);
-
-    code = waiter_wait_and_release(call.waiter, code, NULL);
-    *levels = code == CORRAL_OK ? call.levels : -1;
-    return code;
-}
-
 /* Returns the distance from path up to the innermost enforced subtree ACL, or
  * -1 if none is known. The servers reveal the distance only for an existing
  * znode, so an empty ephemeral znode is briefly created if path is missing. */
@@ -300,14 +271,14 @@ static int find_fence_levels(const struct fence_plan *plan, const char *path)
     struct corral *client = plan->client;
     int levels;
 
-    if (read_fence_levels(client, path, &levels) != CORRAL_NO_NODE) {
+    if (cli_read_fence_levels(client, path, &levels) != CORRAL_NO_NODE) {
         return levels;
     }
     cli_explain_lock_wait(plan->import->cli, client);
     if (corral_create_wait(client, path, "", 0, &options, NULL) != CORRAL_OK) {
         return levels;
     }
-    (void)read_fence_levels(client, path, &levels);
+    (void)cli_read_fence_levels(client, path, &levels);
     return corral_delete_wait(client, path, 0) == CORRAL_OK ? levels : -1;
 }
 
@@ -345,17 +316,70 @@ static bool still_covers_target(const struct fence_plan *plan,
            path_depth(slice_from_text(path)) + 1;
 }
 
-/* Returns true if the znodes return to their original path on Corral, and the
- * subtree ACL belongs to an ancestor, which the user may be unable to read. The
- * subtree ACL normally still exists, because a deletion does not remove it. */
+/* Returns true if the znodes return to their original path, and the subtree ACL
+ * of their ancestor or a deeper one covers that path. Unlike
+ * still_covers_target(), this needs no permission on the ancestor. */
 static bool restores_below_fence(const struct fence_plan *plan,
                                  const struct planned_fence *fence)
 {
-    enum server_kind kind;
+    int levels = fence->inherited && plan->import->to == NULL
+                     ? find_fence_levels(plan, fence->target)
+                     : -1;
 
-    return fence->inherited && plan->import->to == NULL &&
-           client_identify_server_wait(plan->client, &kind) == CORRAL_OK &&
-           kind == SERVER_CORRAL;
+    return levels >= 0 &&
+           (size_t)levels + path_depth(slice_from_text(fence->source)) <=
+               path_depth(slice_from_text(fence->target));
+}
+
+/* ---- Subtree ACLs whose entries the exporting user could not read ---- */
+
+static bool is_hidden(const struct planned_fence *fence)
+{
+    return fence->line->acl.count == 0;
+}
+
+/* Returns true if the target has its own subtree ACL, or is below the original
+ * one. */
+static bool is_listed_as_protected(const struct fence_plan *plan,
+                                   const struct planned_fence *fence)
+{
+    bool may_be_above = strcmp(fence->line->fence, "/") == 0;
+
+    for (size_t i = 0; i < plan->existing.count; i++) {
+        const struct listed_fence *other = &plan->existing.items[i];
+
+        if (other->kind == FENCE_ENFORCED &&
+            cli_path_is_within(fence->target, other->path) &&
+            (strcmp(other->path, fence->target) == 0 ||
+             strcmp(other->path, fence->source) == 0 ||
+             (may_be_above &&
+              cli_path_is_within(fence->source, other->path)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Refuses the import unless the destination is already protected. code is the
+ * result of listing the subtree ACLs. Returns the exit status. */
+static int check_hidden_fence(const struct fence_plan *plan,
+                              const struct planned_fence *fence, int code)
+{
+    if (code != CORRAL_OK && code != CORRAL_NO_AUTH) {
+        return refuse_with_remedy(plan, code, fence->source,
+                                  fence_list_explain_error(code));
+    }
+    if (code == CORRAL_OK ? is_listed_as_protected(plan, fence)
+                          : restores_below_fence(plan, fence) ||
+                                still_covers_target(plan, fence) ||
+                                find_fence_levels(plan, fence->target) == 0) {
+        return CLI_OK;
+    }
+    return refuse_with_remedy(
+        plan, CORRAL_NO_AUTH, fence->source,
+        "the exporting user could not read subtree ACLs, so the destination "
+        "must already have one (run 'corral subtree-acl set' as the "
+        "superuser)");
 }
 
 /* ---- Running the plan ---- */
@@ -368,7 +392,9 @@ static int plan_and_set_fences(struct fence_plan *plan)
     for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
         struct planned_fence *fence = &plan->items[i];
 
-        if (code == CORRAL_OK) {
+        if (is_hidden(fence)) {
+            status = check_hidden_fence(plan, fence, code);
+        } else if (code == CORRAL_OK) {
             status = plan_fence(plan, fence);
         } else if (fence->line->trial) {
             fence->needed = !fence->inherited;

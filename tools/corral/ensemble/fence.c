@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
 #include "client-lib/admin/fence_change.h"
+#include "client-lib/restore_znode.h"
+#include "client-lib/wait.h"
 #include "proto/path.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
@@ -38,6 +40,31 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
     whole = cli_prepend_chroot(cli, path);
     code = fence_list_read_wait(client, whole, list);
     mem_free(whole);
+    return code;
+}
+
+struct levels_call {
+    struct waiter *waiter;
+    int levels;
+};
+
+static void on_fence_levels(void *arg, int code,
+                            const struct corral_entry *entry, int fence_levels)
+{
+    struct levels_call *call = arg;
+
+    (void)entry;
+    call->levels = fence_levels;
+    waiter_complete_with_code(call->waiter, code);
+}
+
+int cli_read_fence_levels(struct corral *client, const char *path, int *levels)
+{
+    struct levels_call call = {.waiter = waiter_create()};
+    int code = client_get_znode(client, path, on_fence_levels, &call);
+
+    code = waiter_wait_and_release(call.waiter, code, NULL);
+    *levels = code == CORRAL_OK ? call.levels : -1;
     return code;
 }
 
