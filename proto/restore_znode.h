@@ -20,6 +20,10 @@ enum zk_restore_znode_flag {
  * numbers and history entries represent somewhat higher values exactly. */
 #define ZK_SEQUENCE_RAISE_MAX INT64_C(1000000000000000)
 
+/* The servers never delete a container whose aversion is at least this value
+ * (see znode/prep_retain.c). restoreZnode cannot set an aversion. */
+#define CONTAINER_RETAINED_AVERSION 1000000000
+
 /* A permission bit that grants nothing. The bit marks the temporary entries at
  * the end of an unfinished znode's ACL. */
 #define ZK_PERM_UNFINISHED (1 << 30)

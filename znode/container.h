@@ -9,12 +9,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/restore_znode.h"
+
 struct tree;
 struct znode;
-
-/* The servers never delete a container whose aversion is at least this value
- * (see prep_retain.c). */
-#define CONTAINER_RETAINED_AVERSION 1000000000
 
 bool container_is_retained(uint64_t owner, int32_t aversion);
 

@@ -22,7 +22,7 @@ struct export_node export_node_from_walk(const struct walk_node *node)
         .data = slice_make(content->data, content->data_len),
         .acl = {.items = node->acl->acl, .count = node->acl->acl_count},
         .sequence = details.sequence,
-        .kind = details.kind,
+        .kind = kind_to_recreate(details.kind, content->stat->aversion),
         .ttl_ms = details.ttl_ms,
         .stat = content->stat,
         .details = node->details};
@@ -30,14 +30,14 @@ struct export_node export_node_from_walk(const struct walk_node *node)
 
 struct export_node export_node_from_entry(const struct corral_entry *entry)
 {
-    return (struct export_node){.path = entry->path,
-                                .data =
-                                    slice_make(entry->data, entry->data_len),
-                                .acl = entry->acl,
-                                .sequence = entry_sequence(entry),
-                                .kind = entry->node_kind,
-                                .ttl_ms = entry->ttl_ms,
-                                .stat = &entry->stat};
+    return (struct export_node){
+        .path = entry->path,
+        .data = slice_make(entry->data, entry->data_len),
+        .acl = entry->acl,
+        .sequence = entry_sequence(entry),
+        .kind = kind_to_recreate(entry->node_kind, entry->stat.aversion),
+        .ttl_ms = entry->ttl_ms,
+        .stat = &entry->stat};
 }
 
 struct corral_acl_list export_final_acl(struct corral_acl_list acl)

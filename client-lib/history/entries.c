@@ -92,6 +92,13 @@ int64_t entry_sequence(const struct corral_entry *entry)
            twice / 2;
 }
 
+enum corral_kind kind_to_recreate(enum corral_kind kind, int32_t aversion)
+{
+    return kind == CORRAL_CONTAINER && aversion >= CONTAINER_RETAINED_AVERSION
+               ? CORRAL_PERSISTENT
+               : kind;
+}
+
 enum corral_why entry_missing_data_reason(const struct corral_entry *entry)
 {
     return (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0   ? CORRAL_WHY_FORGOTTEN

@@ -30,6 +30,10 @@ struct corral_acl_list entry_masked_acl(struct arena *arena,
 
 /* Returns the number of the znode's next sequential child. */
 int64_t entry_sequence(const struct corral_entry *entry);
+/* Returns the kind with which to re-create a znode. A container that the
+ * servers keep, for example because it holds a counter, must become persistent,
+ * because a new container would be deleted. */
+enum corral_kind kind_to_recreate(enum corral_kind kind, int32_t aversion);
 /* Returns the reason why the entry's data is unavailable (redacted or lost), or
  * CORRAL_WHY_NONE if neither applies. */
 enum corral_why entry_missing_data_reason(const struct corral_entry *entry);

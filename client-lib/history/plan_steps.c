@@ -206,7 +206,10 @@ static void add_update_steps(struct plan_row *row)
                      ? CORRAL_WHY_CHANGED
                      : acl_skip_reason(then));
     }
-    if (then->node_kind != now->node_kind || then->ttl_ms != now->ttl_ms) {
+    if ((then->node_kind != now->node_kind &&
+         kind_to_recreate(then->node_kind, then->stat.aversion) !=
+             now->node_kind) ||
+        then->ttl_ms != now->ttl_ms) {
         add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_KIND);
     }
 }

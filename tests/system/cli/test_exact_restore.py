@@ -178,6 +178,22 @@ def wait_for_an_expiry_pass(conn: Conn) -> None:
     wait_for(lambda: not exists(conn, '/sentinel'), 'a TTL znode to expire')
 
 
+def test_a_counter_in_a_container_survives_being_restored() -> None:
+    def restore_from_history(conn: Conn, cli: Cli, path: str) -> None:
+        exported = cli(*BOB, 'export', '--at', 'now', path)
+        cli(*BOB, 'deleteall', path)
+        cli(*BOB, 'import', stdin=exported.encode())
+
+    with served(EXPIRY) as (conn, cli):
+        for restore in (restore_by_import, restore_from_history,
+                        restore_by_undo, restore_by_revert):
+            path = create(conn, '/' + restore.__name__, CONTAINER)
+            cli('counter', path, '7')
+            restore(conn, cli, path)
+            wait_for_an_expiry_pass(conn)
+            equal(cli('counter', path, '1').strip(), '8', path)
+
+
 def test_an_interrupted_undo_or_revert_is_safe_and_can_be_repeated() -> None:
     large = b'x' * 12000
     with served(SMALL + EXPIRY) as (conn, cli):

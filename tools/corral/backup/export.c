@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
+#include "client-lib/history/entries.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/result.h"
 #include "client-lib/session/server_kind.h"
@@ -371,7 +372,7 @@ static void write_node_record(struct export *export, const char *root,
         .data = record->data,
         .acl = convert_acl(record, arena),
         .sequence = (int64_t)record->sequence,
-        .kind = kinds[kind],
+        .kind = kind_to_recreate(kinds[kind], record->aversion),
         .ttl_ms =
             kind == ZK_NODE_TTL ? zk_owner_ttl_ms(record->ephemeral_owner) : 0,
     };
@@ -533,7 +534,8 @@ const struct cli_command cli_copy_commands[] = {
      .notes = "The export contains the znode and its descendants, except "
               "/zookeeper. Without --at, an export can include changes that "
               "were made while it was running. Only the superuser can export "
-              "the entries of subtree ACLs. If password hashes in an ACL are hidden from you, "
+              "the entries of subtree ACLs. If password hashes in an ACL are "
+              "hidden from you, "
               "the export fails unless you specify --no-acl. FILE gets mode "
               "0600.\n"},
     {"import",

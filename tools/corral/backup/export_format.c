@@ -76,7 +76,8 @@ static const char *parse_fence(struct export_line *line, struct buf *why)
         return "\"" EXPORT_FENCE "\" is not a valid znode path";
     }
     if (acl == NULL) {
-        return line->trial ? "a dry-run subtree ACL must have an \"acl\"" : NULL;
+        return line->trial ? "a dry-run subtree ACL must have an \"acl\""
+                           : NULL;
     }
     (void)input_parse_acl(acl, &line->acl, why);
     return NULL;

@@ -304,8 +304,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
             if (!restore->again && !restore->lock_wait_reported) {
                 restore->lock_wait_reported = cli_report_lock_wait(cli);
             }
-            status = send_restore_step(cli, restore,
-                                       choose_first_step(restore),
+            status = send_restore_step(cli, restore, choose_first_step(restore),
                                        (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -633,7 +632,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = replay_if_requested(cli, args, &file, &tree);
     }
     if (status == CLI_OK && !cli_has_opt(args, 'y')) {
-        status = confirm_restore(cli, args->words[0], &file, restore.delays_locks);
+        status =
+            confirm_restore(cli, args->words[0], &file, restore.delays_locks);
     }
     if (status == CLI_OK) {
         status = find_leader(cli, &restore);
