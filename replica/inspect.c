@@ -122,6 +122,7 @@ void inspect_server(const struct replica *replica,
                            replica->tree, replica->config.administrators),
         .root_open = replica->config.restricts_root &&
                      replica->service.serving && access_root_is_open(replica),
+        .backup_time_ms = replica->backup_time_ms,
         .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),

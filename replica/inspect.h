@@ -79,6 +79,9 @@ struct inspect_server {
     /* True if config.restricts_root is set, but the ACL of "/" grants ADMIN to
      * everyone. */
     bool root_open;
+    /* The wall-clock time at which the latest backup that this server has sent
+     * completely began, or 0. */
+    int64_t backup_time_ms;
     uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */
     zxid_t zxid;                    /* The last applied zxid. */
     zxid_t zxid_logged, zxid_committed;

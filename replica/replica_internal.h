@@ -173,6 +173,7 @@ struct replica {
     struct checkpoint checkpoint;
     struct cleanup cleanup;
     struct backup *backups;
+    int64_t backup_time_ms; /* See inspect_server.backup_time_ms. */
     struct finds *finds;
     struct restore *restore;
     struct staged_restore staged;

@@ -349,11 +349,22 @@ void diagnose_absent_members(struct server_state *states, size_t count)
     }
 }
 
-void diagnose_archives(struct server_state *states, size_t count)
+bool diagnose_archives(struct server_state *states, size_t count)
 {
+    int64_t backup_time = 0;
+    bool any_gap = false;
+
+    /* A backup from any server makes earlier gaps irrelevant. */
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].backup_time > backup_time) {
+            backup_time = states[i].backup_time;
+        }
+    }
     for (size_t i = 0; i < count; i++) {
         struct server_state *state = &states[i];
+        bool has_gap = state->archive_lost_time > backup_time;
 
+        any_gap |= has_gap;
         if (state->problem[0] == '\0' && state->archive_failure[0] != '\0') {
             (void)snprintf(state->problem, sizeof(state->problem),
                            "cannot archive the transaction log: %s",
@@ -364,13 +375,13 @@ void diagnose_archives(struct server_state *states, size_t count)
                 "ReadWritePaths and restart the service; see "
                 "docs/operate/backup.md, \"Point-in-time recovery\"";
         } else if (state->problem[0] == '\0' && state->warning[0] == '\0' &&
-                   state->archive_lost > 0) {
+                   has_gap) {
             (void)snprintf(state->warning, sizeof(state->warning),
                            "the archive of the transaction log has a gap");
-            state->advice = "take a new backup; this warning remains until the "
-                            "server restarts";
+            state->advice = "take a new backup";
         }
     }
+    return any_gap;
 }
 
 int64_t diagnose_slow_disk_ms(const struct server_state *state)

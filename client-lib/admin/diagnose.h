@@ -133,7 +133,9 @@ struct server_state {
     /* True if the server is the only voter, but another server also leads. */
     bool competing_leader;
     char archive_failure[80]; /* why archiving fails; empty if it does not */
-    int64_t archive_lost;     /* log segments not archived since startup */
+    /* The wall-clock times at which the archive last lost a log segment, and at
+     * which the server's latest backup began. Not positive if there is none. */
+    int64_t archive_lost_time, backup_time;
     /* The number of servers that replicate from this server without being
      * members, and their IDs and hosts, as in "4 10.0.0.4, 5 10.0.0.5". Servers
      * that require authentication omit the list. */
@@ -231,9 +233,10 @@ bool diagnose_all_members_connected(const struct server_state *state);
  * queried. Call this function after diagnose_ensemble(). */
 void diagnose_absent_members(struct server_state *states, size_t count);
 /* Records a problem for each server whose archive fails, or a warning if the
- * archive has a gap. Call this function last, so that the archive does not hide
- * a threat to availability. */
-void diagnose_archives(struct server_state *states, size_t count);
+ * archive has a gap that no backup follows. Returns true if there is such a
+ * gap. Call this function last, so that the archive does not hide a threat to
+ * availability. */
+bool diagnose_archives(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */
 bool diagnose_are_writes_refused(const struct server_state *states,

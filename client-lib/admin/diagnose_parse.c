@@ -220,7 +220,8 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         parse_number_field(hlth, "competing_leader\t") == 1;
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",
                state->archive_failure, sizeof(state->archive_failure));
-    state->archive_lost = parse_number_field(hlth, "archive_lost\t");
+    state->archive_lost_time = parse_number_field(hlth, "archive_lost_time\t");
+    state->backup_time = parse_number_field(hlth, "backup_time\t");
     state->non_members = parse_number_field(hlth, "non_members\t");
     copy_token(find_value(hlth, "non_member_list\t"), "\r\n",
                state->non_member_list, sizeof(state->non_member_list));

@@ -464,7 +464,7 @@ static void diagnose_servers(struct servers *servers, const char *members,
         servers->failover.voters_up < servers->failover.voters) {
         diagnose_absent_members(states, servers->count);
     }
-    diagnose_archives(states, servers->count);
+    servers->archive_gap = diagnose_archives(states, servers->count);
     diagnose_refused_handshakes(states, servers->count);
     diagnose_loopback_clients(states, servers->count);
     servers->replacement =

@@ -34,7 +34,10 @@ struct servers {
     /* serves is true if the ensemble is serving clients. whole is true if all
      * members were found and are healthy. */
     bool serves, whole;
-    bool healthy;        /* No server that was found reports a problem. */
+    bool healthy; /* No server that was found reports a problem. */
+    /* No backup follows the last gap in a log archive. This does not affect
+     * `healthy`, because a gap is no obstacle to restarting a server. */
+    bool archive_gap;
     bool refuses_writes; /* Disk space or memory is too low for writes. */
     /* A server reports that any client may change the quotas. */
     bool limits_open;

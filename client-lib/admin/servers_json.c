@@ -120,6 +120,7 @@ void servers_write_json(const struct servers *servers, struct json *json)
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);
     json_bool(json, "root_open", servers->root_open);
+    json_bool(json, "archive_gap", servers->archive_gap);
     recovery_write_json(servers, json);
     non_members_write_json(servers, json);
     json_open(json, "servers", '[');

@@ -19,6 +19,7 @@ struct backup {
     int32_t number;   /* The number of the part being read. */
     struct backup_chain chain;
     int64_t asked_ms;
+    int64_t time_ms; /* The wall-clock time at which the backup began. */
 };
 
 void backup_init(struct replica *r)
@@ -98,7 +99,7 @@ find_or_start_backup(struct replica *r, struct conn *conn,
     if (*backup == NULL) {
         return ZK_THROTTLED_OP;
     }
-    **backup = (struct backup){.conn_id = conn_id(conn)};
+    **backup = (struct backup){.conn_id = conn_id(conn), .time_ms = r->wall_ms};
     replica_log(r, REPLICA_INFO, "backup", "session=0x%llx",
                 (unsigned long long)conn->session_id);
     return ZK_OK;
@@ -176,6 +177,9 @@ void backup_on_store_result(struct replica *r,
         encode_backup_part(r, backup, result, &bytes);
         reply.backup.last = result->last;
         reply.backup.bytes = buf_bytes(&bytes);
+        if (result->last && backup->time_ms > r->backup_time_ms) {
+            r->backup_time_ms = backup->time_ms;
+        }
     } else {
         /* A newer checkpoint has replaced the one being read, so the client
          * must start again. */

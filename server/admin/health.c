@@ -456,6 +456,8 @@ static void print_archive_failure(struct admin_job *job, struct buf *out)
     archive_get_counts(&archive);
     print_optional_text(job, out, "archive_failure", archive.failure);
     print_number_field(job, out, "archive_lost", archive.lost);
+    print_number_field(job, out, "archive_lost_time",
+                       (uint64_t)archive.lost_time_ms);
 }
 
 /* Prints the learners of this server that are not members, as in
@@ -533,6 +535,8 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
     print_archive_failure(job, out);
+    print_number_field(job, out, "backup_time",
+                       (uint64_t)server.backup_time_ms);
     print_non_members(job, out);
     print_mismatch(job, out, "auth_mismatch_servers", PEER_MISMATCH_SECRET);
     print_mismatch(job, out, "port_mismatch_servers", PEER_MISMATCH_PORTS);

@@ -40,6 +40,7 @@ static struct {
     bool stopping;    /* protected by the mutex */
     char failure[80]; /* protected by the mutex; see archive_counts */
     atomic_uint_fast64_t waiting, lost;
+    atomic_int_fast64_t lost_time_ms;
     atomic_int_fast64_t progress_ms; /* when the last operation returned */
 } state = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
@@ -95,6 +96,12 @@ static int check_directory(struct archive *archive)
     return err;
 }
 
+static void record_loss(void)
+{
+    atomic_store(&state.lost_time_ms, clock_wall_ms());
+    atomic_fetch_add(&state.lost, 1);
+}
+
 /* Archives all waiting segments, and sets *was_writable if any is archived. If
  * archiving fails, drops segments until at most WAITING_MAX remain, and returns
  * ERR_IO. */
@@ -105,7 +112,7 @@ static int archive_segments(struct archive *archive, bool *was_writable)
     while ((err = archive_next_segment(archive)) != 0 && err != ERR_IO) {
         if (err == ERR_CORRUPT) {
             log_failure(archive);
-            atomic_fetch_add(&state.lost, 1);
+            record_loss();
         }
         *was_writable = true;
         archive->waiting--;
@@ -113,7 +120,7 @@ static int archive_segments(struct archive *archive, bool *was_writable)
     }
     while (err < 0 && archive->waiting > WAITING_MAX &&
            archive_discard_oldest(archive) == 0) {
-        atomic_fetch_add(&state.lost, 1);
+        record_loss();
         archive->waiting--;
     }
     atomic_store(&state.waiting, archive->waiting);
@@ -212,6 +219,7 @@ void archive_get_counts(struct archive_counts *counts)
     counts->on = state.on;
     counts->waiting = atomic_load(&state.waiting);
     counts->lost = atomic_load(&state.lost);
+    counts->lost_time_ms = atomic_load(&state.lost_time_ms);
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
     (void)snprintf(counts->failure, sizeof(counts->failure), "%s",
                    stalled ? "archiveDir is not responding" : state.failure);

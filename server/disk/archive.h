@@ -19,6 +19,7 @@ struct archive_counts {
     uint64_t waiting; /* log segments that are not archived yet */
     /* segments skipped as corrupt, or after prolonged archive failures */
     uint64_t lost;
+    int64_t lost_time_ms; /* the wall-clock time of the last loss, or 0 */
     /* why archiving fails, without any path, or "" if it works */
     char failure[80];
 };

@@ -9,7 +9,7 @@ from typing import Any
 from harness import named_tests, releases, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import Growing, NamedPorts
+from harness.ensemble import Ensemble, Growing, NamedPorts
 from harness.notify_socket import Manager
 from harness.processes import capture
 from harness.programs import CORRAL
@@ -67,18 +67,27 @@ def test_an_archive_that_fails_later_is_reported_and_catches_up() -> None:
                              for file in archive.glob('log.*')), 'the write')
 
 
-def test_a_gap_remains_visible_after_the_archive_has_recovered() -> None:
-    with CorralServer(METRICS, start=False) as server:
-        archive = Path(server.directory, 'archive')
-        server.config += ('preAllocSize=64\ncheckpointRecords=1\n'
-                          'forceSync=no\narchiveDir=%s\n' % archive)
-        with zkwire.open_session(server.start().address) as conn:
+def test_a_gap_fails_the_status_until_the_next_backup() -> None:
+    with Ensemble(config=METRICS + 'preAllocSize=64\ncheckpointRecords=1\n'
+                  'forceSync=no\n', servers=2) as e:
+        server, other = e.servers
+        archive = Path(e.directory, 'archive')
+        backup = e.directory + '/backup'
+        server.config += 'archiveDir=%s\n' % archive
+        e.running()
+        server.corral('backup', backup)
+        with zkwire.open_session(server.address) as conn:
             wait_for(lambda: conn.must('setData', path='/', data=bytes(200000))
                      and server.metrics()['zk_archive_lost'] != '0', 'a gap',
                      60)
         archive.mkdir()
+        assert 'has a gap' in server.corral('status', '--wait', '1m')
+        assert 'take a new backup' in server.corral('status', status=1)
+        assert status(server)['archive_gap']
+        other.corral('backup', backup)
+        assert 'gap' not in server.corral('-s', e.hosts, 'status')
+        server.corral('backup', backup)
         expect_archive(server, '')
-        assert 'take a new backup' in server.corral('status')
 
 
 def expect_non_members(server: ServerProcess, source: str, *ids: int) -> None:

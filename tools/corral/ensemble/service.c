@@ -421,7 +421,9 @@ const struct cli_command cli_admin_commands[] = {
      .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
               "has a problem or does not reply, and 7 if the ensemble is "
               "unavailable. Anything that would prevent a failover counts as a "
-              "problem. The command also works with Apache ZooKeeper.\n"},
+              "problem. Without --wait, the exit status is also 1 if the log "
+              "archive has a gap that no backup follows. The command also "
+              "works with Apache ZooKeeper.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
      run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami",
      .notes =

@@ -442,6 +442,11 @@ static void print_status(struct cli *cli, const struct servers *servers)
         print_history_states(cli, servers);
         print_slow_disks(cli, servers);
         print_quorum_summary(cli, servers);
+        if (servers->archive_gap) {
+            cli_println(cli, CLI_RED,
+                        "The log archive has a gap, so point-in-time recovery "
+                        "needs a new backup.");
+        }
         print_advice(cli, servers);
         if (servers->replacement == REPLACEMENT_NONE) {
             print_notes(cli, servers, recovery_describe_newest_data);
@@ -540,6 +545,10 @@ int status_show(struct cli *cli, const struct cli_args *args)
     }
     print_status(cli, &servers);
     status = exit_status(&servers);
+    /* Waiting cannot close a gap, and a gap must not stop a rolling restart. */
+    if (status == CLI_OK && servers.archive_gap && !waits) {
+        status = CLI_FAILED;
+    }
     servers_deinit(&servers);
     if (waits && status != CLI_OK) {
         (void)fflush(stdout);
