@@ -287,5 +287,21 @@ def test_passwords_in_digest_acls_are_hashed() -> None:
         equal(stored_id(root, path), hashed(login))
 
 
+def test_a_backup_keeps_the_file_of_another_cluster_id() -> None:
+    with CorralServer() as old, CorralServer() as emptied:
+        backup = Path(old.directory, 'corral.1')
+        backup.write_text('not a backup')
+        old.corral('create', '/app')
+        for server in old, old:
+            server.corral('backup', str(backup))
+        equal(list(backup.parent.glob('corral.1?*')), [])
+        saved = backup.read_bytes()
+        for server in emptied, emptied:
+            server.corral('backup', str(backup))
+        kept, = backup.parent.glob('corral.1?*')
+        equal(kept.read_bytes(), saved)
+        emptied.corral('backup', 'export', str(backup), '/app', status=3)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "client-lib/backup.h"
+#include "proto/cluster_id.h"
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
@@ -157,6 +159,66 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
     }
 }
 
+enum { CLUSTER_ID_TEXT_SIZE = 2 * CLUSTER_ID_SIZE + 1 };
+
+static void format_cluster_id(const struct backup_head *head,
+                              char text[CLUSTER_ID_TEXT_SIZE])
+{
+    for (size_t i = 0; i < sizeof(head->cluster_id); i++) {
+        (void)snprintf(text + 2 * i, 3, "%02x", head->cluster_id[i]);
+    }
+}
+
+/* Returns false if the file cannot be read or has no backup header. */
+static bool read_cluster_id(const char *path, char id[CLUSTER_ID_TEXT_SIZE])
+{
+    uint8_t bytes[BACKUP_HEAD_SIZE];
+    struct backup_chain chain = {0};
+    struct backup_head head;
+    FILE *file = fopen(path, "re");
+    bool found =
+        file != NULL && fread(bytes, sizeof(bytes), 1, file) == 1 &&
+        backup_get_head(slice_make(bytes, sizeof(bytes)), &chain, &head) == 0;
+
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    if (found) {
+        format_cluster_id(&head, id);
+    }
+    return found;
+}
+
+/* Renames the file that the new backup would replace, if that file has another
+ * cluster ID. Otherwise, scheduled backups of an emptied ensemble would destroy
+ * the last copy of its data. Returns the exit status. */
+static int keep_other_backup(const struct cli *cli,
+                             const struct atomic_file *file)
+{
+    char old_id[CLUSTER_ID_TEXT_SIZE], new_id[CLUSTER_ID_TEXT_SIZE];
+    int status = CLI_OK;
+    char *kept;
+
+    if (!read_cluster_id(file->target, old_id) ||
+        (read_cluster_id(file->part, new_id) && strcmp(old_id, new_id) == 0)) {
+        return CLI_OK;
+    }
+    kept = text_printf("%s.%s", file->target, old_id);
+    if (rename(file->target, kept) != 0) {
+        status = cli_error(cli, CLI_FAILED,
+                           "backup: cannot rename %.512s, which has another "
+                           "cluster ID: %s (specify another file)",
+                           file->name, strerror(errno));
+    } else {
+        cli_notice(cli,
+                   "backup: the previous file has another cluster ID, and was "
+                   "kept as %.512s",
+                   kept);
+    }
+    mem_free(kept);
+    return status;
+}
+
 int cli_backup(struct cli *cli, const struct cli_args *args)
 {
     struct backup backup = {
@@ -180,6 +242,9 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
     }
     backup.file = file.file;
     status = write_backup_with_retries(cli, &backup, file.part != NULL);
+    if (status == CLI_OK && file.part != NULL) {
+        status = keep_other_backup(cli, &file);
+    }
     file.count = backup.bytes;
     return atomic_file_finish(cli, &file, "bytes", status);
 }
@@ -192,12 +257,10 @@ static void print_backup_summary(const struct cli *cli,
     const struct backup_contents *contents = &file->contents;
     bool tree = file->head.kind == BACKUP_TREE;
     zxid_t zxid = tree ? file->head.zxid : contents->last;
-    char id[2 * sizeof(file->head.cluster_id) + 1];
+    char id[CLUSTER_ID_TEXT_SIZE];
     char time[40];
 
-    for (size_t i = 0; i < sizeof(file->head.cluster_id); i++) {
-        (void)snprintf(id + 2 * i, 3, "%02x", file->head.cluster_id[i]);
-    }
+    format_cluster_id(&file->head, id);
     cli_time_format(file->head.time_ms, time);
     if (cli->json) {
         struct json json = cli_json_begin(NULL, NULL);

@@ -565,7 +565,8 @@ const struct cli_command cli_copy_commands[] = {
      .example = "backup corral.backup",
      .notes = "If FILE is '-', the backup is written to standard output. "
               "Otherwise, the file appears only when the backup is complete. "
-              "Only administrators can create a backup.\n"},
+              "If FILE is a backup with another cluster ID, it is kept as "
+              "FILE.ID. Only administrators can create a backup.\n"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
      "Replace all znodes with the contents of a backup.", cli_restore_options,
      1, 1, cli_restore, CLI_ADMIN, .example = "restore corral.backup",
