@@ -529,7 +529,8 @@ def test_the_export_of_a_tenant_needs_a_protected_destination() -> None:
         for words in ['/shop'], ['/shop/cart'], ['--at', 'now', '/shop/cart']:
             shop('export', *words, file)
             for user in shop, root:
-                says(user, 6, '--no-subtree-acls', 'import', '--to', '/x', file)
+                says(user, 6, '--no-subtree-acls',
+                     'import', '--to', '/x', file)
                 user('import', '--overwrite', file)
                 user('import', '--overwrite', '--to', '/shop/copy', file)
                 shop('deleteall', '/shop/copy')

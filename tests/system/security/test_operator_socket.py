@@ -495,8 +495,8 @@ def administer(ensemble: Ensemble, *how: str) -> None:
         backup = ensemble.directory + '/backup'
         CLI(*how, 'backup', backup)
         status, _, error = CLI.result(*how, 'restore', '--yes', backup)
-        # The command recognizes the backup as this ensemble's own.
-        assert status == 0 and b'held back' not in error, error
+        # The command reads the wait from the servers' status.
+        assert status == 0 and b'held back' in error, error
         CLI(*how, 'status', '--wait', '30s')
     for words in (['sessions'], ['top', '--once'], ['usage']):
         CLI(*how, *words)
