@@ -3,6 +3,7 @@
 
 #include "proto/path.h"
 #include "proto/redaction.h"
+#include "proto/restore_znode.h"
 #include "znode/acl.h"
 
 /* Closing a session holds the paths of all of its ephemeral znodes in memory,
@@ -183,6 +184,26 @@ bool prep_may_restore_below(const struct prep_work *work,
            prep_has_permission(work, view, ZK_PERM_CREATE);
 }
 
+/* Returns true if the client may create a child with an ordinary request. The
+ * temporary entries of an unfinished znode do not count, because an interrupted
+ * restore leaves them behind. They serve only restoreZnode. */
+static bool may_create_below(const struct prep_work *work,
+                             const struct pending_view *view)
+{
+    const struct acl_author *author = &work->context->author;
+    size_t count;
+    const struct zk_acl *acl = pending_acl(&work->prep->pending, view, &count);
+
+    if (work->context->skip_acl || !zk_acl_is_unfinished(acl, count)) {
+        return prep_has_permission(work, view, ZK_PERM_CREATE);
+    }
+    budget_charge(tree_budget(work->prep->tree),
+                  acl_check_cost(count, acl_stored_bytes(acl, count),
+                                 author->auth_count));
+    return acl_allows(acl, zk_acl_final_count(acl, count), ZK_PERM_CREATE,
+                      author->auth, author->auth_count);
+}
+
 void prep_add_size(struct prep_work *work, size_t texts,
                    const struct zk_acl *acl, size_t acl_count)
 {
@@ -256,7 +277,7 @@ static enum zk_code prepare_create(struct prep_work *work,
     }
     parent = pending_view(parent_entry);
     if (work->restoring ? !prep_may_restore_below(work, parent)
-                        : !prep_has_permission(work, parent, ZK_PERM_CREATE)) {
+                        : !may_create_below(work, parent)) {
         return ZK_NO_AUTH;
     }
     if (sequential) {

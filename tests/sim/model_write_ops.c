@@ -311,6 +311,13 @@ static enum zk_code choose_path(struct write *w,
         !(w->restoring && write_may_restore_below(w, parent))) {
         code = check_permission(w, parent, ZK_PERM_CREATE);
     }
+    /* Temporary entries grant CREATE only to restoreZnode. */
+    if (code == ZK_OK && !w->restoring) {
+        struct model_acl final = model_final_acl(*parent->acl);
+
+        code = model_acl_allows(w->view, &final, ZK_PERM_CREATE) ? ZK_OK
+                                                                 : ZK_NO_AUTH;
+    }
     if (code == ZK_OK && sequential) {
         (void)snprintf(digits, sizeof(digits), "%010llu",
                        (unsigned long long)parent->sequence);

@@ -221,6 +221,7 @@ def test_an_interrupted_undo_or_revert_is_safe_and_can_be_repeated() -> None:
             for line in 'ls /q/app', 'create /q/app/x', 'setacl /q/app ' \
                     'world:anyone:r':
                 cli(*line.split(), status=6)
+            cli(*BOB, 'create', '/q/app/x', status=6)
             cli('quota', 'delete', '/q')
             cli(*BOB, *words, '-y')
             equal(snapshot(conn, '/q'), before)
