@@ -22,7 +22,7 @@ struct export_node export_node_from_walk(const struct walk_node *node)
         .data = slice_make(content->data, content->data_len),
         .acl = {.items = node->acl->acl, .count = node->acl->acl_count},
         .sequence = details.sequence,
-        .kind = details.kind,
+        .kind = kind_to_recreate(details.kind, content->stat->aversion),
         .ttl_ms = details.ttl_ms,
         .stat = content->stat,
         .details = node->details};
@@ -30,14 +30,14 @@ struct export_node export_node_from_walk(const struct walk_node *node)
 
 struct export_node export_node_from_entry(const struct corral_entry *entry)
 {
-    return (struct export_node){.path = entry->path,
-                                .data =
-                                    slice_make(entry->data, entry->data_len),
-                                .acl = entry->acl,
-                                .sequence = entry_sequence(entry),
-                                .kind = entry->node_kind,
-                                .ttl_ms = entry->ttl_ms,
-                                .stat = &entry->stat};
+    return (struct export_node){
+        .path = entry->path,
+        .data = slice_make(entry->data, entry->data_len),
+        .acl = entry->acl,
+        .sequence = entry_sequence(entry),
+        .kind = kind_to_recreate(entry->node_kind, entry->stat.aversion),
+        .ttl_ms = entry->ttl_ms,
+        .stat = &entry->stat};
 }
 
 struct corral_acl_list export_final_acl(struct corral_acl_list acl)
@@ -127,4 +127,28 @@ void export_json_fence(struct json *json, const struct export_fence *fence)
     } else {
         json_acl(json, "acl", fence->acl.items, fence->acl.count, true);
     }
+}
+
+struct slice export_fence_ancestor(struct slice path, int levels)
+{
+    for (; levels > 0 && path.len > 1; levels--) {
+        path = path_parent(path);
+    }
+    return path;
+}
+
+struct slice export_hidden_fence(const struct export_node *node, bool is_root)
+{
+    int levels = node->details != NULL ? node->details->fence_levels
+                 : is_root             ? 0
+                                       : -1;
+
+    return levels == 0 || (levels > 0 && is_root)
+               ? export_fence_ancestor(slice_from_text(node->path), levels)
+               : (struct slice){0};
+}
+
+void export_json_hidden_fence(struct json *json, struct slice path)
+{
+    json_bytes(json, EXPORT_FENCE, path);
 }

@@ -464,7 +464,7 @@ static void diagnose_servers(struct servers *servers, const char *members,
         servers->failover.voters_up < servers->failover.voters) {
         diagnose_absent_members(states, servers->count);
     }
-    diagnose_archives(states, servers->count);
+    servers->archive_gap = diagnose_archives(states, servers->count);
     diagnose_refused_handshakes(states, servers->count);
     diagnose_loopback_clients(states, servers->count);
     servers->replacement =
@@ -650,16 +650,6 @@ uint64_t servers_query_number(const struct server_access *access,
                               const char *address)
 {
     return query_one_server(access, address).number;
-}
-
-bool servers_has_cluster_id(const struct server_access *access,
-                            const char *address,
-                            const uint8_t id[CLUSTER_ID_SIZE])
-{
-    struct server_data data = query_one_server(access, address).data;
-
-    return data.state == DATA_COMPLETE &&
-           memcmp(data.cluster_id, id, CLUSTER_ID_SIZE) == 0;
 }
 
 void servers_query_lock_wait(const struct server_access *access,

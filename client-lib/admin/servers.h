@@ -34,7 +34,10 @@ struct servers {
     /* serves is true if the ensemble is serving clients. whole is true if all
      * members were found and are healthy. */
     bool serves, whole;
-    bool healthy;        /* No server that was found reports a problem. */
+    bool healthy; /* No server that was found reports a problem. */
+    /* No backup follows the last gap in a log archive. This does not affect
+     * `healthy`, because a gap is no obstacle to restarting a server. */
+    bool archive_gap;
     bool refuses_writes; /* Disk space or memory is too low for writes. */
     /* A server reports that any client may change the quotas. */
     bool limits_open;
@@ -61,11 +64,6 @@ int servers_query_status(const struct server_access *access,
  * are ignored. */
 uint64_t servers_query_number(const struct server_access *access,
                               const char *address);
-/* Returns true if the server at the client address "host:port" reports that its
- * data has this cluster ID. The hosts in access are ignored. */
-bool servers_has_cluster_id(const struct server_access *access,
-                            const char *address,
-                            const uint8_t id[CLUSTER_ID_SIZE]);
 /* Appends a description of the wait for locks after a recovery, if any of the
  * hosts in access reports that wait. Does not discover other servers. */
 void servers_query_lock_wait(const struct server_access *access,
