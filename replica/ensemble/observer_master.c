@@ -3,6 +3,7 @@
  * leader. The leader addresses these observers by server ID. Its replies are
  * ordered by zxid, so the follower holds each reply until it has applied and
  * forwarded all earlier transactions. */
+#include "base/check.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
@@ -285,15 +286,32 @@ bool observer_master_handle_input(struct replica *r,
     return true;
 }
 
-/* Makes the observers that have been added or removed reconnect. */
+/* Returns true if the last applied membership record is a FINAL record without
+ * this server. The member table cannot tell, because it is ahead of the applied
+ * transactions. */
+static bool removal_is_applied(struct replica *r, uint64_t id)
+{
+    struct members members;
+
+    if (r->members.record.payload == NULL || r->members.joint) {
+        return false;
+    }
+    CHECK(members_decode(blob_bytes(r->members.record.payload), r->arena,
+                         &members) == 0);
+    return members_find(&members.now, id) == NULL;
+}
+
+/* Makes the observers that have been added or removed reconnect. A removed
+ * observer still receives the record that removed it. */
 static void drop_added_and_removed_observers(struct replica *r)
 {
     for (uint64_t left = r->observer_master->links; left != 0;
          left &= left - 1) {
         size_t i = (size_t)__builtin_ctzll(left);
+        bool was_excluded = (r->observer_master->excluded >> i & 1) != 0;
 
-        if (is_excluded(r, i) !=
-            ((r->observer_master->excluded >> i & 1) != 0)) {
+        if (is_excluded(r, i) != was_excluded &&
+            (was_excluded || removal_is_applied(r, zab_member_id(r->zab, i)))) {
             on_observer_link_down(r, i);
             peer_drop_link(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
                            "the observer has been added or removed");
@@ -304,9 +322,7 @@ static void drop_added_and_removed_observers(struct replica *r)
 void observer_master_tick(struct replica *r)
 {
     if (r->observer_master->zab != NULL) {
-        if (r->zxid_delivered >= zab_members(r->zab).zxid) {
-            drop_added_and_removed_observers(r);
-        }
+        drop_added_and_removed_observers(r);
         step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_TICK});
     }
 }
@@ -340,10 +356,7 @@ void observer_master_forward_txn(struct replica *r, zxid_t zxid,
     if (r->observer_master->zab == NULL) {
         return;
     }
-    /* A removed observer still receives the record that removed it. */
-    if (zxid > zab_members(r->zab).zxid) {
-        drop_added_and_removed_observers(r);
-    }
+    drop_added_and_removed_observers(r);
     if (zab_observer_master_forward(r->observer_master->zab, zxid, payload,
                                     &r->observer_master->effects)) {
         route_effects(r);

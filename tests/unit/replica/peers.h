@@ -124,6 +124,9 @@ struct txn peers_create(const struct peers *peers, const char *path);
  * attachment is peers->asked. */
 struct test_client *peers_connect(struct peers *peers, uint8_t session);
 zxid_t peers_propose(struct peers *peers, const struct txn *txn);
+/* Proposes the transaction with a membership record, unless members is NULL. */
+zxid_t peers_propose_members(struct peers *peers, const struct members *members,
+                             const struct txn *txn);
 void peers_commit(struct peers *peers, zxid_t zxid);
 /* Returns the last zxid that the leader has proposed, which is also useful in
  * messages for peers_say(). */

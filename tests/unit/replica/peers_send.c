@@ -61,7 +61,8 @@ void peers_request(struct peers *peers, uint64_t from, uint64_t session_id,
     peers_say(peers, from, &msg);
 }
 
-zxid_t peers_propose(struct peers *peers, const struct txn *txn)
+zxid_t peers_propose_members(struct peers *peers, const struct members *members,
+                             const struct txn *txn)
 {
     struct peer *leader = &peers->peer[peers->leader];
     struct peer_msg msg = {.type = PEER_PROPOSE};
@@ -72,6 +73,9 @@ zxid_t peers_propose(struct peers *peers, const struct txn *txn)
     leader->logged = zxid_epoch(leader->logged) == peers->epoch
                          ? leader->logged + 1
                          : zxid_make(peers->epoch, 1);
+    if (members != NULL) {
+        members_encode(members, &bytes);
+    }
     txn_encode(txn, &bytes);
     payload = blob_copy(buf_bytes(&bytes));
     buf_deinit(&bytes);
@@ -80,6 +84,11 @@ zxid_t peers_propose(struct peers *peers, const struct txn *txn)
     msg.payloads_count = 1;
     peers_say(peers, peers->leader, &msg);
     return leader->logged;
+}
+
+zxid_t peers_propose(struct peers *peers, const struct txn *txn)
+{
+    return peers_propose_members(peers, NULL, txn);
 }
 
 void peers_commit(struct peers *peers, zxid_t zxid)

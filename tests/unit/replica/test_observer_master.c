@@ -258,6 +258,36 @@ Test(replica_observer_master,
     peers_lose_leader(&peers);
 }
 
+static zxid_t propose(const struct members *members, const char *path)
+{
+    struct txn txn = rig_txn_create(path);
+
+    return peers_propose_members(&peers, members, &txn);
+}
+
+/* The follower logs a second membership change before it applies the first. */
+Test(replica_observer_master, a_removed_observer_receives_no_later_write)
+{
+    const struct member items[] = {{.id = 1, .weight = 1},
+                                   {.id = 2, .weight = 1},
+                                   {.id = 3, .weight = 1},
+                                   {.id = OBSERVER}};
+    const struct member_list all = {items, 4}, voters = {items, 3};
+    zxid_t removal, secret;
+
+    rig->config.zab.members_only = true;
+    peers_follow(&peers, 3);
+    deliver("/x");
+    synchronize();
+    (void)propose(&(struct members){.old = all, .now = voters}, "/joint");
+    removal = propose(&(struct members){.now = voters}, "/final");
+    secret = propose(NULL, "/secret");
+    (void)propose(&(struct members){.old = voters, .now = voters}, "/next");
+    peers_commit(&peers, secret);
+    rig_settle(rig);
+    cr_assert_eq(peers.last[PEER_INFORM].zxid, removal);
+}
+
 Test(replica_observer_master, forwarding_on_behalf_of_a_voter_closes_the_link)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION, .observer = 1};
