@@ -53,7 +53,7 @@ export function isForbidden(error) {
     return error instanceof ApiError && error.name === "NO_AUTH";
 }
 
-/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal}} Options */
+/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal, login?: Login | null}} Options */
 
 const LOGIN = "corral-login";
 
@@ -99,17 +99,17 @@ class Api {
         return this.ensemble === this.ensembles[0]?.name ? "" : this.ensemble;
     }
 
-    headers() {
+    /** @param {Login | null} [login] replaces the stored credentials */
+    headers(login = this.login) {
         /** @type {Record<string, string>} */
         const headers = { "Corral-Token": this.token };
 
-        if (this.login !== null) {
-            const bytes = new TextEncoder().encode(
-                `${this.login.user}:${this.login.password}`);
+        if (login !== null) {
+            const bytes = new TextEncoder().encode(`${login.user}:${login.password}`);
 
             headers.Authorization =
                 `Basic ${btoa(String.fromCharCode(...bytes))}`;
-            headers["Corral-Login"] = this.login.kind ?? "digest";
+            headers["Corral-Login"] = login.kind ?? "digest";
         }
         return headers;
     }
@@ -123,7 +123,7 @@ class Api {
      */
     async call(call, options = {}, again = false) {
         const query = new URLSearchParams();
-        const headers = this.headers();
+        const headers = this.headers(options.login);
         let response;
 
         for (const [name, value] of Object.entries(options.query ?? {})) {

@@ -1,8 +1,14 @@
 /* Login status and hints. Servers have no list of digest users, so a wrong
  * password is accepted and simply yields a different identity. */
-import { api } from "./api.js";
+import { api, ApiError } from "./api.js";
+import { showToast } from "./dialogs.js";
 import { button, h } from "./dom.js";
 import { escapeInvisible } from "./text.js";
+
+const LINK = /^#login=([^:]+):(.+)$/u;
+
+/** @type {import("./api.js").Login | null} */
+let linkLogin = null;
 
 /**
  * Renders the user's identities for the page header.
@@ -37,18 +43,58 @@ export function pasteLogin(event) {
     }
 }
 
-/**
- * Logs in if the URL ends in "#login=USER:PASSWORD", and removes the password
- * from the address bar. Returns true in that case.
- */
-export function logInFromLink() {
-    const link = /^#login=([^:]+):(.+)$/u.exec(location.hash);
+/** Returns true if the URL ends in "#login=USER:PASSWORD". */
+export function isLoginLink() {
+    return LINK.test(location.hash);
+}
+
+/** Saves the credentials of a login link for logInFromLink(), and removes them
+ * from the address bar. */
+export function takeLoginLink() {
+    const link = LINK.exec(location.hash);
 
     if (link !== null) {
-        api.setLogin({ user: link[1], password: link[2], kind: "digest" });
+        linkLogin = { user: link[1], password: link[2], kind: "digest" };
         history.replaceState(null, "", "#/");
     }
-    return link !== null;
+}
+
+/**
+ * Returns true if the servers accept the credentials as those of a superuser.
+ * Throws if the servers are unavailable.
+ * @param {import("./api.js").Login | null} login
+ */
+async function isSuperuser(login) {
+    try {
+        const { ids } = await api.json("/whoami", { login });
+
+        return ids.some((/** @type {{scheme: string}} */ id) => id.scheme === "super");
+    } catch (error) {
+        if (error instanceof ApiError && (error.status === 401 || error.status === 403)) {
+            return false;
+        }
+        throw error;
+    }
+}
+
+/**
+ * Logs in with the saved credentials of a link, but only if they are what makes
+ * the user a superuser. Any web page can link to the console, and could
+ * otherwise make the user create znodes for an identity that the page chose.
+ */
+export async function logInFromLink() {
+    const login = linkLogin;
+
+    // With a superuser's certificate, any password would seem to be valid.
+    if (login !== null && !await isSuperuser(null)) {
+        if (await isSuperuser(login)) {
+            api.setLogin(login);
+        } else {
+            showToast("The login link was ignored because it does not contain the "
+                + "operator’s current password.");
+        }
+    }
+    linkLogin = null;
 }
 
 /**

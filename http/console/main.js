@@ -10,7 +10,8 @@ import { Ensemble } from "./ensemble.js";
 import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
-import { logInFromLink, pasteLogin, renderIdentity } from "./login.js";
+import { isLoginLink, logInFromLink, pasteLogin, renderIdentity, takeLoginLink }
+    from "./login.js";
 import { Node, TABS } from "./node.js";
 import { searchBox } from "./search.js";
 import { Sessions } from "./sessions.js";
@@ -446,6 +447,7 @@ document.addEventListener("keydown", (event) => {
 async function reloadAll() {
     await api.loadInfo();
     setChildren(names, ensembleSelector());
+    await logInFromLink();
     await showLogin();
     node.reset();
     await tree.reset();
@@ -496,9 +498,9 @@ async function start() {
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
             deletedNodes.element, fences.element, sessions.element, usage.element),
         deleted.element, h("div", { id: "toasts" }));
-    logInFromLink();
+    takeLoginLink();
     window.addEventListener("hashchange",
-        () => logInFromLink() ? location.reload() : route());
+        () => isLoginLink() ? location.reload() : route());
     document.addEventListener("login", () => logIn());
     entering = true;
     showPage();

@@ -75,9 +75,22 @@ def test_a_login_link_logs_in_and_leaves_the_address_bar() -> None:
     page.see('super', 'header')
     assert 'login' not in page.driver.current_url
     page.driver.get('about:blank')
-    page.driver.get(web.url.rstrip('/') + '/#login=anna:hers')
-    page.see('anna', 'header')
-    assert 'hers' not in page.driver.current_url
+    page.driver.get(web.url.rstrip('/') + '/#login=' + SUPER)
+    page.see('super', 'header')
+    assert 'login' not in page.driver.current_url
+
+
+def test_a_link_cannot_choose_the_users_identity() -> None:
+    """The link's author could read the znodes that the user restricts to the
+    current identity with the auth scheme."""
+    page.log_in('anna:hers')
+    for login in 'stranger:known', 'super:known':
+        page.driver.get('about:blank')
+        page.driver.get(web.url.rstrip('/') + '/#login=' + login)
+        page.see('anna|stranger|super', '#login')
+        assert 'anna' in page.text(page.find('#login'))
+        page.see('The login link was ignored')
+        assert 'known' not in page.driver.current_url
 
 
 def test_a_restore_applies_only_the_plan_that_was_reviewed() -> None:
