@@ -18,13 +18,17 @@
 #define SESSION_FILE_BOOT_SIZE 37
 #define SESSION_FILE_END "end\n" /* the last line of a complete file */
 #define SESSION_FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
+/* Marks a session whose transfer to another process could not be detected. Such
+ * a session must not be resumed, and is left to expire. */
+#define SESSION_CONNECTION_UNKNOWN UINT64_MAX
 
 struct saved_session {
     uint64_t id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     int32_t timeout_ms;
-    /* The ID of the program's latest connection, or 0 if it is unknown. See
-     * last_connection in struct client_connect. */
+    /* The ID of the program's latest connection (see last_connection in struct
+     * client_connect), or SESSION_CONNECTION_UNKNOWN. The value is 0 if the
+     * program itself removes a session that it transfers. */
     uint64_t connection;
     /* The ID of the address at which the proxy of `corral guard` last tried to
      * resume this session, or 0. The ID is not stored in the file. */

@@ -202,8 +202,6 @@ struct session {
     /* The number of attempts so far to close the current stale session (see
      * link.stale_id). */
     int stale_resumes;
-    /* The stale session that the client has most recently asked to resume. */
-    uint64_t stale_requested;
     struct watches *watches;
     /* The zxid after which the watches report changes when they are restored.
      */

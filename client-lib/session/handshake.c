@@ -32,18 +32,18 @@ static void set_stale_session_to_resume(struct corral *client,
 {
     struct zk_connect_request *request = &connect->request;
 
-    if (client->guarded.own != NULL &&
-        own_sessions_peek_stale(client->guarded.own, stale)) {
+    while (client->guarded.own != NULL &&
+           own_sessions_peek_stale(client->guarded.own, stale)) {
+        if (stale->connection == SESSION_CONNECTION_UNKNOWN) {
+            own_sessions_remove(client->guarded.own, stale->id);
+            continue;
+        }
         client->conn.link.stale_id = stale->id;
         request->timeout = 1;
         request->session_id = stale->id;
         request->password = slice_make(stale->password, PASSWORD_SIZE);
-        /* After an earlier attempt, even an unanswered attempt, this client
-         * may be the session's owner. */
-        if (client->conn.session.stale_requested != stale->id) {
-            connect->last_connection = stale->connection;
-        }
-        client->conn.session.stale_requested = stale->id;
+        connect->last_connection = stale->connection;
+        return;
     }
 }
 

@@ -216,14 +216,15 @@ static void reject_resume(struct replica *r, uint64_t server_id,
 }
 
 /* Returns true if the request names the session's last connection, and another
- * connection has resumed the session since. A session has no owner if none of
- * its connections has survived a leader change. */
-static bool was_taken_over(const struct session *session,
-                           const struct peer_msg *msg)
+ * connection may have resumed the session since. After a leader change, a
+ * session has no owner until its client, which may be another process, has
+ * reconnected or its server has reported the connection. */
+static bool may_be_taken_over(const struct session *session,
+                              const struct peer_msg *msg)
 {
     return msg->revalidate.last_attachment != 0 &&
-           session_owner(session) != 0 &&
-           session_owner_conn_token(session) != msg->revalidate.last_attachment;
+           (session_owner(session) == 0 || session_owner_conn_token(session) !=
+                                               msg->revalidate.last_attachment);
 }
 
 /* Handles a request to resume a session. The decision is made immediately, from
@@ -237,7 +238,7 @@ void owner_on_revalidate(struct replica *r, uint64_t server_id,
         session_find(r->sessions, msg->revalidate.session_id);
 
     if (session != NULL && !session_closing(session) &&
-        !was_taken_over(session, msg) &&
+        !may_be_taken_over(session, msg) &&
         session_password_equal(session,
                                slice_make(msg->revalidate.password,
                                           sizeof(msg->revalidate.password)))) {

@@ -15,7 +15,8 @@ client. A holder is terminated in one of these ways:
     container  The init process of the holder's PID namespace is killed. The
                guard runs outside the namespace.
     restart    The guard is the init process that is killed, and the container
-               is restarted immediately.
+               is restarted immediately. This is not measured on ZooKeeper,
+               where the guard lets the session expire.
 
 `corral lock` with a command and libcorral with a helper process need no guard.
 They are measured with SIGKILL.
@@ -180,7 +181,7 @@ def place_on(kind: str) -> Iterator[Place]:
 def row(table: Table, client: str, kind: str, gaps: List[List[float]]) -> None:
     table.row(client, kind.capitalize(), *(
         '{:,.0f} ({:,.0f})'.format(statistics.median(some), max(some))
-        for some in gaps))
+        if some else '-' for some in gaps))
 
 
 def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
@@ -196,10 +197,11 @@ def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
     medians: List[float] = []
     with place_on(kind) as place:
         for client, program in programs.items():
-            gaps = [[one(place, program, death) for _ in range(count)]
+            gaps = [[one(place, program, death) for _ in range(count)
+                     if (kind, death) != ('apache', 'restart')]
                     for death in deaths]
             row(table, client, kind, gaps)
-            medians += map(statistics.median, gaps)
+            medians += map(statistics.median, filter(None, gaps))
         if 'C' in programs and deaths[0] == 'kill':
             for name, program in (('`corral lock -- COMMAND`', LOCK),
                                   ('C with `helper`',
@@ -208,7 +210,7 @@ def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
                          for _ in range(count)]
                 row(table, name + ', no guard', kind, [kills])
                 medians.append(statistics.median(kills))
-    return max(medians)
+    return max(medians, default=0)
 
 
 def unguarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],

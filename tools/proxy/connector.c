@@ -274,10 +274,6 @@ static void on_dial_done(void *arg, struct stream stream, const char *why)
                !settings->may_send(settings->arg)) {
         finish(c, false);
     } else {
-        if (settings->purpose != CONNECT_CLEANUP ||
-            !settings->links->has_silent_server) {
-            links_set_connection(settings->links, settings->session, 0);
-        }
         c->result.sent_ms = now_ms;
         c->until_ms = now_ms + handshake_limit_ms(c, now_ms);
         endpoint_send(&c->server, buf_bytes(&c->handshake));

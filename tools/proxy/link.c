@@ -74,9 +74,7 @@ void link_drop_session(struct link *link)
 
 /* ---- the client's side ---- */
 
-/* Closes all but the newest HELD_MAX server connections of departed clients.
- * The other sessions can still be closed later by resuming them. */
-static void limit_clientless_connections(const struct links *links)
+void link_limit_held_connections(const struct links *links)
 {
     size_t held = 0;
 
@@ -102,7 +100,6 @@ static void handle_client_disconnect(struct link *link)
     endpoint_set_reading(&link->server, true);
     timer_set(link->timer, (int64_t)link->timeout_ms + LATE_MS);
     link_set_phase(link, LINK_HELD);
-    limit_clientless_connections(link->links);
 }
 
 /* Closes only the sending side, because closing a socket with unread requests
@@ -358,7 +355,6 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         link->mediator_due_ms = 0;
         link_poll(link);
     } else if (link->phase == LINK_RESUMING || link->may_resume) {
-        link->links->has_silent_server |= link->may_resume;
         link_destroy(link);
     } else {
         link_drop_session(link);
@@ -419,7 +415,10 @@ static void limit_wait_for_server(struct link *link)
     const struct saved_session *saved =
         links_find_session(link->links, link->session);
 
-    if (saved != NULL && (link->closing || saved->connection != 0)) {
+    if (link->closing) {
+        links_set_connection(link->links, link->session, 0);
+    }
+    if (saved != NULL && saved->connection != SESSION_CONNECTION_UNKNOWN) {
         link->may_resume = true;
         timer_set(link->timer, DEADLINE_CLEANUP_REPLY_MS);
     }
@@ -444,7 +443,7 @@ void link_close_held_session(struct link *link)
     } else if (link->server.stream.fd < 0 ||
                !frames_at_boundary(&link->client.frames)) {
         /* The connection is closed, or the program died in the middle of a
-         * request. The relay will resume the session on a new connection. */
+         * request. The relay may resume the session on a new connection. */
         link_destroy(link);
     } else {
         link_set_phase(link, LINK_CHECKING_OWNER);

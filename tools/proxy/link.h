@@ -70,6 +70,10 @@ void link_drop_session(struct link *link);
 /* Closes the session of a link in phase LINK_HELD, unless another client has
  * taken it over. */
 void link_close_held_session(struct link *link);
+/* Closes all but the newest server connections of departed clients, to make
+ * room for a new connection. A held connection is the only safe way to close a
+ * session on some servers, so it is not given up earlier. */
+void link_limit_held_connections(const struct links *links);
 void link_destroy(struct link *link);
 struct link *link_find(const struct links *links, uint64_t session);
 

@@ -62,13 +62,14 @@ void links_set_connection(struct links *links, uint64_t id, uint64_t connection)
 }
 
 /* A server that loses its quorum disconnects its clients, which looks
- * as if the session had moved. The request proves that the program still owns
- * the session, even if the program dies before any server replies. */
+ * as if the session had moved. The entry lets the program's next attempt start
+ * at another server. */
 void links_add_resumed_session(struct links *links,
                                const struct zk_connect_request *request)
 {
     struct saved_session session = {.id = request->session_id,
-                                    .timeout_ms = request->timeout};
+                                    .timeout_ms = request->timeout,
+                                    .connection = SESSION_CONNECTION_UNKNOWN};
 
     if (request->password.len == SESSION_PASSWORD_SIZE &&
         links_find_session(links, session.id) == NULL) {

@@ -26,10 +26,6 @@ struct links {
     struct event *changed; /* activated when a link changes its phase */
     struct event *save;    /* timer that calls links_save_state_file() */
     uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
-    /* True if a silent server may have hidden the transfer of a session. Every
-     * attempt to close a session then lets the leader check for a transfer. If
-     * an unanswered attempt has succeeded, the session soon expires. */
-    bool has_silent_server;
     bool save_failed;
 };
 
@@ -45,9 +41,9 @@ void links_add_session(struct links *links,
 void links_add_resumed_session(struct links *links,
                                const struct zk_connect_request *request);
 void links_remove_session(struct links *links, uint64_t id);
-/* Records the ID of a session's latest connection. Pass 0 as soon as the relay
- * may have resumed the session, because the new ID might never arrive, and the
- * old ID would then make that resumption look like a transfer. */
+/* Records the ID of a session's latest connection. If the reply to a resumption
+ * is lost, the old ID makes it look like a transfer, and the session expires.
+ */
 void links_set_connection(struct links *links, uint64_t id,
                           uint64_t connection);
 

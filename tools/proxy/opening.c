@@ -33,6 +33,7 @@ static void record_session(struct link *link,
     struct saved_session session = {
         .id = response->session_id,
         .timeout_ms = response->timeout,
+        .connection = SESSION_CONNECTION_UNKNOWN,
         .server = servers_id(link->links->servers, &result->address)};
     struct link *older = link_find(link->links, session.id);
 
@@ -184,6 +185,7 @@ void link_create(struct links *links, int fd)
     const struct endpoint_events events = {links->base, on_client_readable,
                                            NULL, link};
 
+    link_limit_held_connections(links);
     endpoint_open(&link->client, (struct stream){.fd = fd}, &events);
     timer_set(link->timer, DEADLINE_OPENING_MS);
 }
@@ -203,7 +205,7 @@ static void on_resumed(void *arg, const struct connector_result *result)
     } else {
         endpoint_open(&link->server, result->stream, &link->server_events);
         if (result->response.timeout == 0) {
-            /* The session has expired, or another client has resumed it. */
+            /* The session has expired, or may belong to another client. */
             link_drop_session(link);
         } else {
             timer_set(link->timer, DEADLINE_CLEANUP_REPLY_MS);

@@ -249,6 +249,23 @@ static size_t close_link_sessions(struct relay *relay)
     return busy;
 }
 
+/* Lets the sessions expire that have lost their connections, unless the leader
+ * can tell whether they were transferred. */
+static void abandon_doubtful_sessions(struct relay *relay)
+{
+    const struct session_file *file = &relay->settings.state->file;
+
+    /* Iterate backward, because a removal moves the last entry. */
+    for (size_t i = file->count; i > 0; i--) {
+        const struct saved_session *session = &file->sessions[i - 1];
+
+        if (session->connection == SESSION_CONNECTION_UNKNOWN &&
+            link_find(&relay->links, session->id) == NULL) {
+            links_remove_session(&relay->links, session->id);
+        }
+    }
+}
+
 /* Runs after any link has changed. Resumes accepting if it was paused, and
  * continues closing sessions. */
 static void on_link_changed(evutil_socket_t fd, short what, void *arg)
@@ -280,6 +297,7 @@ static void on_link_changed(evutil_socket_t fd, short what, void *arg)
     }
     file = &relay->settings.state->file;
     busy = close_link_sessions(relay);
+    abandon_doubtful_sessions(relay);
     for (size_t i = 0; i < file->count && busy < RESUMES_MAX; i++) {
         if (link_find(&relay->links, file->sessions[i].id) == NULL) {
             link_resume_and_close(&relay->links, &file->sessions[i]);

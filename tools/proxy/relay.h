@@ -69,8 +69,8 @@ void relay_drain(struct relay *relay, int limit_ms, void (*done)(void *arg),
 /* Closes the sessions in the state file that still belong to the program, which
  * must have exited. Calls done when it has finished, or after limit_ms at the
  * latest. Sessions that could not be closed because no server responded remain
- * in the file. A new call replaces an earlier call that is still in
- * progress. */
+ * in the file. Sessions that may have been transferred are left to expire. A
+ * new call replaces an earlier call that is still in progress. */
 void relay_end_sessions(struct relay *relay, int limit_ms,
                         void (*done)(void *arg), void *arg);
 

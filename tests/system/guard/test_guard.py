@@ -6,6 +6,7 @@ and Apache ZooKeeper.
 The relay is the guard's local proxy, through which the program connects. The
 reaper is the process that runs the program as its child."""
 
+import contextlib
 import os
 import re
 import signal
@@ -74,8 +75,8 @@ def leave_ghost(s: Any, state: str, path: str) -> None:
     assert s.zk.exists(path)
 
 
-@each_server
-def test_the_next_start_closes_stale_sessions(s: Any) -> None:
+def test_the_next_start_closes_stale_sessions() -> None:
+    s = servers('corral')
     path = s.path()
     with state_file() as state:
         leave_ghost(s, state, path)
@@ -85,8 +86,8 @@ def test_the_next_start_closes_stale_sessions(s: Any) -> None:
             guard.ask()
 
 
-@each_server
-def test_stale_sessions_are_closed_despite_a_silent_server(s: Any) -> None:
+def test_stale_sessions_are_closed_despite_a_silent_server() -> None:
+    s = servers('corral')
     path = s.path()
     silent = Proxy(s.address)
     silent.hold()
@@ -102,23 +103,25 @@ def test_stale_sessions_are_closed_despite_a_silent_server(s: Any) -> None:
 
 
 def test_stale_sessions_are_closed_when_the_servers_return() -> None:
-    """The command starts before the servers, and its connection waits."""
-    with Server('corral') as s, state_file() as state:
-        leave_ghost(s, state, '/ghost')
-        s.server.kill()
-        with holder(s, state, '/ghost') as guard:
+    """The command starts before the servers are reachable, and its connection
+    waits."""
+    s = servers('corral')
+    path, address = s.path(), ('127.0.0.1', free_port())
+    with state_file() as state:
+        leave_ghost(s, state, path)
+        with holder(s, state, path, '%s:%d' % address) as guard:
             assert guard.process.stderr is not None
             for wanted in b'cannot connect to any server', b'will wait until':
                 assert wanted in next_line(guard.process, 'a notice',
                                            stream=guard.process.stderr)
-            s.server.start()
-            guard.held()
+            with contextlib.closing(Proxy(s.address, address)):
+                guard.held()
 
 
-@each_server
-def test_a_restarted_container_closes_its_stale_session(s: Any) -> None:
+def test_a_restarted_container_closes_its_stale_session() -> None:
     """All processes in a container terminate with its first process, which is
     the guard."""
+    s = servers('corral')
     inside = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
     if subprocess.run(inside + ['true'], stderr=subprocess.DEVNULL
                       ).returncode != 0:
@@ -178,6 +181,17 @@ def test_release_delay_postpones_closing_the_session(s: Any) -> None:
         assert time.monotonic() - began >= 1
 
 
+# Opens 20 sessions with an ephemeral znode each, and kills itself.
+MANY_SESSIONS = """
+import os, sys
+from harness import zkwire
+host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
+clients = [zkwire.open_session((host, int(port)), timeout=40000)
+           for _ in range(20)]
+for i, client in enumerate(clients):
+    client.must('create', path='%s/%d' % (sys.argv[1], i), flags=1)
+os.kill(os.getpid(), 9)
+"""
 # Opens and disconnects sessions, each of which creates an ephemeral znode
 # /hang-up-N.
 HANG_UP = """
@@ -217,7 +231,8 @@ def test_the_guard_tracks_a_session_across_reconnections(s: Any) -> None:
 def test_disconnected_sessions_stay_open_until_the_program_exits(
         s: Any) -> None:
     """The test uses more sessions than the 60 connections that a server
-    accepts from one address."""
+    accepts from one address. On ZooKeeper, the guard can safely close only the
+    sessions whose connections it still holds."""
     def held() -> int:
         return sum(name.startswith('hang-up-')
                    for name in s.zk.get_children('/'))
@@ -229,7 +244,21 @@ def test_disconnected_sessions_stay_open_until_the_program_exits(
         equal(held(), count)
         guard.tell('end')
         equal(guard.wait(), 0)
-        equal(held(), 0)
+        if s is servers('corral'):
+            equal(held(), 0)
+        else:
+            equal(s.zk.exists('/hang-up-%02d' % (count - 1)), None)
+
+
+@each_server
+def test_all_sessions_of_a_killed_program_are_closed(s: Any) -> None:
+    path = s.path()
+    s.zk.create(path)
+    with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
+                                      MANY_SESSIONS, path) as guard:
+        equal(guard.wait(), 128 + signal.SIGKILL)
+        equal(s.zk.exists(path).cversion, 2 * 20)
+        equal(s.zk.get_children(path), [])
 
 
 @each_server
@@ -341,9 +370,9 @@ def take_over(other: zkwire.Conn, state: str) -> int:
     return int(session, 16)
 
 
-def test_the_next_start_keeps_a_session_that_was_resumed() -> None:
+@each_server
+def test_the_next_start_keeps_a_session_that_was_resumed(s: Any) -> None:
     """The guard is dead when the session moves, and cannot notice that."""
-    s = servers('corral')
     for successor in 'guard', 'libcorral':
         path = s.path()
         with state_file() as state, zkwire.Conn(s.address) as other:
@@ -359,28 +388,32 @@ def test_the_next_start_keeps_a_session_that_was_resumed() -> None:
             equal(s.zk.exists(path).ephemeralOwner, session)
 
 
-def test_only_a_resumed_session_survives_the_failure_of_its_server() -> None:
-    """The leader fails, so no server remembers the guards' connections."""
-    with Ensemble().running() as e, state_file() as taken, \
-            state_file() as stale:
+def test_a_resumed_session_survives_the_failure_of_its_server() -> None:
+    """The leader fails, so no server remembers the guards' connections. One new
+    owner stays connected, and the other has yet to reconnect."""
+    with Ensemble().running() as e, state_file() as connected, \
+            state_file() as disconnected:
         leader, (second, third) = e.leader(), e.followers()
         with Kazoo(third.hosts, timeout=30) as zk:
             s = types.SimpleNamespace(hosts=leader.hosts, zk=zk)
-            leave_ghost(s, taken, '/taken')
-            leave_ghost(s, stale, '/stale')
-        with zkwire.Conn(second.address) as other:
-            session = take_over(other, taken)
+            leave_ghost(s, connected, '/connected')
+            leave_ghost(s, disconnected, '/disconnected')
+        with zkwire.Conn(second.address) as other, \
+                zkwire.Conn(leader.address) as another:
+            owners = {'/connected': take_over(other, connected),
+                      '/disconnected': take_over(another, disconnected)}
             leader.kill()
             e.leader()
             other.must('sync', path='/')
-            for state in taken, stale:
+            for state in connected, disconnected:
                 with Guard(third.hosts, state, 'true') as guard:
                     equal(guard.wait(), 0)
                 assert 'session' not in saved(state)
             other.must('ping')
         with Kazoo(third.hosts) as zk:
-            equal(zk.exists('/taken').ephemeralOwner, session)
-            equal(zk.exists('/stale'), None)
+            for path, session in owners.items():
+                assert zk.exists(path), path
+                equal(zk.exists(path).ephemeralOwner, session)
 
 
 def test_a_session_that_the_relay_has_moved_is_still_closed() -> None:
@@ -415,32 +448,37 @@ class WithoutReplies(Proxy):
         return super()._pass(data, sink, way)
 
 
-def test_a_session_is_closed_after_an_unanswered_resumption() -> None:
+def test_a_transfer_during_an_unanswered_resumption_is_respected() -> None:
     """First the relay, and then the application, resumes the session."""
     s = servers('corral')
     for resumer in 'relay', 'application':
         path, proxy = s.path(), WithoutReplies(s.address)
-        with state_file() as state, \
-                holder(s, state, path, proxy.hosts) as guard:
-            pid = guard.held()
-            proxy.discards = True
-            if resumer == 'relay':
-                proxy.cut()
-            else:
-                guard.tell('exec')
-            wait_for(lambda: proxy.discarded, 'the handshake reply')
-            proxy.discards = False
-            os.kill(pid, signal.SIGKILL)
-            wait_gone(s, path, 'resumed by the ' + resumer)
-        proxy.close()
+        with state_file() as state, zkwire.Conn(s.address) as other:
+            with holder(s, state, path, proxy.hosts) as guard:
+                guard.held()
+                proxy.discards = True
+                if resumer == 'relay':
+                    proxy.cut()
+                else:
+                    guard.tell('exec')
+                wait_for(lambda: proxy.discarded, 'the handshake reply')
+                for pid in [guard.process.pid] + process_ids(state):
+                    os.kill(pid, signal.SIGKILL)
+            proxy.close()
+            session = take_over(other, state)
+            with Guard(s.hosts, state, 'true') as guard:
+                equal(guard.wait(), 0)
+            other.must('ping')
+            equal(s.zk.exists(path).ephemeralOwner, session)
 
 
-def test_a_stale_session_is_closed_if_the_first_reply_is_lost() -> None:
+def test_a_transfer_is_respected_if_the_first_reply_is_lost() -> None:
     s = servers('corral')
     for successor in 'guard', 'libcorral':
         path, proxy = s.path(), WithoutReplies(s.address)
-        with state_file() as state:
+        with state_file() as state, zkwire.Conn(s.address) as other:
             leave_ghost(s, state, path)
+            session = take_over(other, state)
             proxy.discards = True
             with (Guard(proxy.hosts, state, 'true') if successor == 'guard'
                   else Client(proxy.hosts, s.path(),
@@ -452,7 +490,8 @@ def test_a_stale_session_is_closed_if_the_first_reply_is_lost() -> None:
                 else:
                     proxy.cut()
                     process.held()
-            equal(s.zk.exists(path), None)
+            other.must('ping')
+            equal(s.zk.exists(path).ephemeralOwner, session)
         proxy.close()
 
 

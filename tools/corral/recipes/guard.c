@@ -403,7 +403,8 @@ static int clean_up_previous_run(struct guard *guard)
                    file->count);
     } else if (count > 0) {
         cli_notice(guard->cli,
-                   "guard: stale sessions closed from the previous run: %zu",
+                   "guard: stale sessions from the previous run that were "
+                   "closed or left to expire: %zu",
                    count);
     }
     session_file_set_command(file, guard->args->command);
