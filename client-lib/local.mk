@@ -6,7 +6,7 @@ client_pure_sources = \
 	base/log.c base/map.c \
 	base/mem.c base/mem_util.c base/parse.c base/portable.c base/prng.c \
 	base/slice.h base/text_file.c base/utf8.c \
-	proto/client.c proto/client_op.c proto/digest_md5.c \
+	proto/address.c proto/client.c proto/client_op.c proto/digest_md5.c \
 	proto/epoch_table.c proto/frame.c proto/history.c \
 	proto/jute.c proto/owner.c proto/path.c proto/quota_limits.c \
 	proto/resume.c proto/session_file.c
@@ -60,6 +60,7 @@ client_sources = \
 	client-lib/net/monitor.c client-lib/net/monitor.h \
 	client-lib/session/early_move.c client-lib/session/silence.c \
 	client-lib/session/set_watches.c client-lib/session/set_watches.h \
+	client-lib/net/operator_password.c client-lib/net/operator_password.h \
 	client-lib/net/rotation.c client-lib/net/rotation.h \
 	client-lib/net/waker.h \
 	client-lib/net/names.c client-lib/net/names.h \

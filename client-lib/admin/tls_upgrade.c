@@ -1,7 +1,6 @@
 /* Finds the TLS ports of servers, as tls_upgrade.h describes. */
 #include "client-lib/admin/tls_upgrade.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,8 +9,6 @@
 #include "client-lib/auth/secure.h"
 #include "client-lib/net/four_letter.h"
 #include "client-lib/reason.h"
-#include "proto/address.h"
-#include "proto/operator_socket.h"
 
 #define REPLY_TIMEOUT_MS 3000
 #define PORT_FIELD "\ntls_port\t"
@@ -134,50 +131,4 @@ int tls_upgrade_apply(const struct tls_upgrade *upgrade,
     buf_deinit(&plaintext);
     hosts_destroy(parsed);
     return hosts->len > 0 ? CORRAL_OK : CORRAL_CONNECTION_LOSS;
-}
-
-bool tls_upgrade_is_operator_login(struct slice login)
-{
-    struct slice user = SLICE_LITERAL(OPERATOR_LOGIN_PREFIX);
-    bool matches = slice_starts_with(login, user) &&
-                   login.len == user.len + 2 * OPERATOR_PASSWORD_BYTES;
-
-    for (size_t i = user.len; matches && i < login.len; i++) {
-        matches = isxdigit(login.ptr[i]) != 0;
-    }
-    return matches;
-}
-
-static bool offers_tls(const struct host_name *name)
-{
-    struct buf reply = {0};
-    bool found = query_health(name, NULL, &reply) == NULL &&
-                 find_tls_port(&(struct tls_upgrade){0}, buf_text(&reply),
-                               name->port) != 0;
-
-    buf_deinit(&reply);
-    return found;
-}
-
-const char *tls_upgrade_refusal(const char *hosts, struct slice credentials)
-{
-    const struct host_name *names;
-    struct hosts *parsed;
-    const char *why;
-    bool found = false;
-    size_t count;
-
-    if (!tls_upgrade_is_operator_login(credentials) ||
-        hosts_create(hosts, &parsed, &why) != 0) {
-        return NULL;
-    }
-    names = hosts_names(parsed, &count);
-    for (size_t i = 0; i < count && !found; i++) {
-        found = !address_host_is_local(names[i].name) && offers_tls(&names[i]);
-    }
-    hosts_destroy(parsed);
-    return found ? "cannot send the operator's password unencrypted to a "
-                   "server that offers TLS (specify its TLS port and "
-                   "--tls-dir, or set CORRAL_TLS=off to allow plaintext)"
-                 : NULL;
 }

@@ -27,12 +27,4 @@ struct tls_upgrade {
 int tls_upgrade_apply(const struct tls_upgrade *upgrade,
                       struct corral_options *options, struct buf *hosts);
 
-/* Returns true if the credentials have the form that a server generates. */
-bool tls_upgrade_is_operator_login(struct slice login);
-/* Checks credentials for a client that has no TLS settings with which it could
- * upgrade. Returns a static error message if they are the operator's, and one
- * of the hosts offers TLS and is not a loopback address. Otherwise, returns
- * NULL. Blocks. */
-const char *tls_upgrade_refusal(const char *hosts, struct slice credentials);
-
 #endif

@@ -64,7 +64,7 @@ void login_tick(struct corral *client)
 
 static void fail_authentication(struct corral *client, const char *reason)
 {
-    client_report_failure(client, FAILED_SASL,
+    client_report_failure(client, FAILED_AUTH,
                           (struct failure){.cause = FAILURE_OTHER},
                           "SASL authentication failed: %s", reason);
     client_set_failure(client, "SASL authentication failed", reason);

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "client-lib/guard/state_file.h"
+#include "client-lib/net/operator_password.h"
 #include "client-lib/reason.h"
 
 #define START_MS 10000
@@ -64,14 +65,16 @@ static void match_option(const char *item, const char *name, const char **value)
 void helper_parse_options(struct buf *text, struct corral_options *options)
 {
     const char *item = buf_text(text), *end = item + text->len;
-    const char *tls = "0";
+    const char *tls = "0", *protects = NULL;
 
     for (; item < end; item += strlen(item) + 1) {
 #define X(name) match_option(item, #name, &options->name);
         TEXT_OPTIONS(X)
 #undef X
         match_option(item, "tls", &tls);
+        match_option(item, "protects_password", &protects);
     }
+    operator_password_set_protected(protects != NULL);
     options->tls = (enum corral_tls)strtol(tls, NULL, 10);
 }
 
@@ -131,6 +134,8 @@ static void send_options(const struct helper *helper,
 #define X(name) append_option(&text, #name, options->name);
     TEXT_OPTIONS(X)
 #undef X
+    append_option(&text, "protects_password",
+                  operator_password_is_protected() ? "1" : NULL);
     buf_printf(&text, "tls=%d", (int)options->tls);
     helper_send(helper, HELPER_OPTIONS, buf_bytes(&text));
     buf_wipe(&text);

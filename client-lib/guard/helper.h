@@ -67,7 +67,8 @@ void helper_send_session(const struct helper *helper,
                          const struct saved_session *session);
 
 /* Parses a HELPER_OPTIONS message in the helper process. The strings in options
- * point into text afterward. */
+ * point into text afterward. Also adopts the client's protection of the
+ * operator's password. */
 void helper_parse_options(struct buf *text, struct corral_options *options);
 
 #endif

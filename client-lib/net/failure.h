@@ -35,7 +35,7 @@ enum failure_scope {
      * if unreachable servers become reachable but refuse sessions. */
     FAILED_ROUND,
     FAILED_CONNECTION, /* an established connection */
-    FAILED_SASL,       /* the authentication, which terminates the client */
+    FAILED_AUTH,       /* the authentication, which terminates the client */
 };
 
 /* An optional callback that receives a client's failures on the client's

@@ -13,8 +13,10 @@
 #include "client-lib/client.h"
 #include "client-lib/net/blocking_job.h"
 #include "client-lib/net/names.h"
+#include "client-lib/net/operator_password.h"
 #include "client-lib/watches.h"
 #include "io/socket.h"
+#include "proto/address.h"
 
 #define ARENA_SIZE ((size_t)4 << 10)
 #define WINDOW_FIRST 256
@@ -318,6 +320,26 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
     }
 }
 
+/* Returns true if nothing may be sent yet, because the output may contain the
+ * operator's password. Starts the check that conn_tick() completes. */
+static bool awaits_password_check(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+    struct link *link = &conn->link;
+    char text[HOST_TEXT_SIZE];
+
+    if (!conn->session.has_operator_password || link->passed_password_check ||
+        conn->secure != NULL || client->hooks.connect != NULL ||
+        address_host_is_local(host_address_name(&link->address, text))) {
+        return false;
+    }
+    if (link->password_check == NULL) {
+        link->password_check =
+            operator_password_start_check(client_waker(client), &link->address);
+    }
+    return true;
+}
+
 void conn_flush(struct corral *client)
 {
     struct conn *conn = &client->conn;
@@ -334,6 +356,9 @@ void conn_flush(struct corral *client)
         if (conn->phase == CONN_UP && outbox->sendable == 0 &&
             (!client->closing || resume_delays_requests(&link->resume))) {
             resume_queue_packets(conn);
+        }
+        if (awaits_password_check(client)) {
+            return;
         }
         if (link->urgent.len > 0) {
             if (!send_bytes(client, link->urgent.data, &link->urgent_at,
@@ -444,6 +469,7 @@ void conn_close_socket(struct corral *client)
     stream_close(&link->stream);
     login_deinit(&link->login);
     blocking_job_destroy(link->probe.job);
+    blocking_job_destroy(link->password_check);
     buf_deinit(&link->urgent);
     set_watches_deinit(&link->set_watches);
     *link = (struct link){.stream.fd = -1};

@@ -117,6 +117,9 @@ struct link {
     /* The cluster ID from the last history page, or "" if unknown. */
     char cluster[CLUSTER_TEXT_SIZE];
     struct probe probe;
+    /* Asks whether the server may receive the operator's password. */
+    struct blocking_job *password_check;
+    bool passed_password_check;
     /* Frames that are sent ahead of the outbox, such as the handshake and
      * pings. */
     struct buf urgent;
@@ -211,6 +214,9 @@ struct session {
     /* True from a refusal of watches until all watches have been restored. */
     bool watches_refused;
     struct list auths;
+    /* True if auths has included the operator's password, and that password is
+     * protected (net/operator_password.h). */
+    bool has_operator_password;
     struct list
         history_listeners; /* change feed listeners (see history/history.h) */
 };

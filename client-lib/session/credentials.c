@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "client-lib/client.h"
+#include "client-lib/net/operator_password.h"
 
 void credentials_publish(struct corral *client)
 {
@@ -34,7 +35,14 @@ struct auth *credentials_store(struct corral *client, struct slice frame,
                                const struct pending *pending)
 {
     struct auth *auth = MEM_NEW(struct auth);
+    struct client_request request;
 
+    if (operator_password_is_protected() &&
+        client_request_decode(slice_after(frame, sizeof(uint32_t)),
+                              client->conn.arena, &request) == 0 &&
+        operator_password_matches(request.auth.auth)) {
+        client->conn.session.has_operator_password = true;
+    }
     buf_append(&auth->frame, frame);
     auth->done = pending->done;
     auth->arg = pending->arg;

@@ -12,6 +12,7 @@
 #include "client-lib/net/blocking_job.h"
 #include "client-lib/net/find_server.h"
 #include "client-lib/net/names.h"
+#include "client-lib/net/operator_password.h"
 #include "client-lib/reason.h"
 #include "io/socket.h"
 #include "io/tls/tls.h"
@@ -524,11 +525,41 @@ static void expire_queued_requests(struct corral *client, int64_t now_ms)
     credentials_expire(client, now_ms - timeout_ms);
 }
 
+static void poll_password_check(struct corral *client)
+{
+    struct link *link = &client->conn.link;
+    enum tls_offer offer;
+
+    if (link->password_check == NULL ||
+        !blocking_job_is_done(link->password_check)) {
+        return;
+    }
+    offer = operator_password_check_result(link->password_check);
+    blocking_job_destroy(link->password_check);
+    link->password_check = NULL;
+    if (offer == TLS_OFFER_NONE) {
+        link->passed_password_check = true;
+    } else if (offer == TLS_OFFER_UNKNOWN) {
+        conn_disconnect(client,
+                        "cannot send the operator's password unencrypted to a "
+                        "server that does not report whether it offers TLS "
+                        "(set CORRAL_TLS=off to allow plaintext)");
+    } else {
+        client_report_failure(client, FAILED_AUTH,
+                              (struct failure){.cause = FAILURE_OTHER},
+                              OPERATOR_PASSWORD_NEEDS_TLS);
+        client_set_failure(client, "cannot authenticate",
+                           OPERATOR_PASSWORD_NEEDS_TLS);
+        conn_terminate(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
+    }
+}
+
 void conn_tick(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
 
     check_session_lost(client, now_ms);
+    poll_password_check(client);
     poll_name_lookups(client, now_ms);
     while (conn->phase == CONN_IDLE && now_ms >= conn->search.idle_until_ms) {
         try_next_address(client, now_ms);

@@ -135,11 +135,6 @@ static void use_operator_credentials(struct report_job *job, const char *file)
     }
 }
 
-static const char *check_login(const void *login, const char *hosts)
-{
-    return tls_upgrade_refusal(hosts, slice_from_text(login));
-}
-
 static void use_caller_credentials(struct report_job *job,
                                    const struct api_session *session)
 {
@@ -153,10 +148,6 @@ static void use_caller_credentials(struct report_job *job,
     } else if (session->user.len > 0) {
         job->login = (struct server_login){"digest", (char *)job->user.data};
         job->own.access.logins_count = 1;
-        if (session->ensemble->withholds_operator_password) {
-            job->own.access.refusal = check_login;
-            job->own.access.refusal_arg = job->login.credentials;
-        }
     }
 }
 

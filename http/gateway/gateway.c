@@ -409,8 +409,6 @@ struct gateway *gateway_create(struct http *http,
         gateway->ensembles[i].sasl = ensembles[i].sasl;
         gateway->ensembles[i].upgrade = ensembles[i].upgrade;
         gateway->ensembles[i].password_refusal = ensembles[i].password_refusal;
-        gateway->ensembles[i].withholds_operator_password =
-            ensembles[i].withholds_operator_password;
         if (ensembles[i].operator_file != NULL) {
             gateway->ensembles[i].operator_file =
                 mem_copy_text(ensembles[i].operator_file);

@@ -33,12 +33,9 @@ struct gateway_ensemble {
     /* If true, Basic credentials are used for SASL, unless the Corral-Login
      * header selects digest authentication. */
     bool sasl;
-    /* If not NULL, returns a static message with which Basic credentials are
-     * refused, or NULL to forward them. The function receives arg. */
-    const char *(*password_refusal)(void *arg, struct slice credentials);
-    /* If true, the operator's password is not sent to the other servers that a
-     * report queries if they offer TLS. See tls_upgrade_refusal(). */
-    bool withholds_operator_password;
+    /* If not NULL, a static message with which Basic credentials are refused.
+     */
+    const char *password_refusal;
     /* If the server runs in this process, the file with the operator
      * credentials. They are used to query the other servers on behalf of
      * callers who are administrators on this server. If this is NULL, each

@@ -46,8 +46,7 @@ struct ensemble {
     /* Use SASL for Basic credentials, unless a request selects digest. */
     bool sasl;
     /* see struct gateway_ensemble */
-    const char *(*password_refusal)(void *arg, struct slice credentials);
-    bool withholds_operator_password;
+    const char *password_refusal;
     char *operator_file; /* the file with the operator credentials, or NULL */
     struct tls_upgrade upgrade;
     struct values_queue values_queue;

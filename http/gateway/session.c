@@ -213,7 +213,6 @@ static bool parse_credentials(struct http_request *request,
     const char *authorization = http_header(request, "Authorization");
     const char *login = http_header(request, LOGIN);
     bool sasl = login == NULL ? ensemble->sasl : strcmp(login, "sasl") == 0;
-    const char *refusal;
     char *colon = NULL;
 
     if (login != NULL && !sasl && strcmp(login, "digest") != 0) {
@@ -234,11 +233,9 @@ static bool parse_credentials(struct http_request *request,
                    "authentication with USER:PASSWORD");
         return false;
     }
-    refusal = ensemble->password_refusal == NULL
-                  ? NULL
-                  : ensemble->password_refusal(ensemble->arg, buf_bytes(user));
-    if (refusal != NULL) {
-        http_error(request, 403, "RESTRICTED", "%s", refusal);
+    if (ensemble->password_refusal != NULL) {
+        http_error(request, 403, "RESTRICTED", "%s",
+                   ensemble->password_refusal);
         return false;
     }
     if (sasl) {

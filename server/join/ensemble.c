@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "client-lib/admin/tls_probe.h"
-#include "client-lib/admin/tls_upgrade.h"
+#include "client-lib/net/operator_password.h"
 #include "client-lib/report.h"
 #include "proto/server_id.h"
 #include "server/join/join_internal.h"
@@ -85,9 +85,10 @@ static bool check_password(const struct join *join, struct slice login)
     if (!security_defaults_to_plaintext(&join->ensemble.security)) {
         return true;
     }
+    operator_password_set_protected(true);
     refusal = config_file_asks_for_tls()
                   ? CONFIG_FILE_PASSWORD_REFUSAL
-                  : tls_upgrade_refusal(join->options->host, login);
+                  : operator_password_refusal(join->options->host, login);
     return refusal == NULL || join_fail("%s", refusal);
 }
 

@@ -313,7 +313,7 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         char what[WHY_SIZE + 16];
 
         (void)snprintf(what, sizeof(what), "cannot connect%s",
-                       failures.scope == FAILED_SASL ? failures.note : "");
+                       failures.scope == FAILED_AUTH ? failures.note : "");
         *status = cli_fail(cli, code, what, cli->hosts);
         return NULL;
     }

@@ -4,14 +4,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "base/text_file.h"
-#include "client-lib/admin/tls_upgrade.h"
+#include "client-lib/net/operator_password.h"
+#include "proto/address.h"
 #include "tools/corral/output.h"
-
-#define FORWARDING_CACHE_MS 60000
 
 static bool lists_host(struct slice hosts, struct slice host)
 {
@@ -66,7 +64,7 @@ static const char *operator_refusal(const struct cli *cli, const char *hosts,
 {
     return cli->operator_link == NULL &&
                    security_defaults_to_plaintext(&cli->access)
-               ? tls_upgrade_refusal(hosts, credentials)
+               ? operator_password_refusal(hosts, credentials)
                : NULL;
 }
 
@@ -100,19 +98,22 @@ const char *cli_session_refusal(const struct cli *cli, const char *hosts)
     return refusal;
 }
 
-const char *cli_forwarding_refusal(void *arg, struct slice credentials)
+const char *cli_relay_refusal(const struct cli *cli, const struct hosts *hosts,
+                              struct slice credentials)
 {
-    struct cli_forwarding *to = arg;
+    size_t count;
+    const struct host_name *names = hosts_names(hosts, &count);
 
-    if (to->cli->refuses_passwords) {
-        return CONFIG_FILE_PASSWORD_REFUSAL;
-    }
-    if (!tls_upgrade_is_operator_login(credentials)) {
+    if (!operator_password_matches(credentials) ||
+        !security_defaults_to_plaintext(&cli->access)) {
         return NULL;
     }
-    if (clock_monotonic_ms() >= to->expires_ms) {
-        to->refusal = operator_refusal(to->cli, to->hosts, credentials);
-        to->expires_ms = clock_monotonic_ms() + FORWARDING_CACHE_MS;
+    for (size_t i = 0; i < count; i++) {
+        if (!address_host_is_local(names[i].name)) {
+            return "cannot send the operator's password unencrypted to another "
+                   "machine (use --tls-dir, or set CORRAL_TLS=off to allow "
+                   "plaintext)";
+        }
     }
-    return to->refusal;
+    return NULL;
 }

@@ -2,6 +2,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_PASSWORDS_H
 #define CORRAL_TOOLS_CORRAL_PASSWORDS_H
 
+#include "client-lib/net/hosts.h"
 #include "tools/config_file.h"
 #include "tools/corral/cli.h"
 
@@ -22,17 +23,11 @@ int cli_check_passwords(const struct cli *cli, const char *hosts);
  * Any thread may call this function, which may query the hosts and block. */
 const char *cli_session_refusal(const struct cli *cli, const char *hosts);
 
-/* The servers to which a command forwards the passwords of its clients.
- * Initialize cli and hosts, and set the other members to zero. */
-struct cli_forwarding {
-    const struct cli *cli;
-    const char *hosts;
-    const char *refusal; /* the cached result for the operator's password */
-    int64_t expires_ms;
-};
-/* Returns why a client's credentials must not be forwarded, or NULL. arg is a
- * struct cli_forwarding. For the operator's password, the function queries the
- * hosts and blocks, at most once a minute. */
-const char *cli_forwarding_refusal(void *arg, struct slice credentials);
+/* Returns why a relay must not send the credentials to hosts, or NULL. A relay
+ * does not use the client library, which checks each connection, so it sends
+ * the operator's password in plaintext only to its own machine. Does not block.
+ */
+const char *cli_relay_refusal(const struct cli *cli, const struct hosts *hosts,
+                              struct slice credentials);
 
 #endif

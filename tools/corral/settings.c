@@ -13,6 +13,7 @@
 #include "base/portable.h"
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
+#include "client-lib/net/operator_password.h"
 #include "tools/config_file.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
@@ -339,7 +340,7 @@ static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
     return status;
 }
 
-int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
+static int apply_file(struct cli *cli, enum cli_settings_use use)
 {
     struct cli_settings *settings = cli->settings;
     int status;
@@ -383,6 +384,15 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
         }
     }
     set_error_location(cli, 0);
+    return status;
+}
+
+int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
+{
+    int status = apply_file(cli, use);
+
+    operator_password_set_protected(
+        security_defaults_to_plaintext(&cli->access));
     return status;
 }
 

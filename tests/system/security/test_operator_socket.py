@@ -677,23 +677,53 @@ def test_no_command_relays_the_password_if_a_host_offers_tls() -> None:
 
         says(2, 'offers TLS', *to_secure, stdin=addauth)
         says(1, 'offers TLS', '_zkcli', *to_secure, stdin=addauth)
-        says(2, 'offers TLS', *to_secure, *auth, *guard, 'true')
-        says(2, 'offers TLS', *to_secure, *auth, 'proxy', '--user', 'root',
+        says(2, 'unencrypted', *to_secure, *auth, *guard, 'true')
+        says(2, 'unencrypted', *to_secure, *auth, 'proxy', '--user', 'root',
              '--listen', '127.0.0.1:0')
-        says(7, 'offers TLS', *to_secure, *guard, *inner)
+        says(7, 'unencrypted', *to_secure, *guard, *inner)
         says(2, 'unencrypted', *auth, 'migrate', 'status',
              '%s:8080' % secure.host)
-        equal(web_status(secure), 403)
+        equal(web_status(secure), 401)
         # The test itself sends the password to the local guard.
         equal(receivers(), [local.host])
         web_status(local, '/v1/sessions')
         equal(receivers(), [local.host, plain.host])
-        # Other passwords and servers without TLS are unaffected.
+        # Only a relay refuses a server without TLS on another machine.
+        says(7, 'CORRAL_TLS=off', '-s', plain.hosts, *guard, *inner)
+        says(0, 'super', '-s', local.hosts, *guard, *inner)
+        says(0, 'super', '-s', plain.hosts, stdin=addauth + b'whoami\n')
+        # Other passwords are unaffected.
         says(0, 'bob', *to_secure, *guard, CORRAL, '--auth', 'digest:bob:x',
              'whoami')
-        says(0, 'super', '-s', plain.hosts, *guard, *inner)
         equal(web_status(plain), 200)
         says(0, 'super', *to_secure, *guard, *inner, CORRAL_TLS='off')
+
+
+def test_a_server_that_was_down_does_not_receive_the_password() -> None:
+    add_remote_addresses()
+    with RemoteMachines(lambda e, member: ssl_keys(e, member) if member.id < 3
+                        else '') as ensemble, \
+            eavesdropper(ensemble) as receivers:
+        local, secure, plain = ensemble.servers
+        login = 'Basic ' + base64.b64encode(operator_login(ensemble)).decode()
+        auth = '--auth-file', local.data_dir + '/operator.auth'
+        hosts = '-s', secure.hosts + ',' + plain.hosts
+        secure.stop()
+        says(2, 'unencrypted', *hosts, *auth, 'guard', '--state',
+             ensemble.directory + '/state', '--', 'true')
+        with Web(*hosts) as web:
+            # The console remains available while a server is down.
+            equal(web('GET', '/v1/whoami', Authorization=login).status, 200)
+            secure.start()
+            secure.wait_serving()
+            plain.stop()
+
+            def is_decided() -> bool:
+                reply = web('GET', '/v1/whoami', Authorization=login)
+                return reply.status == 200 or b'offers TLS' in reply.body
+
+            wait_for(is_decided, 'a connection to the restarted server')
+        equal(receivers(), [plain.host])
 
 
 def test_the_password_from_a_file_needs_tls_if_a_host_offers_it() -> None:

@@ -48,7 +48,6 @@ bool cli_parse_listen(const char *listen, char text[64],
 struct ensembles {
     struct gateway_ensemble *items;
     struct corral_options *options;
-    struct cli_forwarding *forwarding;
     char **names; /* Owned copies of the arguments, truncated at "=". */
     size_t count;
 };
@@ -80,12 +79,8 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
     ensembles->items[i] = (struct gateway_ensemble){
         .name = name,
         .options = &ensembles->options[i],
-        .password_refusal = cli_forwarding_refusal,
-        .withholds_operator_password =
-            security_defaults_to_plaintext(&cli->access),
-        .arg = &ensembles->forwarding[i]};
-    ensembles->forwarding[i] =
-        (struct cli_forwarding){.cli = cli, .hosts = hosts};
+        .password_refusal =
+            cli->refuses_passwords ? CONFIG_FILE_PASSWORD_REFUSAL : NULL};
     if (hosts_create(hosts, &parsed, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, hosts);
     }
@@ -113,7 +108,6 @@ static void ensembles_deinit(struct ensembles *ensembles)
     }
     mem_free(ensembles->names);
     mem_free(ensembles->options);
-    mem_free(ensembles->forwarding);
     mem_free(ensembles->items);
 }
 
@@ -211,7 +205,6 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
     struct ensembles ensembles = {
         .items = MEM_ARRAY(struct gateway_ensemble, count),
         .options = MEM_ARRAY(struct corral_options, count),
-        .forwarding = MEM_ARRAY(struct cli_forwarding, count),
         .names = MEM_ARRAY(char *, count),
     };
     struct http_settings settings = {.body_max = BODY_MAX, .names = names};

@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client-lib/admin/json.h"
-#include "client-lib/admin/tls_upgrade.h"
 #include "client-lib/net/four_letter.h"
+#include "client-lib/net/operator_password.h"
 #include "io/thread.h"
 #include "proto/address.h"
 #include "proto/members.h"
@@ -124,7 +124,7 @@ int migration_check_transport(const struct migration *migration,
     }
     if (is_remote && cli->auths_count > 0 &&
         security_defaults_to_plaintext(&cli->access) &&
-        tls_upgrade_is_operator_login(slice_from_text(cli->auths[0].cert))) {
+        operator_password_matches(slice_from_text(cli->auths[0].cert))) {
         return cli_error(
             cli, CLI_USAGE,
             "%s: cannot send the operator's password unencrypted to another "

@@ -97,14 +97,16 @@ int relay_options_parse_servers(struct relay_options *options, uint16_t port)
 int relay_options_load_credentials(struct relay_options *options)
 {
     struct cli *cli = options->cli;
-    const char *refusal = cli_session_refusal(cli, cli->hosts);
+    const char *refusal = NULL;
     struct corral_options client;
 
+    for (size_t i = 0; i < cli->auths_count && refusal == NULL; i++) {
+        refusal = cli_relay_refusal(cli, options->hosts,
+                                    slice_from_text(cli->auths[i].cert));
+    }
     if (refusal != NULL) {
         return cli_error(cli, CLI_USAGE, "%s: %s", options->command, refusal);
     }
-    options->forwarding =
-        (struct cli_forwarding){.cli = cli, .hosts = cli->hosts};
     security_prompt_for_password(&cli->access);
     client = security_client_options(&cli->access);
     if (secure_create(&client, &options->secure) != CORRAL_OK ||
@@ -130,6 +132,15 @@ static void print_warning(void *arg, const char *text)
     cli_notice(options->cli, "%s: %s", options->command, text);
 }
 
+static const char *check_forwarded_password(void *arg, struct slice credentials)
+{
+    const struct relay_options *options = arg;
+
+    return options->cli->refuses_passwords
+               ? CONFIG_FILE_PASSWORD_REFUSAL
+               : cli_relay_refusal(options->cli, options->hosts, credentials);
+}
+
 struct relay_settings relay_options_settings(struct relay_options *options,
                                              struct event_base *base)
 {
@@ -141,8 +152,8 @@ struct relay_settings relay_options_settings(struct relay_options *options,
         .users = options->users,
         .users_count = options->users_count,
         .no_early_moves = options->cli->no_early_moves,
-        .password_refusal = cli_forwarding_refusal,
-        .password_arg = &options->forwarding,
+        .password_refusal = check_forwarded_password,
+        .password_arg = options,
         .warn = print_warning,
         .arg = options,
     };

@@ -4,7 +4,6 @@
 #define CORRAL_TOOLS_CORRAL_RECIPES_RELAY_OPTIONS_H
 
 #include "tools/corral/cli.h"
-#include "tools/corral/passwords.h"
 #include "tools/proxy/relay.h"
 
 #define RELAY_USERS_MAX 16
@@ -17,7 +16,6 @@ struct relay_options {
     struct secure *secure;
     struct sasl_user *sasl_user;
     struct buf auths; /* The --auth credentials, encoded as auth requests. */
-    struct cli_forwarding forwarding;
     uid_t users[RELAY_USERS_MAX];
     size_t users_count;
 };
