@@ -23,7 +23,7 @@ from typing import Any
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.claim_servers import KINDS, Server, each_server, servers
+from harness.claim_servers import KINDS, each_server, servers
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Client, Guard, holder,
@@ -389,8 +389,8 @@ def test_the_next_start_keeps_a_session_that_was_resumed(s: Any) -> None:
 
 
 def test_a_resumed_session_survives_the_failure_of_its_server() -> None:
-    """The leader fails, so no server remembers the guards' connections. One new
-    owner stays connected, and the other has yet to reconnect."""
+    """The leader fails, so no server remembers the guards' connections. One
+    new owner stays connected, and the other has yet to reconnect."""
     with Ensemble().running() as e, state_file() as connected, \
             state_file() as disconnected:
         leader, (second, third) = e.leader(), e.followers()
