@@ -140,8 +140,10 @@ def test_a_session_survives_server_crashes() -> None:
 
 
 def test_a_session_is_closed_although_its_server_has_just_frozen() -> None:
+    """If that server is the leader, the session is left to expire, because the
+    next leader cannot rule out a transfer."""
     with Ensemble(config='tickTime=2000').running() as e:
-        for frozen in e.followers()[0], e.leader():
+        for frozen, err in (e.followers()[0], zkwire.NO_NODE), (e.leader(), 0):
             other = next(s for s in e.servers if s is not frozen)
             with state_file() as state, \
                     Guard(e.hosts, state, *WAITS) as guard, \
@@ -159,7 +161,7 @@ def test_a_session_is_closed_although_its_server_has_just_frozen() -> None:
                 guard.tell('end')
                 equal(guard.wait(), 0)
                 observer.must('sync', path='/')
-                equal(observer.ask('exists', path='/held').err, zkwire.NO_NODE)
+                equal(observer.ask('exists', path='/held').err, err)
                 frozen.resume()
                 e.wait_serving()
 
