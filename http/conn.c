@@ -355,6 +355,9 @@ static void run_state_machine(struct http_conn *conn)
 
                 (void)setsockopt(conn->stream.fd, SOL_SOCKET, SO_LINGER,
                                  &at_once, sizeof(at_once));
+                if (conn->stream.tls != NULL) {
+                    tls_stream_abandon(conn->stream.tls);
+                }
                 conn->failed = true;
             } else if (conn->closing) {
                 start_lingering_close(conn);

@@ -169,6 +169,19 @@ def test_the_printed_console_works_with_the_ssl_keys() -> None:
             equal(request(server.http_port(), '/metrics')[0], 200)
 
 
+def test_an_aborted_http_1_0_stream_fails_over_tls() -> None:
+    """A close_notify alert would complete the response."""
+    certs = certificates()
+    with CorralServer(certs.config + ADMIN) as server:
+        capture([CORRAL, '-s', server.hosts, '--tls-dir',
+                 certs.client('admin'), 'create', '-p', '/app/private', '',
+                 'x509:CN=bob:cdrwa'], 0)
+        capture(['curl', '-fsk0', '--noproxy', '*', '--cert',
+                 certs.client('alice') + '/tls-combined.pem',
+                 'https://127.0.0.1:%d/v1/export/app' % server.http_port()],
+                56)
+
+
 def test_https_needs_no_trust_store_if_clients_are_not_verified() -> None:
     with tempfile.TemporaryDirectory() as place:
         ca = Authority(place)
