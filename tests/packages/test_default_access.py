@@ -12,7 +12,7 @@ import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Dict, Iterator, List, NamedTuple, Sequence
+from typing import Iterator, List, NamedTuple, Sequence
 
 import machines
 from harness import SOURCE, apache_server, jvm, named_tests
@@ -136,6 +136,7 @@ class Deployment(NamedTuple):
     scheme: str
     application: Login
     administrator: Login
+    anonymous: Login = Login()
 
     def administer(self, words: str) -> str:
         return self.server.run('corral -s %s %s %s' % (
@@ -209,13 +210,15 @@ def fill(deployment: Deployment, private_acl: str) -> str:
     return str(past)
 
 
-def succeeds(deployment: Deployment, column: str, row: Row, past: str) -> bool:
+def succeeds(deployment: Deployment, field: str, column: str, row: Row,
+             past: str) -> bool:
     login = {'O': deployment.application,
-             'A': deployment.administrator}.get(column, Login())
+             'A': deployment.administrator}.get(column, deployment.anonymous)
     name = deployment.server.name
     host = name if column == 'R' else '127.0.0.1'
-    # An unreachable port is retried until the timeout.
-    corral = 'corral -t %s -s %s' % ('30s' if column == 'A' else '5s', '%s')
+    # An unreachable port is retried until the timeout, so keep it short
+    # unless the command must succeed.
+    corral = 'corral -t %s -s %%s' % ('30s' if column in getattr(row, field) else '5s')
     variables = {
         'corral': corral % name + ' ' + login.corral,
         'proxied': corral % '%s:%d' % (host, PROXY_PORT),
@@ -232,20 +235,16 @@ def succeeds(deployment: Deployment, column: str, row: Row, past: str) -> bool:
     return output.endswith('succeeded\n') and row.proof in output
 
 
-def measure(deployment: Deployment, names: Sequence[str],
-            past: str) -> Dict[str, str]:
-    """Returns the columns for which the command of each row succeeds."""
+def check(deployment: Deployment, field: str, names: Sequence[str],
+          past: str) -> None:
+    """Fails with the rows whose columns differ from the table's field."""
     def allowed(name: str) -> str:
-        return ''.join(column for column in COLUMNS
-                       if succeeds(deployment, column, TABLE[name], past))
+        return ''.join(column for column in COLUMNS if succeeds(
+            deployment, field, column, TABLE[name], past))
 
     with ThreadPoolExecutor(8) as pool:
-        return dict(zip(names, pool.map(allowed, names)))
-
-
-def check(found: Dict[str, str], field: str) -> None:
-    """Fails with the rows whose columns differ from the table."""
-    equal({name: columns for name, columns in found.items()
+        found = list(pool.map(allowed, names))
+    equal({name: columns for name, columns in zip(names, found)
            if columns != getattr(TABLE[name], field)}, {})
 
 
@@ -254,14 +253,16 @@ def check_corral(deployment: Deployment, field: str, private_acl: str) -> None:
     deployment.administer('export / /var/backups/export')
     deployment.administer('backup /var/backups/backup')
     server = deployment.server
-    corral = 'corral -s %s %s ' % (server.name,
-                                   deployment.administrator.corral)
-    with running(server, corral + 'web --listen 127.0.0.1:%d' % WEB_PORT) \
-            as web, running(server, corral + 'proxy --user root '
-                            '--listen 127.0.0.1:%d' % PROXY_PORT):
+    # Without TLS, the proxy sends the operator's password only to localhost.
+    corral = 'corral -s %s %s ' % (
+        'localhost' if deployment.scheme == 'http' else server.name,
+        deployment.administrator.corral)
+    with running(server, corral + 'web --listen %d' % WEB_PORT) as web, \
+            running(server, corral + 'proxy --user root --listen %d'
+                    % PROXY_PORT):
         next_line(web, 'corral web')
         server.run('corral -t 30s -s 127.0.0.1:%d whoami' % PROXY_PORT)
-        check(measure(deployment, list(TABLE), past), field)
+        check(deployment, field, list(TABLE), past)
 
 
 def zoo_cfg(*lines: str) -> str:
@@ -310,7 +311,8 @@ def test_the_secure_guide() -> None:
         check_corral(Deployment(
             servers[0], '/var/lib/corral', 'https',
             certificate(Path('/var/lib/shop')),
-            certificate(site.files / 'clients/admin')), 'secure', 'open')
+            certificate(site.files / 'clients/admin'),
+            Login('--tls-insecure')), 'secure', 'open')
 
 
 def test_corral_exposes_no_more_than_zookeeper() -> None:
@@ -324,8 +326,7 @@ def test_corral_exposes_no_more_than_zookeeper() -> None:
             '/var/lib/server/zoo.cfg'])), zoo_cfg()) as server:
         deployment = with_passwords(server, '/var/lib/server/data',
                                     'billing:secret')
-        check(measure(deployment, shared, fill(deployment, PRIVATE_ACL)),
-              'zookeeper')
+        check(deployment, 'zookeeper', shared, fill(deployment, PRIVATE_ACL))
     for name in shared:
         row = TABLE[name]
         allowed = set(row.binary + row.image + row.secure)
