@@ -106,6 +106,9 @@ enum zk_history_note {
     /* The query asked for a past value that the client may not read. Only a LOG
      * query is still answered. The others have the outcome UNKNOWN. */
     ZK_HISTORY_VALUES_WITHHELD = 64,
+    /* A LOG query for a single transaction lists only some of its changes,
+     * because the client may not see the others. */
+    ZK_HISTORY_PARTIAL_TRANSACTION = 128,
 };
 
 /* The reason in a reply that is refused with ZK_HISTORY_VALUES_WITHHELD. */

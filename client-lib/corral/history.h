@@ -217,7 +217,10 @@ enum corral_page_note {
      * query marks such entries with CORRAL_ENTRY_WITHHELD. A STATE query, and a
      * LOG query with EXACT_ACLS, fail with NO_AUTH. A CHANGES query fails with
      * HISTORY_UNKNOWN. */
-    CORRAL_PAGE_VALUES_WITHHELD = 64
+    CORRAL_PAGE_VALUES_WITHHELD = 64,
+    /* A LOG query for a single transaction lists only some of its changes,
+     * because the client may not see the others. */
+    CORRAL_PAGE_PARTIAL_TRANSACTION = 128
 };
 
 /* One page of query results. code is any code that corral_get() can report, or

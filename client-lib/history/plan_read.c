@@ -222,14 +222,20 @@ static bool depends_on_withheld_value(struct plan *plan)
 }
 
 /* Returns the first step that the client lacks the permission to plan, or NULL.
- */
-static const struct corral_step *find_unreadable_step(const struct plan *plan)
+ * A plan that only re-creates znodes needs no step for an existing znode. */
+static const struct corral_step *
+find_unreadable_step(const struct plan_reader *job)
 {
+    struct plan *plan = job->plan;
+
     for (size_t i = 0; i < plan->out.steps_count; i++) {
         const struct corral_step *step = &plan->out.steps[i];
 
-        if (step->why == CORRAL_WHY_UNREADABLE ||
-            step->why == CORRAL_WHY_ACL_MASKED) {
+        if (step->why == CORRAL_WHY_ACL_MASKED ||
+            (step->why == CORRAL_WHY_UNREADABLE &&
+             (job->options.kind != CORRAL_PLAN_UNDELETE ||
+              plan_find_row(plan, slice_from_text(step->path))
+                      ->states[PLAN_NOW] == NULL))) {
             return step;
         }
     }
@@ -244,7 +250,7 @@ static void finish_reading(struct plan_reader *job)
     const struct corral_step *unreadable;
 
     plan_build_steps(plan);
-    unreadable = find_unreadable_step(plan);
+    unreadable = find_unreadable_step(job);
     if (depends_on_withheld_value(plan)) {
         plan->out.steps_count = plan->out.changes = 0;
         fail_plan(job, CORRAL_NO_AUTH, ZK_HISTORY_WITHHELD_REASON);
@@ -408,6 +414,14 @@ static void handle_transaction_page(struct plan_reader *job,
     struct plan *plan = job->plan;
     uint64_t zxid = (uint64_t)job->options.at;
 
+    if ((page->notes & CORRAL_PAGE_PARTIAL_TRANSACTION) != 0) {
+        plan_complete(plan, CORRAL_NO_AUTH,
+                      "transaction 0x%" PRIx64
+                      " also changed znodes that you may not read "
+                      "(authenticate, or specify a path that excludes them)",
+                      zxid);
+        return;
+    }
     for (size_t i = 0; i < page->entries_count; i++) {
         const struct corral_entry *entry = &page->entries[i];
 

@@ -19,6 +19,7 @@ struct log_query {
     /* The number of the page's entries that are at or after `before`. */
     size_t entries;
     size_t steps;
+    bool hid_change; /* The client may not see a change that matches. */
 };
 
 /* Moves past a change or a gap. Does nothing if the query has to wait for an
@@ -64,23 +65,28 @@ static bool is_still_deleted(struct query_context *query,
 
 /* Returns true if the change matches the request's filters and the client may
  * see it. */
-static bool should_report_change(struct query_context *query,
-                                 struct node_ref ref,
+static bool should_report_change(struct log_query *log, struct node_ref ref,
                                  const struct found_change *found)
 {
+    struct query_context *query = log->query;
     const struct zk_history_request *request = &query->request;
+    bool matches = query_covers_path(query, found->path) &&
+                   (request->since_time == 0 ||
+                    found->change.time_ms >= request->since_time) &&
+                   ((request->options & ZK_HISTORY_ONLY_DELETED) == 0 ||
+                    is_still_deleted(query, found)) &&
+                   (slice_is_absent(request->user) ||
+                    author_matches(page_find_author(query, ref, &found->change),
+                                   request->user));
+    bool visible = matches &&
+                   access_allowed_then_and_now(query, ref, &found->change.node,
+                                               ZK_PERM_READ) &&
+                   access_allowed_to_ancestors(query, ref);
 
-    return query_covers_path(query, found->path) &&
-           (request->since_time == 0 ||
-            found->change.time_ms >= request->since_time) &&
-           ((request->options & ZK_HISTORY_ONLY_DELETED) == 0 ||
-            is_still_deleted(query, found)) &&
-           (slice_is_absent(request->user) ||
-            author_matches(page_find_author(query, ref, &found->change),
-                           request->user)) &&
-           access_allowed_then_and_now(query, ref, &found->change.node,
-                                       ZK_PERM_READ) &&
-           access_allowed_to_ancestors(query, ref);
+    /* An interrupted check is repeated for the next page. */
+    log->hid_change |=
+        matches && !visible && query->err == 0 && !query->interrupted;
+    return visible;
 }
 
 /* Finds the requested znode's last change before the cursor. A path index and
@@ -125,7 +131,7 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
             (log->steps > 1 && query_exceeds_work_limit(query, 1))) {
             return false;
         }
-        if (should_report_change(query, ref, &found)) {
+        if (should_report_change(log, ref, &found)) {
             if (!page_has_space(query, ref, &found.change.node)) {
                 return false;
             }
@@ -230,11 +236,27 @@ static bool report_all_chapters(struct log_query *log)
     return true;
 }
 
+/* Tells an undo that it would reverse only a part of its transaction. A client
+ * that sees no change of a transaction learns nothing, unless the transaction
+ * needs several pages. */
+static void note_partial_transaction(const struct log_query *log, bool complete)
+{
+    struct query_context *query = log->query;
+
+    if (log->hid_change &&
+        query->request.since_zxid + 1 == query->response.zxid &&
+        (query->response.entries_count > 0 || !complete ||
+         query->request.next.len > 0)) {
+        query->response.notes |= ZK_HISTORY_PARTIAL_TRANSACTION;
+    }
+}
+
 void query_answer_log(struct query_context *query)
 {
     struct slice path = query->request.path;
     struct log_query log = {.query = query};
     struct historical_node node;
+    bool complete;
 
     if ((!slice_is_absent(query->request.user) &&
          !query->question->administers) ||
@@ -247,8 +269,12 @@ void query_answer_log(struct query_context *query)
         return;
     }
     log.before = position_after(query->response.zxid);
-    if (!page_parse_cursor(query, &log.before) ||
-        (report_all_chapters(&log) && query->err == 0)) {
+    if (!page_parse_cursor(query, &log.before)) {
+        return;
+    }
+    complete = report_all_chapters(&log) && query->err == 0;
+    note_partial_transaction(&log, complete);
+    if (complete) {
         return;
     }
     /* Return the newer changes without waiting for an older chapter's index. */

@@ -262,9 +262,9 @@ def test_documented_commands_recover_a_deleted_subtree() -> None:
         before = nodes(zk, '/app')
         zk.create('/app/held', ephemeral=True)
         cli(*BOB, 'deleteall', '/app')
-        assert 'revert --deleted' not in said(
-            cli, 'undo', '--dry-run',
-            cli.json('log', '/app')[0]['zxid'], status=0)
+        undo = 'undo', '--dry-run', cli.json('log', '/app')[0]['zxid']
+        cli(*undo, status=6)
+        assert 'revert --deleted' not in said(cli, *BOB, *undo, status=0)
 
         equal(len(commands), 2)
         assert 'by digest:bob' in local(*commands[0].split())
@@ -432,6 +432,33 @@ def test_revert_lists_the_znodes_it_cannot_restore_with_reasons() -> None:
         found = steps(cli, *operator, 'revert', '/', '-R', '--at', zxid, '-y',
                       status=1)
         assert found and all(step.endswith(' system') for step in found)
+
+
+def test_undo_refuses_a_transaction_that_it_sees_only_in_part() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app')
+        transaction = zk.transaction()
+        transaction.create('/app/open')
+        transaction.create('/app/private', acl=[BOB_ALL])
+        transaction.commit()
+        zxid = last(zk)
+        assert 'also changed znodes' in said(cli, 'undo', '-y', zxid, status=6)
+        equal(sorted(zk.get_children('/app')), ['open', 'private'])
+        cli('undo', '-y', zxid, '/app/open')
+        # A transaction that is hidden completely looks like a missing one.
+        cli(*BOB, 'set', '/app/private', 'new')
+        cli('undo', '-y', hex(zk.exists('/app/private').mzxid), status=3)
+
+
+def test_deleted_znodes_return_beside_a_private_sibling() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app/job', b'work', makepath=True)
+        zk.create('/app/private', acl=[BOB_ALL])
+        zxid = last(zk)
+        zk.delete('/app/job')
+        assert 'the plan was applied' in said(
+            cli, 'revert', '--deleted', '--at', zxid, '-y', '/app', status=6)
+        equal(zk.get('/app/job')[0], b'work')
 
 
 def copy_as_told(cli: Cli, error: str) -> None:

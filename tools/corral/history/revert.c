@@ -386,7 +386,17 @@ static int apply_plan(struct plan_job *job)
                    "meantime: %zu",
                    planned - job->plan->changes);
     }
-    return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
+    if (code != CORRAL_OK) {
+        return report_plan_failure(job);
+    }
+    return count_unchanged_steps(job->plan, CORRAL_WHY_UNREADABLE) == 0
+               ? CLI_OK
+               : cli_error(cli, CLI_NO_AUTH,
+                           "%s: the plan was applied, but znodes may still be "
+                           "missing "
+                           "below those that you may not read; to restore them "
+                           "as the superuser " CLI_AS_OPERATOR,
+                           job->history.what);
 }
 
 static int show_and_apply(struct plan_job *job)
