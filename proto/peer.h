@@ -142,6 +142,9 @@ struct peer_msg {
             /* The random ID of the sender's data directory contents, or 0 if it
              * is not included. */
             uint64_t data;
+            /* The zxid of the last membership record that the sender knows to
+             * be committed, or 0. */
+            zxid_t members_committed;
             /* The sender started with data, and has not synchronized since. */
             bool restarted;
             /* Voters that kept running and together hold every committed

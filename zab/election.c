@@ -612,15 +612,18 @@ static void restore_votes_for(struct zab *zab, size_t candidate)
     }
 }
 
-/* Returns true if this server is the only voter, and the peer is an established
- * leader with a later membership record. A later record alone proves nothing,
- * because this server may have proposed it and crashed before logging it. */
+/* Returns true if this server is the only voter, and the peer has committed a
+ * later membership record or leads with one (rule SoleVoterStops in
+ * docs/internals/zab.md). A later record alone proves nothing, because this
+ * server may have proposed it and crashed before logging it. */
 static bool is_competing_leader(const struct zab *zab, size_t peer)
 {
-    return zab->peers[peer].vote.state == PEER_ESTABLISHED &&
-           members_has_single_voter(zab) && zab->peers[zab->self].voter &&
-           !zab_is_recovering(zab) && !zab_is_learner(zab) &&
-           (members_peers_with_later_record(zab) & zab_bit(peer)) != 0;
+    const struct zab_vote *vote = &zab->peers[peer].vote;
+    zxid_t proven = vote->state == PEER_ESTABLISHED ? vote->members
+                                                    : vote->members_committed;
+
+    return members_is_sole_voter(zab) && !zab_is_learner(zab) &&
+           proven > members_record_zxid(zab);
 }
 
 void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
@@ -649,6 +652,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .enforces_wait = msg->vote.enforces_wait,
                                    .ends_wait = msg->vote.ends_wait,
                                    .witnesses = msg->vote.witnesses};
+    from->vote.members_committed = msg->vote.members_committed;
     /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764), unless another record may make that server a voter. */
     if (candidate != SIZE_MAX && (peer_may_lead(zab, candidate) ||
@@ -665,7 +669,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     }
     /* Step down at once, because the other side may try to follow us. */
     if (zab->competing_leader != 0 && zab_is_leader(zab)) {
-        zab_return_to_election(zab, "another leader has a later membership",
+        zab_return_to_election(zab, "another server has a later membership",
                                effects);
     } else if (zab->phase == ZAB_PHASE_ELECTION) {
         evaluate_votes(zab, effects);
@@ -686,6 +690,7 @@ static struct zab_vote current_vote(const struct zab *zab)
     vote.recovering = zab_is_recovering(zab);
     vote.no_log = zab->logged == 0 && !zab->data_lost;
     vote.members = members_record_zxid(zab);
+    vote.members_committed = members_committed_record_zxid(zab);
     if (zab_is_learner(zab)) {
         vote.state = PEER_FOLLOWING;
         vote.candidate = zab->leader_id;
@@ -707,6 +712,7 @@ static bool votes_equal(const struct zab_vote *a, const struct zab_vote *b)
            a->zxid == b->zxid && a->round == b->round && a->state == b->state &&
            a->recovering == b->recovering && a->no_log == b->no_log &&
            a->members == b->members && a->restarted == b->restarted &&
+           a->members_committed == b->members_committed &&
            a->enforces_wait == b->enforces_wait &&
            a->ends_wait == b->ends_wait && a->witnesses == b->witnesses;
 }
@@ -741,6 +747,7 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.recovering = now.recovering;
     msg->vote.no_log = now.no_log;
     msg->vote.members = now.members;
+    msg->vote.members_committed = now.members_committed;
     msg->vote.data = now.members == 0 ? 0 : zab->peers[zab->self].data;
     msg->vote.restarted = now.restarted;
     msg->vote.enforces_wait = now.enforces_wait;

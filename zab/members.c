@@ -673,6 +673,22 @@ uint64_t members_peers_with_later_record(const struct zab *zab)
     return peers;
 }
 
+zxid_t members_committed_record_zxid(const struct zab *zab)
+{
+    size_t count = zab->records.count;
+
+    /* A leader proposes a record only after the previous one is committed. */
+    return count > 1 && members_record_zxid(zab) > zab->committed
+               ? zab->records.items[count - 2].zxid
+               : members_record_zxid(zab);
+}
+
+bool members_is_sole_voter(const struct zab *zab)
+{
+    return members_has_single_voter(zab) && zab->peers[zab->self].voter &&
+           !zab_is_recovering(zab) && !zab->is_observer_master;
+}
+
 bool zab_is_quorum(const struct zab *zab, uint64_t members)
 {
     return quorum_reached(&zab->quorum, members);

@@ -44,6 +44,7 @@ struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
 
     CHECK(zab->role == ZAB_FOLLOWING && delivered <= zab->delivered);
     zab_copy_log_metadata(master, zab, delivered);
+    master->is_observer_master = true;
     master->disk.seq = seq;
     master->phase = ZAB_PHASE_LEADING;
     master->role = ZAB_LEADING;

@@ -59,6 +59,7 @@ struct zab_vote {
     enum peer_state state;
     bool recovering, no_log;
     zxid_t members; /* The zxid of the sender's last membership record. */
+    zxid_t members_committed; /* See members_committed_record_zxid(). */
     /* The fields of the restart wait, as described in proto/peer.h. */
     bool restarted, enforces_wait;
     uint64_t ends_wait, witnesses;
@@ -570,6 +571,7 @@ struct zab {
     /* See zab_competing_leader(). While this ID is set, the server neither
      * leads nor follows, because following would discard its data. */
     uint64_t competing_leader;
+    bool is_observer_master; /* See observer_master.c. */
     /* ID of the server to transfer leadership to, or 0. Cleared when the
      * leadership ends. */
     uint64_t successor;

@@ -250,7 +250,7 @@ static void diagnose_problem(struct server_state *state,
     } else if (state->competing_leader) {
         set_problem(state,
                     "split brain: this server is the only voter, but another "
-                    "server also leads",
+                    "server has a later membership",
                     advice_for_split_brain);
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",

@@ -130,7 +130,8 @@ struct server_state {
      * empty if the server withholds them. */
     bool disputed;
     char disputed_servers[64], corrupt_servers[64];
-    /* True if the server is the only voter, but another server also leads. */
+    /* True if the server is the only voter, but another server has a later
+     * membership. */
     bool competing_leader;
     char archive_failure[80]; /* why archiving fails; empty if it does not */
     int64_t archive_lost;     /* log segments not archived since startup */

@@ -220,16 +220,16 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
-/* Logs when this server stops serving because another leader competes with it.
+/* Logs when this server stops serving because of a later membership elsewhere.
  * Only the operator knows which of the two has the current data. */
 static void report_competing_leader(struct loop *loop)
 {
     uint64_t leader = inspect_competing_leader(loop->replica);
 
-    if (leader != 0 && leader != loop->competing_leader) {
+    if (leader != 0 && loop->competing_leader == 0) {
         log_event(LOG_ERROR, "competing_leader",
                   "leader=%" PRIu64 " reason=\"this server is the only voter, "
-                  "but another server also leads and has a later membership; "
+                  "but another server has a later membership; "
                   "if this server's dataDir has reverted to an older copy, "
                   "stop this server and run 'corrald --quarantine', and "
                   "otherwise stop the other ensemble\"",

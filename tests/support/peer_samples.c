@@ -246,6 +246,7 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.recovering == b->vote.recovering &&
                    a->vote.no_log == b->vote.no_log &&
                    a->vote.members == b->vote.members &&
+                   a->vote.members_committed == b->vote.members_committed &&
                    a->vote.data == b->vote.data &&
                    a->vote.restarted == b->vote.restarted &&
                    a->vote.enforces_wait == b->vote.enforces_wait &&

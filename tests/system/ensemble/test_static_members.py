@@ -480,6 +480,49 @@ def test_a_server_that_reverted_to_the_only_voter_rejoins() -> None:
     check_reverted_voter_rejoins(has_observer=True)
 
 
+def test_voters_without_a_leader_do_not_follow_a_reverted_sole_voter() -> None:
+    with Growing(servers=3, config=NO_RESTART_WAIT) as e:
+        one, two, three = e.servers
+        copy = one.data_dir + '.copy'
+        # As in check_reverted_voter_rejoins(), zoo.cfg cannot be rewritten.
+        one.config_path = os.path.join(one.directory, 'z' * 250)
+        one.start().wait_serving()
+        one.corral('create', '/a', 'old')
+        one.stop()
+        one.config += 'server.%s\njoinEnsemble=true\n' % e.line(one)
+        one.start().wait_serving()
+        two.start()
+        three.start()
+        one.corral('server', 'add', e.line(one), e.line(two, ':observer'))
+        copy_while_running(one, copy)
+        one.corral('server', 'add', *map(e.line, e.servers))
+        one.corral('set', '/a', 'new')
+        for member in two, three:
+            member.corral('sync')
+        for member in e.servers:
+            member.pause()
+        for member in e.servers:
+            member.kill()
+        shutil.rmtree(one.data_dir)
+        os.rename(copy, one.data_dir)
+        # Server 2 would not follow an epoch that is lower than its own.
+        for _ in range(3):
+            one.start().wait_serving()
+            one.stop()
+        one.start().wait_serving()
+        two.start()
+        wait_for(lambda: two.mode() or
+                 'event=competing_leader' in one.log_text(), 'a decision')
+        equal((one.mode(), two.mode()), (None, None))
+        wait_for_status(one, 'servers on the other side: 2')
+        three.start()
+        for member in two, three:
+            member.wait_serving()
+            equal(member.corral('get', '/a'), 'new')
+            assert 'lost.1' not in os.listdir(member.data_dir)
+        equal(one.mode(), None)
+
+
 def test_removed_servers_with_old_data_do_not_displace_a_sole_voter() -> None:
     """The removed servers have a later membership record and the same epoch,
     exactly as if the data of server 1 had reverted."""
@@ -525,7 +568,6 @@ def test_removed_servers_with_old_data_do_not_displace_a_sole_voter() -> None:
 
 
 def test_recovery_accepts_data_older_than_the_dynamic_config() -> None:
-    """The recovery of standalone data skips no epochs."""
     with Growing(servers=3) as e:
         one = e.servers[0]
         copy = one.data_dir + '.copy'

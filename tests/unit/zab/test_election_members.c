@@ -41,7 +41,7 @@ static void step(const struct zab_input *input)
 
 /* Starts this server at zxid 2.9 in epoch 2. If of_record is true, the members
  * are also stored in a membership record. */
-static void begin_with(const struct members *members, bool of_record)
+static void start_server(const struct members *members, bool of_record)
 {
     struct zab_config config = {.self_id = SELF,
                                 .members = members->now.items,
@@ -72,6 +72,11 @@ static void begin_with(const struct members *members, bool of_record)
     zab = zab_create(&config, &durable);
     blob_unref(record.payload);
     step(&(struct zab_input){.type = ZAB_IN_TICK});
+}
+
+static void begin_with(const struct members *members, bool of_record)
+{
+    start_server(members, of_record);
     cr_assert_str_eq(zab_phase_name(zab), "election");
 }
 
@@ -120,6 +125,62 @@ Test(zab_election_members,
     says(1, 1, 2, 1);
     cr_assert_eq(vote.vote.candidate, 1);
     cr_assert_eq(vote.vote.round, 2);
+    zab_destroy(zab);
+}
+
+/* This server may have proposed the observer's record, and crashed before
+ * logging it. Only a commit proves that this server's data has reverted. */
+Test(zab_election_members, sole_voter_stops_only_for_a_committed_later_record)
+{
+    struct member members[] = {{.id = 1, .weight = 0},
+                               {.id = SELF, .weight = 1, .data = SELF}};
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .vote = {.round = 1,
+                                    .state = PEER_LOOKING,
+                                    .members = zxid_make(2, 10),
+                                    .members_committed = zxid_make(2, 8)}};
+    const struct zab_input input = {
+        .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg};
+
+    start_server(&(struct members){.now = {members, 2}}, true);
+    link_to(1, true);
+    step(&input);
+    cr_assert_eq(vote.vote.state, PEER_LEADING);
+    msg.vote.members_committed = msg.vote.members;
+    step(&input);
+    cr_assert_eq(zab_competing_leader(zab), 1);
+    cr_assert_eq(vote.vote.state, PEER_LOOKING);
+    cr_assert_eq(vote.vote.candidate, 0);
+    zab_destroy(zab);
+}
+
+static bool accepts_learner_with_later_record(void)
+{
+    struct peer_msg info = {
+        .type = PEER_FOLLOWER_INFO,
+        .epoch = 2,
+        .zxid = zxid_make(2, 10),
+        .follower_info = {.epoch_current = 2, .members = zxid_make(2, 10)}};
+    struct zab_input input = {
+        .type = ZAB_IN_PEER_UP, .link = PEER_LINK_LEARNER, .peer_id = 1};
+
+    step(&input);
+    input.type = ZAB_IN_MESSAGE;
+    input.message = &info;
+    step(&input);
+    return zab->peers[zab_member_index(zab, 1)].sync.stage != LEARNER_NONE;
+}
+
+Test(zab_election_members, sole_voter_needs_the_vote_of_a_later_learner)
+{
+    struct member members[] = {{.id = 1, .weight = 0},
+                               {.id = SELF, .weight = 1, .data = SELF}};
+
+    start_server(&(struct members){.now = {members, 2}}, true);
+    link_to(1, true);
+    cr_assert_not(accepts_learner_with_later_record());
+    says(1, 0, 1, 1);
+    cr_assert(accepts_learner_with_later_record());
     zab_destroy(zab);
 }
 
