@@ -151,6 +151,9 @@ static int prepare_plan(struct recovery_run *recovery)
     CHECK(getrandom(plan->placeholder_password,
                     sizeof(plan->placeholder_password),
                     0) == sizeof(plan->placeholder_password));
+    CHECK(getrandom(&plan->epoch_tag, sizeof(plan->epoch_tag), 0) ==
+          sizeof(plan->epoch_tag));
+    plan->epoch_tag |= 1; /* 0 would mean that the epoch has no tag. */
     plan->min_zxid = recovery->options->min_zxid;
     plan->relocated = membership_detect_relocation(
                           recovery->config, &plan->durable) != RELOCATION_NONE;
@@ -209,7 +212,7 @@ static int add_age_to_plan(struct recovery_run *recovery)
         recovery_epochs_for_age(data_ms != 0 ? data_ms : UNKNOWN_TIME_MS,
                                 clock_wall_ms(), &plan->epochs_for_age);
 
-    return plausible || plan->min_zxid != 0 || !plan->may_lose_writes
+    return plausible || plan->min_zxid != 0
                ? 0
                : report_failure(RECOVERY_WRONG_CLOCK);
 }

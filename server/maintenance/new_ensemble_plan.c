@@ -137,8 +137,7 @@ static uint32_t epoch_to_accept(const struct new_ensemble_plan *plan)
     uint32_t aged =
         accepted + (accepted < RECOVERY_EPOCH_MAX ? plan->epochs_for_age : 0);
 
-    return plan->may_lose_writes ? recovery_epoch(named > aged ? named : aged)
-                                 : accepted;
+    return recovery_epoch(named > aged ? named : aged);
 }
 
 /* Writes the new cluster id and epochs, and advances *last if epochs are
@@ -177,6 +176,32 @@ static int append_txn(const struct store_runner *store, zxid_t zxid,
     buf_deinit(bytes);
     err = run_store_op(store, &op);
     blob_unref(op.payload);
+    return err;
+}
+
+/* Appends empty transactions that lead to the recovery's epoch in steps small
+ * enough to preserve the epoch table. If the data is an old copy, the table
+ * then excludes the lost transactions, and the server closes the sessions that
+ * have seen them. Advances *last, which is the start of the recovery's epoch.
+ */
+static int preserve_epoch_table(const struct new_ensemble_plan *plan,
+                                const struct store_runner *store,
+                                int64_t time_ms, zxid_t *last)
+{
+    const struct txn txn = {.op = ZK_OP_MULTI,
+                            .request_op = ZK_OP_MULTI,
+                            .time_ms = time_ms,
+                            .epoch_tag = plan->epoch_tag};
+    uint32_t epoch = zxid_epoch(plan->last), target = zxid_epoch(*last);
+    int err = 0;
+
+    while (err == 0 && epoch < target) {
+        struct buf bytes = {0};
+
+        epoch += (uint32_t)min_size(target - epoch, RECOVERY_SKIPPED_EPOCHS);
+        *last = zxid_make(epoch, 1);
+        err = append_txn(store, *last, &bytes, &txn);
+    }
     return err;
 }
 
@@ -240,6 +265,9 @@ int new_ensemble_plan_write(const struct new_ensemble_plan *plan,
     int err = write_cluster_id(plan, store, random, &last);
 
     *result = (struct new_ensemble_result){0};
+    if (err == 0 && !plan->may_lose_writes) {
+        err = preserve_epoch_table(plan, store, time_ms, &last);
+    }
     if (err == 0 && plan->closes_sessions) {
         err = replace_sessions(plan, store, time_ms, &last, result);
     }

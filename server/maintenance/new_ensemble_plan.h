@@ -21,7 +21,8 @@ struct new_ensemble_plan {
      * session that implements the wait. */
     int32_t lock_wait_ms;
     uint8_t placeholder_password[16];
-    zxid_t min_zxid; /* new zxids must be greater than this; 0: unknown */
+    uint64_t epoch_tag; /* a random number (see proto/epoch_table.h) */
+    zxid_t min_zxid;    /* new zxids must be greater than this; 0: unknown */
     uint32_t epochs_for_age; /* see recovery_epochs_for_age() */
     struct arena *arena;
 
@@ -32,7 +33,8 @@ struct new_ensemble_plan {
     struct member_list rules[2];
     zxid_t last;         /* the last zxid before the recovery */
     bool writes_members; /* false for a standalone server */
-    /* False if a standalone server is merely being converted to an ensemble. */
+    /* False if a standalone server is being converted to an ensemble. Epochs
+     * are skipped even then, because the data may be an old copy. */
     bool may_lose_writes;
     bool closes_sessions;
 };

@@ -6,10 +6,12 @@ through the commands that their messages suggest.
     ./runtests tests/system/ensemble/test_first_members.py"""
 
 import os
+import shutil
 import subprocess
 from typing import List
+from unittest import mock
 
-from harness import named_tests
+from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, Member
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
@@ -104,6 +106,43 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
             member.wait_serving()
             member.corral('sync')
             assert member.corral('ls') == 'of-1\nzookeeper\n'
+
+
+def test_an_old_standalone_copy_repeats_no_tokens_and_revives_no_lock() -> None:
+    """The command cannot tell the copy from current data, whose sessions it
+    must keep."""
+    def resume(old: zkwire.Conn, zxid: int) -> zkwire.Conn:
+        return zkwire.open_session(one.address, session=old.session,
+                                   password=old.password, last_zxid=zxid)
+
+    with Ensemble(servers=3) as e:
+        one = e.servers[0]
+        copy = one.data_dir + '.copy'
+        with mock.patch.object(e, 'server_lines', return_value=''):
+            one.start().wait_serving()
+            holder = zkwire.open_session(one.address)
+            holder.close()
+            with zkwire.open_session(one.address) as idle:
+                seen = idle.must('create', path='/e', data=b'', flags=1).zxid
+            one.stop()
+            shutil.copytree(one.data_dir, copy)
+            for _ in range(3):
+                one.start().wait_serving()
+                with resume(holder, 0) as conn:
+                    token = conn.must('create', path='/lock', data=b'',
+                                      flags=3).zxid
+                one.stop()
+        shutil.rmtree(one.data_dir)
+        os.rename(copy, one.data_dir)
+        one.write_files()
+        shell(CORRALD, '--new-ensemble', one.config_path)
+        one.start().wait_serving()
+        with resume(idle, seen) as conn:
+            conn.must('getData', path='/e')
+            assert conn.must('create', path='/new', data=b'').zxid > token
+        with zkwire.Conn(one.address) as conn:
+            assert not conn.handshake(session=holder.session,
+                                      password=holder.password, last_zxid=token)
 
 
 def test_manual_quarantine_is_refused_on_the_only_server() -> None:
