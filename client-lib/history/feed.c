@@ -71,6 +71,9 @@ struct feed {
     /* The fields NAMES and PASSWORDS for a cursor at `zxid`. Cursors never
      * contain `tag`, which could be used to test password guesses. */
     uint16_t names_tag, passwords_tag;
+    /* True once passwords_tag describes this process's passwords. From then on,
+     * `tag` detects any change. */
+    bool passwords_checked;
     /* The latest grant, and the zxid at which this feed first reached the
      * present. They let the feed read values that have been replaced since. */
     struct history_grant grant;
@@ -254,6 +257,7 @@ static void advance_position(struct feed *feed, int64_t zxid)
     if (zxid != feed->zxid) {
         history_page_password_tags(feed->changes.page, zxid, &passwords);
         feed->passwords_tag = sum_tags(&passwords);
+        feed->passwords_checked = true;
         feed->zxid = zxid;
         feed->epoch_tag = epoch_table_find_tag(
             history_page_epochs(feed->changes.page), (zxid_t)zxid);
@@ -596,6 +600,7 @@ bool feed_try_set_credentials(struct feed *feed, const struct corral_page *page,
             return false;
         }
         feed->passwords_tag = sum_tags(&passwords);
+        feed->passwords_checked = true;
     }
     feed->tag = sum_tags(full);
     feed->has_tag = true;
@@ -644,6 +649,11 @@ enum feed_outcome feed_handle_page(struct feed *feed,
     }
     if (!check_epoch_tag(feed, page)) {
         return FEED_LOST;
+    }
+    /* A lagging server may not have received the cursor's key yet. */
+    if (feed->passwords_tag != 0 && !feed->passwords_checked &&
+        page->zxid >= feed->zxid) {
+        return FEED_UNVERIFIABLE;
     }
     if (feed->subtree == NULL) {
         renew_subscription(feed, page);

@@ -59,7 +59,9 @@ enum feed_outcome {
     FEED_AHEAD,   /* the server has not reached the starting zxid yet */
     FEED_FOREIGN, /* the cursor belongs to a different ensemble */
     FEED_LOST,    /* the ensemble has lost the transaction at the cursor */
-    FEED_REFUSED  /* the query failed; see the page's error code */
+    /* The server no longer has the key to check the cursor's passwords. */
+    FEED_UNVERIFIABLE,
+    FEED_REFUSED /* the query failed; see the page's error code */
 };
 /* Processes the result of the query from feed_next_query(). The feed retains
  * its own reference to the page if necessary. */

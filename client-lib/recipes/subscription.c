@@ -214,6 +214,11 @@ static void handle_page(struct corral_follower *subscriber,
                              "the ensemble has lost the transaction that the "
                              "cursor refers to");
             return;
+        case FEED_UNVERIFIABLE:
+            end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
+                             "the cursor is too old to check that it was "
+                             "issued for the same password");
+            return;
         case FEED_REFUSED:
             if (recipe_may_retry(page->code) &&
                 (page->code != CORRAL_OPERATION_TIMEOUT ||

@@ -322,6 +322,27 @@ def test_passwords_are_checked_on_other_servers_and_after_restarts() -> None:
                 assert b'different credentials' in error, error
 
 
+def test_a_cursor_whose_password_cannot_be_checked_is_too_old() -> None:
+    """The servers keep the keys of the last 128 epochs."""
+    with server() as own:
+        old = Cli(own.hosts, CORRAL_AUTH='digest:' + SHOP)
+        new = Cli(own.hosts, CORRAL_AUTH='digest:shop:new')
+        old('create', '/s')
+        new('create', '/s/hidden')
+        new('setacl', '/s/hidden', 'auth::cdrwa')
+        cursor = last_id(once(old, '--state', '/s'))
+        for elections in range(1, 129):
+            own.restart()
+            zkwire.open_session(own.address).close()
+            if elections == 127:
+                recent = last_id(once(old, '--from', cursor, '/s'))
+        status, _, error = new.result('subscribe', '--once', '--from', cursor,
+                                      '/s')
+        equal(status, UNKNOWN)
+        assert b'too old to check' in error, error
+        once(old, '--from', recent, '/s')
+
+
 def check_cursors_in_a_mixed_ensemble(released: str) -> None:
     with NamedPorts(3, config=SUPER_CONFIG) as servers:
         servers.start().wait_serving()
