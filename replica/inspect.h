@@ -65,6 +65,7 @@ struct inspect_server {
     struct zab_counts zab;
     bool serving;     /* True if the server is serving clients. */
     bool read_only;   /* True if only read-only clients are served. */
+    bool corrupt;     /* True if only the operator is served (tree_corrupt). */
     bool draining;    /* True if the server is shutting down. */
     bool standalone;  /* True if the ensemble has a single member. */
     bool sole_quorum; /* True if this server is a quorum by itself. */

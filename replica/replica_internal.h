@@ -234,6 +234,29 @@ static inline bool leader_rejects_clients(const struct replica *r)
     return r->config.leads_only && !r->standalone;
 }
 
+/* Returns true if the self-check has found corruption in the loaded data. */
+static inline bool tree_is_corrupt(const struct replica *r)
+{
+    return r->digests.check == SELF_CHECK_FAILED;
+}
+
+/* Returns why this server does not serve the connection, or NULL if it does.
+ * The operator can always connect, in order to inspect and repair the server.
+ */
+static inline const char *conn_refusal(const struct replica *r,
+                                       const struct conn *conn)
+{
+    if (conn->is_operator) {
+        return NULL;
+    }
+    if (tree_is_corrupt(r)) {
+        return "this server's data is corrupt";
+    }
+    return r->role.leading && leader_rejects_clients(r) && !conn->internal
+               ? "the leader does not accept clients (leaderServes=no)"
+               : NULL;
+}
+
 /* Returns true if the last applied transaction was a part of a restore. */
 static inline bool restore_is_staged(const struct replica *r)
 {

@@ -344,6 +344,9 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_VERIFY:
             digest_check_continue(r);
+            if (tree_is_corrupt(r)) {
+                role_close_refused_conns(r);
+            }
             snapshot_check_release(r);
             break;
         case TASKS_COUNT:

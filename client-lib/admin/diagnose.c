@@ -255,6 +255,13 @@ static void diagnose_problem(struct server_state *state,
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);
+    } else if (state->tree_corrupt) {
+        set_problem(state,
+                    "the data in memory is corrupt, so the server refuses "
+                    "clients",
+                    "start any missing voter; do not restart this server "
+                    "before you have read docs/operate/recovery.md, \"Repair "
+                    "servers that have different data\"");
     } else if (state->disputed) {
         report_dispute(state);
     } else if (state->memory_low) {
@@ -709,7 +716,7 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
         diagnose_measure_lag(state, leader, states, count);
         diagnose_problem(state, leader, refuses_writes);
         diagnose_warning(state);
-        served |= is_serving(state);
+        served |= is_serving(state) && !state->tree_corrupt;
     }
     for (size_t i = 0; i < count; i++) {
         check_missing_followers(&states[i], states, count);

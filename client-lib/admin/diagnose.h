@@ -130,6 +130,8 @@ struct server_state {
      * empty if the server withholds them. */
     bool disputed;
     char disputed_servers[64], corrupt_servers[64];
+    /* True if the server refuses clients, because its self-check has failed. */
+    bool tree_corrupt;
     /* True if the server is the only voter, but another server has a later
      * membership. */
     bool competing_leader;

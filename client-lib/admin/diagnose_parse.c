@@ -216,6 +216,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
                state->disputed_servers, sizeof(state->disputed_servers));
     copy_token(find_value(hlth, "corrupt_servers\t"), "\r\n",
                state->corrupt_servers, sizeof(state->corrupt_servers));
+    state->tree_corrupt = parse_number_field(hlth, "tree_corrupt\t") == 1;
     state->competing_leader =
         parse_number_field(hlth, "competing_leader\t") == 1;
     copy_token(find_value(hlth, "archive_failure\t"), "\r\n",

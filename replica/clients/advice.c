@@ -7,7 +7,7 @@ enum zab_advice advice_get(const struct replica *r)
     enum zab_advice advice = zab_client_advice(r->zab);
 
     if (r->drain != DRAIN_NONE || (r->members.removed && !r->service.serving) ||
-        (r->role.leading && leader_rejects_clients(r))) {
+        (r->role.leading && leader_rejects_clients(r)) || tree_is_corrupt(r)) {
         return ZAB_ADVICE_MOVE;
     }
     return advice == ZAB_ADVICE_STAY && !r->service.serving ? ZAB_ADVICE_UNSURE

@@ -168,7 +168,7 @@ struct conn {
      * even with leaderServes=no. */
     bool internal;
     /* True for connections on the operator socket, which are exempt from
-     * leaderServes=no and from required authentication. */
+     * conn_refusal() and from required authentication. */
     bool is_operator;
     /* True if the client has identified itself as a client of ClickHouse Keeper
      * by reading the feature flags in its first request. */

@@ -209,6 +209,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
                                      .received_ms = frame->received_ms,
                                      .op = ZK_OP_CREATE_SESSION,
                                      .kind = FORWARDED_NEW_SESSION};
+    const char *refusal = conn_refusal(r, conn);
     struct session *local;
 
     if (keeper_reject_handshake(r, conn, frame->bytes)) {
@@ -222,6 +223,11 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     /* ClickHouse never resumes a session. */
     conn->may_be_keeper_client =
         connect.request.session_id == 0 && !conn->internal;
+    if (refusal != NULL) {
+        r->counts.connections_refused++;
+        conn_close(r, conn, refusal);
+        return FRAME_HANDLED;
+    }
     if (r->service.read_only && connect.read_only) {
         /* Make the client try another server if this server's data is too old
          * for it. */
@@ -231,13 +237,6 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
         } else {
             handle_read_only_connect(r, conn, &connect);
         }
-        return FRAME_HANDLED;
-    }
-    if (r->role.leading && leader_rejects_clients(r) && !conn->internal &&
-        !conn->is_operator) {
-        r->counts.connections_refused++;
-        conn_close(r, conn,
-                   "the leader does not accept clients (leaderServes=no)");
         return FRAME_HANDLED;
     }
     /* Open a local session only if this server has applied every zxid that the

@@ -421,6 +421,9 @@ void role_on_leader_message(struct replica *r);
 /* Closes the connections that have been without a leader for too long. */
 void role_tick(struct replica *r, uint32_t ticks_late);
 void role_set_serving(struct replica *r, bool serving);
+/* Disconnects the clients for which conn_refusal() has a reason. Global
+ * sessions continue on other servers, and local sessions end. */
+void role_close_refused_conns(struct replica *r);
 
 /* ---- from_learners.c */
 /* Handles a message from a learner. `via` is the learner on whose link the

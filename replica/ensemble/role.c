@@ -51,15 +51,13 @@ void role_set_serving(struct replica *r, bool serving)
     wake(r, WAIT_SERVING);
 }
 
-/* Disconnects the clients of a leader that does not serve clients
- * (leaderServes=no). Global sessions continue on other servers, and local
- * sessions end. */
-static void close_clients(struct replica *r)
+void role_close_refused_conns(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
-        if (conn->state != CONN_NEW && !conn->internal && !conn->is_operator) {
-            conn_close(r, conn,
-                       "the leader does not accept clients (leaderServes=no)");
+        const char *why = conn_refusal(r, conn);
+
+        if (conn->state != CONN_NEW && why != NULL) {
+            conn_close(r, conn, why);
         }
     }
 }
@@ -72,7 +70,7 @@ static void start_leading(struct replica *r)
     /* A JOINT record that ended standalone mode may have been discarded. */
     members_update_standalone(r);
     if (leader_rejects_clients(r)) {
-        close_clients(r);
+        role_close_refused_conns(r);
     }
     owner_reset_for_new_leader(r);
     space_update_limit(r);

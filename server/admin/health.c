@@ -38,6 +38,11 @@ static void check_quorum(const struct admin_job *job,
                          const struct inspect_server *server,
                          struct health_check *check)
 {
+    if (server->corrupt) {
+        (void)snprintf(check->problem, sizeof(check->problem),
+                       "the data in memory is corrupt");
+        return;
+    }
     if (server->serving || voter_wait_has_expired(&job->view)) {
         return;
     }
@@ -425,6 +430,9 @@ static void print_data_position(struct admin_job *job,
         (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, server->zxid_logged);
     }
     print_number_field(job, out, "data_complete", complete);
+    if (server->corrupt) {
+        print_number_field(job, out, "tree_corrupt", 1);
+    }
     if (job->view.lockout_failed) {
         print_number_field(job, out, "lockout_failed", 1);
     }

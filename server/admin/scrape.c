@@ -45,7 +45,8 @@ static void add_corral_metrics(const struct inspect_server *server,
     char role[32];
 
     metric_labelled(to, METRIC_corral_build, admin_version_labels, 1);
-    metric(to, METRIC_corral_serving, server->serving ? 1 : 0);
+    metric(to, METRIC_corral_serving,
+           server->serving && !server->corrupt ? 1 : 0);
     metric(to, METRIC_corral_members, server->members);
     (void)snprintf(role, sizeof(role), "role=\"%s\"", admin_mode(server));
     metric_labelled(to, METRIC_corral_role, role, 1);

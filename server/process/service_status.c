@@ -22,6 +22,8 @@ static void format_status(const struct inspect_server *server, const char *why,
         (void)snprintf(text, size, "migrating from ZooKeeper: %s",
                        server->serving ? "replicating from its leader"
                                        : zab_phase_text(server->phase));
+    } else if (server->corrupt) {
+        (void)snprintf(text, size, "not serving: the data is corrupt");
     } else if (!server->serving) {
         (void)snprintf(text, size, "%s%s",
                        server->read_only ? "read-only, waiting: " : "waiting: ",

@@ -2,7 +2,10 @@
 """Changes one bit in a server's memory, and checks that only that server gives
 up its data."""
 
+import contextlib
+import http.client
 import os
+import re
 from pathlib import Path
 from typing import List
 
@@ -11,7 +14,7 @@ from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 from harness.keep_going import keep_going
 from harness.processes import capture
-from harness.programs import CORRAL, SHIM
+from harness.programs import CORRAL, CORRALD, SHIM
 from harness.shim_disk import NO_LIMIT, ShimDisk
 from harness.wrong_bit import VALUE, flip_bit
 
@@ -64,6 +67,13 @@ def check_recovery(servers: Ensemble, sick: Member) -> None:
     capture([CORRAL, '-s', servers.hosts, 'status', '--wait', '30s'], 0)
 
 
+def check_refuses_clients(sick: Member) -> None:
+    sick.wait_serving()
+    capture([CORRAL, '-s', sick.hosts, '-t', '1s', 'get', '/value'], 7)
+    status = capture([CORRAL, '-s', sick.hosts, 'status']).stdout
+    assert 'refuses clients' in ' '.join(status.split()), status
+
+
 def check_only_the_damaged_server_resynchronizes(role: str) -> None:
     with Ensemble(observers=1).running() as servers:
         first, healthy = servers.followers()
@@ -80,9 +90,12 @@ def check_two_voters_keep_serving_until_the_third_decides(role: str) -> None:
         missing.stop()
         sick, healthy = (leader, follower) if role == 'leader' else \
             (follower, leader)
-        damage(sick, healthy)
-        sick.wait_log('event=tree_corrupt')
+        with zkwire.open_session(sick.address) as idle:
+            damage(sick, healthy)
+            sick.wait_log('event=tree_corrupt')
+            assert idle.at_end()
         wait_for(lambda: healthy.mode() == 'leader', 'the intact leader')
+        check_refuses_clients(sick)
         wait_for(lambda: 'corrupt: %d' % sick.id in capture(
             [CORRAL, '-s', servers.hosts, 'status']).stdout, 'the report')
         assert 'corral_data_disputed\t1' in healthy.word('mntr')
@@ -91,6 +104,38 @@ def check_two_voters_keep_serving_until_the_third_decides(role: str) -> None:
         missing.start()
         check_recovery(servers, sick)
         assert 'corral_data_disputed\t0' in healthy.word('mntr')
+
+
+def test_the_operator_can_restore_a_corrupt_sole_voter() -> None:
+    """The snapshot for the observer starts the self-check."""
+    def fetch(path: str) -> int:
+        with contextlib.closing(http.client.HTTPConnection(
+                '127.0.0.1', port, timeout=30)) as web:
+            web.request('GET', path)
+            return web.getresponse().status
+
+    with Ensemble(1, observers=1, config='standaloneEnabled=false') as servers:
+        sick, observer = servers.servers
+        port = sick.enable_http()
+        servers.start().wait_serving()
+        backup = os.path.join(servers.directory, 'backup')
+        observer.stop()
+        with zkwire.open_session(sick.address) as conn:
+            conn.must('create', path='/value', data=VALUE)
+            sick.corral('backup', backup)
+            equal(fetch('/v1/node/value'), 200)
+            flip_bit(sick)
+        capture([CORRALD, '--quarantine', '--yes', observer.config_path], 0)
+        observer.start()
+        sick.wait_log('event=tree_corrupt')
+        check_refuses_clients(sick)
+        equal((fetch('/livez'), fetch('/readyz')), (200, 503))
+        assert fetch('/v1/node/value') >= 500
+        socket = re.findall('operator_socket path=(.*)', sick.log_text())[-1]
+        capture([CORRAL, '--socket', socket, 'restore', '--yes', backup], 0)
+        servers.wait_serving()
+        check_value(servers, '/value', VALUE)
+        equal(fetch('/readyz'), 200)
 
 
 def test_alarm_ends_without_writes_once_a_quorum_agrees() -> None:
