@@ -108,7 +108,7 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
             assert member.corral('ls') == 'of-1\nzookeeper\n'
 
 
-def test_an_old_standalone_copy_repeats_no_tokens_and_revives_no_lock() -> None:
+def test_an_old_standalone_copy_repeats_no_token_and_revives_no_lock() -> None:
     """The command cannot tell the copy from current data, whose sessions it
     must keep."""
     def resume(old: zkwire.Conn, zxid: int) -> zkwire.Conn:
@@ -142,7 +142,8 @@ def test_an_old_standalone_copy_repeats_no_tokens_and_revives_no_lock() -> None:
             assert conn.must('create', path='/new', data=b'').zxid > token
         with zkwire.Conn(one.address) as conn:
             assert not conn.handshake(session=holder.session,
-                                      password=holder.password, last_zxid=token)
+                                      password=holder.password,
+                                      last_zxid=token)
 
 
 def test_manual_quarantine_is_refused_on_the_only_server() -> None:
