@@ -130,7 +130,10 @@ struct server_state {
      * empty if the server withholds them. */
     bool disputed;
     char disputed_servers[64], corrupt_servers[64];
-    /* True if the server is the only voter, but another server also leads. */
+    /* True if the server refuses clients, because its self-check has failed. */
+    bool tree_corrupt;
+    /* True if the server is the only voter, but another server has a later
+     * membership. */
     bool competing_leader;
     char archive_failure[80]; /* why archiving fails; empty if it does not */
     /* The wall-clock times at which the archive last lost a log segment, and at
