@@ -238,15 +238,15 @@ static bool report_all_chapters(struct log_query *log)
 
 /* Tells an undo that it would reverse only a part of its transaction. A client
  * that sees no change of a transaction learns nothing, unless the transaction
- * needs several pages. */
+ * needs several pages. A cursor proves nothing, because a client can forge it.
+ */
 static void note_partial_transaction(const struct log_query *log, bool complete)
 {
     struct query_context *query = log->query;
 
     if (log->hid_change &&
         query->request.since_zxid + 1 == query->response.zxid &&
-        (query->response.entries_count > 0 || !complete ||
-         query->request.next.len > 0)) {
+        (query->response.entries_count > 0 || !complete)) {
         query->response.notes |= ZK_HISTORY_PARTIAL_TRANSACTION;
     }
 }
