@@ -233,8 +233,9 @@ typedef void corral_plan_fn(void *arg, struct corral_plan *plan);
 
 /* Builds a plan without changing any znodes. The callback must free the plan
  * with corral_plan_free(). The plan's code is CORRAL_NO_AUTH if the client may
- * not read a znode, a value or an ACL that the plan needs. Returns the same
- * codes as corral_get(). */
+ * not read a znode, a value or an ACL that the plan needs. An UNDELETE plan
+ * skips an existing znode that is unreadable, and gets that code only after it
+ * has been applied. Returns the same codes as corral_get(). */
 CORRAL_SIZED int corral_plan_make(struct corral *client, const char *path,
                                   const struct corral_plan_options *options,
                                   corral_plan_fn *done, void *arg);

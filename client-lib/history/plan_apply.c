@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
+#include "base/text.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "client-lib/recipe_support.h"
@@ -352,6 +354,24 @@ static void record_batch_applied(struct plan *plan, int64_t zxid)
     }
 }
 
+/* Fails a completely applied plan if it has skipped an unreadable znode,
+ * because deleted descendants of that znode would still be missing. */
+static void report_unreadable_step(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->out.steps_count; i++) {
+        if (plan->steps[i].why == CORRAL_WHY_UNREADABLE) {
+            char *reason =
+                text_printf("the plan was applied, but znodes may still be "
+                            "missing below %.512s, which you may not read",
+                            plan->steps[i].path);
+
+            set_plan_result(plan, CORRAL_NO_AUTH, reason);
+            mem_free(reason);
+            return;
+        }
+    }
+}
+
 static void on_applied(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
@@ -364,6 +384,7 @@ static void on_applied(void *arg, const struct corral_result *result)
     if (plan->batch.end < plan->work_count) {
         send_batch(plan, plan->batch.end);
     } else {
+        report_unreadable_step(plan);
         invoke_callback(plan);
     }
 }

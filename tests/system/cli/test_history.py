@@ -459,6 +459,7 @@ def test_deleted_znodes_return_beside_a_private_sibling() -> None:
         assert 'the plan was applied' in said(
             cli, 'revert', '--deleted', '--at', zxid, '-y', '/app', status=6)
         equal(zk.get('/app/job')[0], b'work')
+        cli('revert', '--deleted', '--at', zxid, '-y', '/app', status=6)
 
 
 def copy_as_told(cli: Cli, error: str) -> None:

@@ -338,7 +338,9 @@ static int report_plan_failure(const struct plan_job *job)
 static int report_no_changes(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
-    int code = CORRAL_INVALID_STATE;
+    int code = count_unchanged_steps(plan, CORRAL_WHY_UNREADABLE) > 0
+                   ? CORRAL_NO_AUTH
+                   : CORRAL_INVALID_STATE;
 
     if (plan->steps_count == 0 && job->options.moment == CORRAL_AT_TIME &&
         job->options.at > clock_wall_ms()) {
@@ -386,17 +388,7 @@ static int apply_plan(struct plan_job *job)
                    "meantime: %zu",
                    planned - job->plan->changes);
     }
-    if (code != CORRAL_OK) {
-        return report_plan_failure(job);
-    }
-    return count_unchanged_steps(job->plan, CORRAL_WHY_UNREADABLE) == 0
-               ? CLI_OK
-               : cli_error(cli, CLI_NO_AUTH,
-                           "%s: the plan was applied, but znodes may still be "
-                           "missing "
-                           "below those that you may not read; to restore them "
-                           "as the superuser " CLI_AS_OPERATOR,
-                           job->history.what);
+    return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
 }
 
 static int show_and_apply(struct plan_job *job)
