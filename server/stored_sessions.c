@@ -202,6 +202,7 @@ int stored_sessions_close(const struct store_runner *store,
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
     struct map sessions;
+    size_t count;
     int err;
 
     map_init(&sessions, (uint64_t)time_ms);
@@ -214,11 +215,14 @@ int stored_sessions_close(const struct store_runner *store,
             (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
             &sessions);
     }
-    *closed = summarize_sessions(&sessions, placeholder);
+    count = summarize_sessions(&sessions, placeholder);
     if (err == 0 && placeholder != NULL) {
         err = append_placeholder(store, placeholder, ++*last);
     }
-    if (err == 0 && map_count(&sessions) > 0) {
+    if (closed != NULL) {
+        *closed = count;
+    }
+    if (err == 0 && closed != NULL && map_count(&sessions) > 0) {
         err = append_close_session_txns(store, &sessions, time_ms, last);
     }
     clear_sessions(&sessions);

@@ -23,7 +23,8 @@ struct store_runner {
  *
  * If placeholder is not NULL, this createSession transaction gets an ID and at
  * least the longest timeout of the open sessions. It is appended first, so that
- * a crash cannot lose that timeout. */
+ * a crash cannot lose that timeout. If closed is NULL, only the placeholder is
+ * appended. */
 int stored_sessions_close(const struct store_runner *store,
                           const struct durable_state *durable, int64_t time_ms,
                           zxid_t *last, struct txn *placeholder,

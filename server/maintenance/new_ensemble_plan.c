@@ -205,7 +205,8 @@ static int preserve_epoch_table(const struct new_ensemble_plan *plan,
     return err;
 }
 
-/* Creates the placeholder, closes all other sessions, and advances *last. */
+/* Creates the placeholder, closes all other sessions if the plan says so, and
+ * advances *last. */
 static int replace_sessions(const struct new_ensemble_plan *plan,
                             const struct store_runner *store, int64_t time_ms,
                             zxid_t *last, struct new_ensemble_result *result)
@@ -221,7 +222,8 @@ static int replace_sessions(const struct new_ensemble_plan *plan,
            sizeof(txn.create_session.password));
     err = stored_sessions_close(store, &plan->durable, time_ms, last,
                                 plan->lock_wait_ms != 0 ? &txn : NULL,
-                                &result->sessions_closed);
+                                plan->closes_sessions ? &result->sessions_closed
+                                                      : NULL);
     result->lock_wait_ms = txn.create_session.timeout_ms;
     result->placeholder_id = txn.session_id;
     return err;
@@ -268,7 +270,9 @@ int new_ensemble_plan_write(const struct new_ensemble_plan *plan,
     if (err == 0 && !plan->may_lose_writes) {
         err = preserve_epoch_table(plan, store, time_ms, &last);
     }
-    if (err == 0 && plan->closes_sessions) {
+    /* A conversion keeps the sessions, but still waits for lock holders that an
+     * old copy would not know. */
+    if (err == 0 && !plan->keep_sessions) {
         err = replace_sessions(plan, store, time_ms, &last, result);
     }
     return err != 0 || !plan->writes_members

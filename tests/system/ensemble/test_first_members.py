@@ -13,6 +13,7 @@ from unittest import mock
 
 from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, Member
+from harness.lock_wait import TIMED_OUT
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
@@ -100,7 +101,7 @@ def test_conflicting_data_is_kept_until_the_operator_chooses() -> None:
         said = shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()
         assert '    corral server promote 2 3\n' in said, said
-        assert 'locks' not in said, said
+        assert 'new locks' in said and 'closed' not in said, said
         one.corral('server', 'promote', '2', '3')
         for member in e.servers:
             member.wait_serving()
@@ -137,6 +138,8 @@ def test_an_old_standalone_copy_repeats_no_token_and_revives_no_lock() -> None:
         one.write_files()
         shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()
+        one.corral('lock', '--wait', '0', '/lock', '--', 'true',
+                   status=TIMED_OUT)
         with resume(idle, seen) as conn:
             conn.must('getData', path='/e')
             assert conn.must('create', path='/new', data=b'').zxid > token
