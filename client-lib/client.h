@@ -158,6 +158,7 @@ struct corral {
     struct close_request close;
     struct hosts *new_hosts;
     struct list posts;
+    struct list lost_locks; /* struct lost_lock; see lost_locks.h */
     struct listeners listeners;
     struct corral_session session;
     char server[64];

@@ -14,6 +14,7 @@ client_sources = \
 	client-lib/complete.c \
 	client-lib/api.c client-lib/api.h \
 	client-lib/submit.c \
+	client-lib/lost_locks.c \
 	client-lib/backup.h \
 	client-lib/caller.c client-lib/caller.h \
 	client-lib/client.c client-lib/client.h \
@@ -53,6 +54,7 @@ client_sources = \
 	client-lib/multi.c \
 	client-lib/session/outbox.c client-lib/session/outbox.h \
 	client-lib/pinned.h \
+	client-lib/lost_locks.h \
 	client-lib/poll_loop.c \
 	client-lib/net/deadlines.c client-lib/net/deadlines.h \
 	client-lib/net/failover.c client-lib/net/failover.h \

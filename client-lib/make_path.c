@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client-lib/api.h"
 #include "client-lib/client.h"
+#include "client-lib/lost_locks.h"
 
 /* Limits the retries in case other clients keep deleting the ancestors. */
 #define STEPS_MAX 10000
@@ -19,6 +20,7 @@ struct make_path_job {
     /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
     bool pinned;
+    bool exempt;  /* see lost_locks_set_exempt() */
     bool looking; /* the pending request is exists, not create */
     /* The error from the last create request. The job then checks whether the
      * znode exists anyway, and reports this error if it does not. */
@@ -46,6 +48,7 @@ static int start_make_path(const struct make_path_job *given, const char *path)
     job->looking = whole.path.len == 1;
     job->refusal = CORRAL_NO_AUTH;
     job->steps_left = STEPS_MAX;
+    job->exempt = lost_locks_is_exempt();
     full_path_deinit(&whole);
     code = send_next_request(job);
     if (code != CORRAL_OK) {
@@ -191,11 +194,14 @@ static int send_next_request(struct make_path_job *job)
     }
     code = api_build_create_request(job->client, &options, &request, &acl);
     if (code == CORRAL_OK) {
+        bool was_exempt = lost_locks_set_exempt(job->exempt);
+
         request.create.path = path;
         request.create.data = slice_make("", 0);
         client_pin_requests(job->pinned ? PIN_RETRIED : PIN_NONE);
         code = client_submit(job->client, &request, &asked);
         client_pin_requests(PIN_NONE);
+        (void)lost_locks_set_exempt(was_exempt);
         acl_copy_deinit(&acl);
     }
     return code;

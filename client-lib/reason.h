@@ -1,6 +1,7 @@
 /* Maintains the thread-local error message, called the reason, that
- * corral_reason() returns. Messages do not contain znode paths or data. They
- * are formatted only when a call fails, so successful calls incur no cost. */
+ * corral_reason() returns. Messages do not contain the request's path or data.
+ * They are formatted only when a call fails, so successful calls incur no cost.
+ */
 #ifndef CORRAL_CLIENT_REASON_H
 #define CORRAL_CLIENT_REASON_H
 

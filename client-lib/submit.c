@@ -2,6 +2,7 @@
  * any thread. */
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/lost_locks.h"
 #include "client-lib/reason.h"
 #include "proto/keeper.h"
 #include "proto/path.h"
@@ -106,6 +107,11 @@ static int enqueue_request_locked(struct corral *client,
     if (pinned_expirations != NULL &&
         *pinned_expirations != atomic_load(&client->expirations)) {
         reason_set(REASON_EXPIRED);
+        return CORRAL_LOST;
+    }
+    if (!list_empty(&client->lost_locks) &&
+        client_op_get(request->op)->kind == ZK_OP_WRITE &&
+        lost_locks_check_write_locked(client) != CORRAL_OK) {
         return CORRAL_LOST;
     }
     if (size > (size_t)options->request_size_max + 4) {

@@ -40,8 +40,8 @@ static void on_leadership_change(void *arg, int code)
         printf("no longer the leader\n");
 }
 
-/* Writes the heartbeat only if this process still leads. A plain write would
- * succeed even after the process had been paused and its session renewed. */
+/* Writes the heartbeat only if this process still leads, even if an operator
+ * has just deleted the leader's znode. */
 static int write_heartbeat(struct corral_claim *leader, struct corral_op op)
 {
     int code = corral_guarded_multi_wait(leader, NULL, &op, 1, NULL);

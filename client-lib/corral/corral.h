@@ -340,8 +340,8 @@ struct corral_options {
      * With no_watch_reset, the watches are dropped too. The client also opens a
      * new session if the session in `resume` is expired or invalid.
      *
-     * After a renewal, a client that has lost its lock can still write. Use
-     * corral_guarded_multi() for writes that depend on a lock. */
+     * A client that has lost a lock in this way cannot write until it releases
+     * the lock (see locks.h). */
     int64_t renew_session;
 };
 

@@ -14,7 +14,23 @@ extern "C" {
  * These four recipes share one type of lock handle, called a claim. Contenders
  * form a wait queue of ephemeral sequential znodes under a common path, and the
  * kind of claim determines how many may hold the lock at once. Releasing a lock
- * wakes only the next contender in the queue. */
+ * wakes only the next contender in the queue.
+ *
+ * If a lock is lost, you must acknowledge the loss by releasing the lock,
+ * destroying its handle or calling an acquire function. Until then, the library
+ * keeps you from overwriting the work of the next holder:
+ *
+ * - If the session survives, the lock keeps its znode, so no other client can
+ *   acquire the lock.
+ * - If the znode is deleted or becomes unreadable, or the session is renewed,
+ *   all of the client's writes fail with CORRAL_LOST, and corral_reason() names
+ *   the lock. This includes puts, counter additions, recursive deletes, and
+ *   raising or lifting a barrier. You can still read, acquire and release
+ *   locks, and take and finish queue items.
+ *
+ * If another client deletes the znode, a write that you submit before the
+ * notification arrives can still be applied. corral_guarded_multi() prevents
+ * this too. */
 
 enum corral_claim_kind {
     CORRAL_LOCK,       /* an exclusive lock */
@@ -115,7 +131,8 @@ CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
 /* Releases the lock, or stops waiting for it. done is called once the handle's
  * znode has been deleted or the session is over, at which point other clients
  * can acquire the lock. Returns INVALID_STATE if the handle is neither holding
- * nor waiting for the lock.
+ * nor waiting for the lock. If the reason is that the lock was lost, the call
+ * still acknowledges the loss, and deletes the znode in the background.
  *
  * If the client's state becomes LOST first, done receives CONNECTION_LOSS. The
  * lock is then no longer held, and the znodes are deleted in the background. */

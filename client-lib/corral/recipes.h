@@ -31,14 +31,14 @@
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
- * again. The recipe deletes any leftover znodes in the background.
+ * again. locks.h describes what follows the loss of a lock. The other recipes
+ * delete any leftover znodes in the background.
  *
  * If the loss was caused by the LOST state, the session may still be alive. The
  * recipe then postpones deleting the former holder's znode, so that the holder
  * has time to stop before another client takes over. The delay is a third of
  * the session timeout, but ends early:
  *
- * - For a lock, when you destroy the handle.
  * - For a partition, when you close the client.
  * - For a queue item, when you finish or return the item. If you set
  *   finish_after_lost in struct corral_queue_options, the delay has no time
@@ -67,9 +67,7 @@
  *
  * Session renewal. With renew_session (see corral.h), every handle survives an
  * expired session, but the locks and queue items of the old session are not
- * reacquired. The servers accept a former holder's ordinary writes in the new
- * session, so use corral_guarded_multi() for writes that depend on a lock or an
- * item.
+ * reacquired. Use corral_guarded_multi() for writes that depend on an item.
  *
  * With renew_session, a call that waits for a lock, item, barrier, membership
  * or cache keeps waiting in the LOST state instead of failing. A single attempt
@@ -120,7 +118,8 @@ extern "C" {
  * deletes `item` from its queue, so that storing a job's results and finishing
  * the job are atomic. The result's parts correspond to the elements of ops.
  *
- * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
+ * Fails with CORRAL_LOST if the lock or the item is not held, or if ops is not
+ * empty and another lock of the client is gone (see locks.h). Do not use the
  * item's handle while the call is pending. If the result is OK, the item's
  * handle is freed. After a failure, you still own that handle, so repeat the
  * call or use corral_item_return(). This call never frees the lock's handle.

@@ -185,15 +185,19 @@ static void start_update_step(struct barrier_update *update)
 static int start_update(struct corral *client, const char *path, bool raise,
                         corral_code_fn *done, void *arg)
 {
-    struct barrier_update update = {
-        .call = {.client = client, .path = path},
-        .writer = {.client = client, .until_lost = true},
-        .raise = raise,
-        .done = done,
-        .arg = arg};
+    struct barrier_update update = {.call = {.client = client, .path = path},
+                                    .writer = {.client = client,
+                                               .until_lost = true,
+                                               .for_application = true},
+                                    .raise = raise,
+                                    .done = done,
+                                    .arg = arg};
+    int code = recipe_check_write(client, path);
 
-    return path_call_start(&update.call, sizeof(update), send_update_step,
-                           on_update_reply);
+    return code != CORRAL_OK
+               ? code
+               : path_call_start(&update.call, sizeof(update), send_update_step,
+                                 on_update_reply);
 }
 
 int corral_barrier_raise(struct corral *client, const char *path,

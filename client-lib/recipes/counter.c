@@ -312,13 +312,18 @@ int corral_counter_add(struct corral *client, const char *path,
                        corral_number_fn *done, void *arg)
 {
     struct counter counter = {.call = {.client = client, .path = path},
-                              .writer = {.client = client, .until_lost = true},
+                              .writer = {.client = client,
+                                         .until_lost = true,
+                                         .for_application = true},
                               .layout = layout,
                               .add = add,
                               .done = done,
                               .arg = arg};
+    int code = add == 0 ? CORRAL_OK : recipe_check_write(client, path);
 
-    return path_call_start(&counter.call, sizeof(counter), send_step, on_read);
+    return code != CORRAL_OK ? code
+                             : path_call_start(&counter.call, sizeof(counter),
+                                               send_step, on_read);
 }
 
 static void on_added(void *waiter, int code, int64_t value)

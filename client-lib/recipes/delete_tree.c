@@ -447,7 +447,11 @@ static int send_next_delete(void *arg, corral_done_fn *done, void *done_arg)
          .data = &root,
          .len = sizeof(root)},
         {.type = CORRAL_OP_DELETE, .path = path, .version = -1}};
+    int code = lost_locks_check(job->client);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
     return job->unconditional
                ? corral_delete(job->client, path, -1, done, done_arg)
                : corral_multi(job->client, ops, ARRAY_SIZE(ops), done,
@@ -510,7 +514,7 @@ int delete_tree_start(struct corral *client, const char *path,
                       struct deletion **handle)
 {
     struct deletion *job;
-    int code = recipe_check_client_path(client, path);
+    int code = recipe_check_write(client, path);
 
     if (code == CORRAL_OK) {
         code = delete_tree_check_path(client, path);
@@ -520,7 +524,8 @@ int delete_tree_start(struct corral *client, const char *path,
     }
     job = MEM_NEW(struct deletion);
     job->client = client;
-    job->writer = (struct retry_writer){.client = client, .until_lost = true};
+    job->writer = (struct retry_writer){
+        .client = client, .until_lost = true, .for_application = true};
     job->expirations = client_expirations(client);
     job->path = mem_copy_text(path);
     job->options = *options;

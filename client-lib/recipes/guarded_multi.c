@@ -140,6 +140,8 @@ static int submit(void *arg)
 {
     const struct submission *multi = arg;
     struct guarded_multi *call = multi->call;
+    bool was_exempt;
+    int code;
 
     if (multi->write.policy == WRITE_VERIFIED &&
         !queue_item_is_verified(call->item)) {
@@ -147,8 +149,12 @@ static int submit(void *arg)
          * reply before failing, so that a caller that retries does not spin. */
         return corral_sync(multi->write.client, "/", on_reconnected, call);
     }
-    return final_write_multi(&multi->write, multi->ops,
+    /* A former lock holder may still finish an item. */
+    was_exempt = lost_locks_set_exempt(multi->count == 0);
+    code = final_write_multi(&multi->write, multi->ops,
                              call->guards + multi->count, on_reply, call);
+    (void)lost_locks_set_exempt(was_exempt);
+    return code;
 }
 
 int corral_guarded_multi_sized(struct corral_claim *lock,

@@ -160,6 +160,13 @@ int recipe_check_client_path(const struct corral *client, const char *path)
                                 : CORRAL_BAD_ARGUMENTS;
 }
 
+int recipe_check_write(struct corral *client, const char *path)
+{
+    int code = recipe_check_client_path(client, path);
+
+    return code != CORRAL_OK ? code : lost_locks_check(client);
+}
+
 bool recipe_session_is_lost(const struct corral *client)
 {
     enum corral_state state = corral_state(client);

@@ -16,6 +16,7 @@
 
 #include "base/list.h"
 #include "client-lib/caller.h"
+#include "client-lib/lost_locks.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipe_support.h"
 #include "client-lib/result.h"
@@ -87,6 +88,11 @@ bool recipe_session_ended(int code);
 /* Validates the client and the path of a public call. Returns OK,
  * BAD_ARGUMENTS, or the error that makes the session unusable. */
 int recipe_check_client_path(const struct corral *client, const char *path);
+
+/* Like recipe_check_client_path(), for a call that changes the application's
+ * data. Also returns CORRAL_LOST while a lock is gone (lost_locks.h), because
+ * the application could acknowledge the loss before the write is sent. */
+int recipe_check_write(struct corral *client, const char *path);
 
 /* The minimum duration of a call that is made while the session is presumed
  * lost. Without this pause, a caller that repeats the call would spin. */

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/caller.h"
+#include "client-lib/lost_locks.h"
 #include "client-lib/pinned.h"
 #include "client-lib/wait.h"
 
@@ -106,11 +107,13 @@ void retry_write(struct retry_writer *writer, enum write_policy policy,
 int retry_write_pipelined(enum write_policy policy, retry_send_fn *send_fn,
                           corral_done_fn *done, void *arg)
 {
+    bool was_exempt = lost_locks_set_exempt(true);
     int code;
 
     client_pin_requests(policy == WRITE_VERIFIED ? PIN_RETRIED : PIN_NONE);
     code = send_fn(arg, done, arg);
     client_pin_requests(PIN_NONE);
+    (void)lost_locks_set_exempt(was_exempt);
     return code;
 }
 
@@ -235,7 +238,13 @@ static void on_send_rejected(void *arg)
 
     reason_restore(retry->reason);
     mem_free(retry->reason);
-    on_reply(retry, &result);
+    if (result.code == CORRAL_LOST && retry->reply_lost) {
+        /* CORRAL_LOST would tell the caller that nothing was applied. */
+        result.code = CORRAL_CONNECTION_LOSS;
+        finish(retry, false, &result);
+    } else {
+        on_reply(retry, &result);
+    }
 }
 
 static void on_state_changed(void *arg, const struct corral_event *event)
@@ -249,16 +258,18 @@ static void on_state_changed(void *arg, const struct corral_event *event)
 
 static int send_write(struct retry *retry)
 {
-    bool pinned = retry->policy == WRITE_VERIFIED;
+    bool pinned = retry->policy == WRITE_VERIFIED, was_exempt;
     int code = result_code_for_state(corral_state(retry->client));
 
     if (pinned && code == CORRAL_OK && !client_is_connected(retry->client)) {
         reason_set("");
         return CORRAL_CONNECTION_LOSS;
     }
+    was_exempt = lost_locks_set_exempt(!retry->writer->for_application);
     client_pin_requests(pinned ? PIN_RETRIED : PIN_NONE);
     code = retry->send(retry->arg, on_reply, retry);
     client_pin_requests(PIN_NONE);
+    (void)lost_locks_set_exempt(was_exempt);
     retry->writer->in_doubt |= code == CORRAL_OK;
     return code;
 }

@@ -95,7 +95,7 @@ typedef void retry_write_fn(void *arg, enum write_outcome outcome,
                             const struct corral_result *result);
 
 /* Tracks a sequence of writes, of which at most one is pending. The owner sets
- * the first four fields, zeroes the others, and afterward only reads them. */
+ * the first five fields, zeroes the others, and afterward only reads them. */
 struct retry_writer {
     struct corral *client;
     struct recipe *recipe; /* referenced by a pending write; may be NULL */
@@ -105,6 +105,10 @@ struct retry_writer {
     /* If true, QUOTA_EXCEEDED is a transient error. Recipes set this field to
      * restore their znodes after a renewal, and may clear it at any time. */
     bool waits_for_space;
+    /* If true, the write changes the application's data, so it fails with
+     * CORRAL_LOST while a lock is gone (lost_locks.h). It fails with
+     * CONNECTION_LOSS instead if an earlier attempt may have been applied. */
+    bool for_application;
 
     struct retry *pending; /* pass its address to retry_stop() */
     /* True if an attempt of the latest write was submitted and has no reply, so
@@ -123,7 +127,8 @@ void retry_write(struct retry_writer *writer, enum write_policy policy,
 /* Sends a single attempt of a write, for a recipe that pipelines many writes
  * and needs their replies in order. Returns the result of `send`, and passes
  * arg to both functions. After a transient error, the recipe must verify its
- * state and check client_expirations() before it writes again. */
+ * state and check client_expirations() before it writes again. The write is
+ * exempt from the rule of lost_locks.h. */
 int retry_write_pipelined(enum write_policy policy, retry_send_fn *send,
                           corral_done_fn *done, void *arg);
 

@@ -20,7 +20,8 @@
  * the wait queue controls access to the leases: the first contender counts the
  * leases, creates its own when one is free, and then leaves the queue.
  *
- * long_queue.h describes how contenders avoid listing a long wait queue. */
+ * long_queue.h describes how contenders avoid listing a long wait queue, and
+ * claim_loss.c what follows the loss of a lock. */
 #include "client-lib/recipes/lock/claim.h"
 
 #include "base/check.h"
@@ -91,10 +92,10 @@ static bool waits_through_loss(const struct corral_claim *claim)
 
 static void start_joining(struct corral_claim *claim);
 
-/* Returns the lock to the IDLE state and removes all of its znodes. A pending
- * acquire call fails with code, or queues again if it waits through a loss.
- * cause describes why the lock was lost, as in recipe_set_lost_error(). The
- * caller must not use the claim afterward. */
+/* Returns the lock to the IDLE state and removes all of its znodes, except for
+ * those of a lost lock. A pending acquire call fails with code, or queues again
+ * if it waits through a loss. cause describes why the lock was lost, as in
+ * recipe_set_lost_error(). The caller must not use the claim afterward. */
 static void abandon_lock_with_cause(struct corral_claim *claim, int code,
                                     int cause)
 {
@@ -122,12 +123,8 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_timer_stop(&claim->timer);
     stop_contending(claim);
     /* An application that has already released the lock has stopped working. */
-    if (held && ours && cause == CORRAL_LOST) {
-        claim_remove_lost_node(claim);
-        claim->lost_node = claim->lease ? claim->lease : claim->queue_node;
-        claim->lease = claim->queue_node = NULL;
-        recipe_timer_set(&claim->loss_delay,
-                         recipe_loss_delay_ms(claim->recipe.client));
+    if (held && ours && !recipe_session_ended(cause)) {
+        claim_keep_lost_node(claim, cause);
     }
     claim_remove_node(claim, &claim->lease);
     claim_remove_node(claim, &claim->queue_node);
@@ -682,6 +679,7 @@ void claim_handle_acquire(void *arg)
     int code = result_code_for_state(corral_state(client));
 
     CHECK(claim->state == CLAIM_IDLE);
+    claim_remove_lost_node(claim);
     claim->request = *request;
     claim->requeued = false;
     mem_free(request);
@@ -711,6 +709,7 @@ void claim_handle_release(void *arg)
 
     (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
+    claim_remove_lost_node(claim);
     abandon_lock(claim, CORRAL_REVOKED);
     fail_releases_if_lost(claim);
 }
@@ -740,7 +739,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         }
         fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
-        claim_remove_lost_node(claim);
+        claim_forget_loss(claim);
         abandon_lock(claim, result_code_for_state(state));
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
@@ -752,7 +751,7 @@ static void on_session_expired(void *recipe)
 {
     struct corral_claim *claim = recipe;
 
-    claim_remove_lost_node(claim);
+    claim_handle_lock_gone(claim, CORRAL_SESSION_EXPIRED);
     if (claim->state != CLAIM_RECOVERING) {
         abandon_lock(claim, CORRAL_LOST);
     }
@@ -772,7 +771,7 @@ static void stop_lock_handle(void *recipe)
     struct corral_claim *claim = recipe;
 
     abandon_lock(claim, CORRAL_CLOSING);
-    claim_remove_lost_node(claim);
+    claim_forget_loss(claim);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
     claim_cancel_writes(claim);
 }
@@ -783,6 +782,7 @@ static void claim_free(void *recipe)
 
     CHECK(claim->state == CLAIM_IDLE);
     corral_result_free(claim->contents);
+    mem_free(claim->path);
     mem_free(claim->queue_path);
     mem_free(claim->lease_path);
     mem_free(claim);

@@ -55,6 +55,11 @@ struct claim_shared {
     /* True if an acquire call has replaced a lost lock whose loss the state
      * machine has yet to report. */
     bool loss_unreported;
+    /* True from an acquisition until the application releases, destroys or
+     * reacquires the lock, even if the lock is lost in the meantime. */
+    bool unreleased;
+    bool rejects_writes; /* `lost` is in the client's list */
+    struct lost_lock lost;
     char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
     struct list writes; /* the pending guarded multis (struct claim_write) */
 };
@@ -85,6 +90,7 @@ struct corral_claim {
     enum corral_layout layout;
     int leases;
     bool fast_handover;
+    char *path;       /* the path that the application specified */
     char *queue_path; /* the parent path of the znodes in the wait queue */
     char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL
                        */
@@ -104,10 +110,10 @@ struct corral_claim {
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;
-    /* The znode of a lost lock. The znode is kept for recipe_loss_delay_ms()
-     * unless the application destroys the handle first. */
+    /* The znode of a lost lock, and the watches that report its deletion. See
+     * claim_loss.c. */
     struct recipe_node *lost_node;
-    struct recipe_timer loss_delay;
+    struct recipe_watch *lost_watches[CLAIM_ZNODES_MAX];
     struct retry *lock_wait; /* the pending query of lock_wait.h, or NULL */
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
@@ -187,6 +193,12 @@ bool claim_publish_released(struct corral_claim *claim, int loss);
  * the application has already called release, and that call is still queued. */
 bool claim_publish_held(struct corral_claim *claim);
 
+/* These functions start and stop rejecting the client's writes. The first has
+ * no effect unless shared.unreleased is set, which the second clears. The
+ * caller must hold the recipe's mutex, and may run on any thread. */
+void claim_reject_writes_locked(struct corral_claim *claim);
+void claim_acknowledge_locked(struct corral_claim *claim);
+
 /* ---- claim_writes.c ------------------------------------------------------ */
 
 /* Calls submit(), and adds the write, which the caller owns, if that succeeds.
@@ -215,8 +227,20 @@ void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
  * until the deletion completes. */
 void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
-/* Starts deleting the lost_node of the claim `arg`, if there is one. */
-void claim_remove_lost_node(void *arg);
+/* ---- claim_loss.c -------------------------------------------------------- */
+
+/* Moves the znode of a lock that has just been lost to lost_node. cause is as
+ * in recipe_set_lost_error(). */
+void claim_keep_lost_node(struct corral_claim *claim, int cause);
+
+/* Rejects the client's writes, unless the loss has been acknowledged. */
+void claim_handle_lock_gone(struct corral_claim *claim, int cause);
+
+/* Starts deleting lost_node, if there is one. */
+void claim_remove_lost_node(struct corral_claim *claim);
+
+/* Acknowledges any loss, because the handle or the client has ended. */
+void claim_forget_loss(struct corral_claim *claim);
 
 /* ---- claim_limit.c ------------------------------------------------------- */
 

@@ -16,6 +16,7 @@
  * the locations that kazoo or Curator expects. */
 static void set_znode_paths(struct corral_claim *claim, const char *path)
 {
+    claim->path = mem_copy_text(path);
     if (claim->kind != CORRAL_SEMAPHORE) {
         claim->queue_path = mem_copy_text(path);
     } else if (claim->layout == CORRAL_LAYOUT_CURATOR) {
@@ -109,7 +110,6 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);
     recipe_timer_init(&c->recovery, &c->recipe, claim_on_recovery_timeout);
-    recipe_timer_init(&c->loss_delay, &c->recipe, claim_remove_lost_node);
     recipe_init(&c->recipe, client, &claim_type);
     *claim = c;
     return CORRAL_OK;
@@ -174,6 +174,7 @@ static int start_acquire(struct corral_claim *claim, int wait_ms, bool blocking,
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
         claim->shared.ticket++;
+        claim_acknowledge_locked(claim);
         forward_request(claim, claim_handle_acquire, &request);
     }
     recipe_unlock(&claim->recipe);
@@ -198,12 +199,18 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     recipe_lock(&claim->recipe);
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
+    } else if (claim->shared.phase == CLAIM_FREE && claim->shared.unreleased) {
+        claim_acknowledge_locked(claim);
+        forward_request(claim, claim_handle_release,
+                        &(struct claim_request){0});
+        code = recipe_set_invalid_state_error("the lock had already been lost");
     } else if (claim->shared.phase == CLAIM_FREE) {
         code = recipe_set_invalid_state_error(
             "the lock is neither held nor being acquired");
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;
+        claim_acknowledge_locked(claim);
         forward_request(claim, claim_handle_release, &request);
     }
     recipe_unlock(&claim->recipe);

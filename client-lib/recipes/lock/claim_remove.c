@@ -49,11 +49,3 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node)
         *node = NULL;
     }
 }
-
-void claim_remove_lost_node(void *arg)
-{
-    struct corral_claim *claim = arg;
-
-    recipe_timer_stop(&claim->loss_delay);
-    claim_remove_node(claim, &claim->lost_node);
-}

@@ -40,6 +40,7 @@ static void on_put_due(void *recipe)
 void queue_producer_init(struct corral_queue *queue)
 {
     recipe_timer_init(&queue->put_due, &queue->recipe, on_put_due);
+    queue->put.for_application = true;
     list_init(&queue->puts_waiting);
     list_init(&queue->puts_sent);
     list_init(&queue->puts_done);
@@ -278,6 +279,9 @@ static void on_batch_reply(void *arg, enum write_outcome outcome,
         queue->put_version++;
         complete_puts(&queue->puts_sent, queue, CORRAL_OK);
     } else if (result->parts_count == 0 || part > 0) {
+        if (may_be_applied && result->code == CORRAL_CONNECTION_LOSS) {
+            delete_receipt(queue); /* Its version is now unknown. */
+        }
         if (result->code == CORRAL_NO_NODE) {
             queue_create_parents(queue);
         } else {
@@ -344,6 +348,9 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     }
     if (code == CORRAL_OK) {
         code = reason_check_data_not_null(data, len);
+    }
+    if (code == CORRAL_OK) {
+        code = lost_locks_check(queue->recipe.client);
     }
     if (code != CORRAL_OK) {
         return code;

@@ -7,7 +7,6 @@ import contextlib
 import ctypes
 import queue
 import threading
-import time
 from typing import Any, Iterator, List, Tuple
 
 from harness import libcorral, named_tests
@@ -20,7 +19,8 @@ from harness.zkwire import Conn
 
 TIMEOUT_MS = 4000
 BOUND_S = 20
-SHARE_ASKED = 1
+SHARE_TAKEN, SHARE_ASKED, SHARE_LOST = range(3)
+INVALID_STATE = -9
 
 
 @contextlib.contextmanager
@@ -93,26 +93,43 @@ def test_calls_return_in_an_outage_and_znodes_are_deleted_later() -> None:
         proxy.close()
 
 
-def test_a_lost_lock_is_released_only_after_a_grace_period() -> None:
-    """The session survives, so the library decides when the lock passes on."""
+def test_a_lost_lock_keeps_its_znode_until_the_loss_is_acknowledged() -> None:
+    """The session survives. A partition shows when a delay would have ended."""
+    changes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
+    options = libcorral.PartitionOptions(
+        count=1,
+        changed=libcorral.ChangeFn(lambda _, change: changes.put(change)))
     with Server('corral') as s, \
             contextlib.closing(Proxy(s.address)) as proxy, \
-            Client(proxy.hosts, timeout_ms=2 * TIMEOUT_MS) as client, \
+            Client(proxy.hosts, timeout_ms=TIMEOUT_MS) as client, \
             Client(s.hosts) as other:
-        kept = client.claim('/kept')
-        freed = create('lock', client.handle, '/freed')
-        check('claim_acquire_wait', kept, 0)
+        unlocked = create('lock', client.handle, '/unlocked')
+        claims = {'/released': client.claim('/released', 3, 1),
+                  '/reacquired': client.claim('/reacquired', 4),
+                  '/deleted': client.claim('/deleted')}
+        for claim in claims.values():
+            check('claim_acquire_wait', claim, -1)
+        client.recipe('partition_join', 'partition_leave', '/job',
+                      ctypes.byref(options))
+        equal(changes.get(timeout=BOUND_S), SHARE_TAKEN)
+        znodes = {path: s.children(path) for path in ['/unlocked', *claims]}
         with outage(s, proxy, client):
-            wait_for(lambda: not call('claim_held', kept), 'the loss')
-            lost_at = time.monotonic()
-        check('connect_wait', client.handle, 1000 * BOUND_S)
-        equal(call('unlock', freed), LOST)
-        check('claim_acquire_wait', client.claim('/freed'), 1000)
-        # Acquiring the handle again does not shorten the time.
-        call('claim_acquire_wait', kept, 0)
-        call('claim_release_wait', kept)
-        check('claim_acquire_wait', other.claim('/kept'), 1000 * BOUND_S)
-        assert time.monotonic() - lost_at >= 2 * TIMEOUT_MS / 4000
+            equal(changes.get(timeout=BOUND_S), SHARE_LOST)
+        equal(changes.get(timeout=BOUND_S), SHARE_TAKEN)
+        check('make_path_wait', client.handle, '/data')
+        equal({path: s.children(path) for path in znodes}, znodes)
+        assert not any(call('claim_held', claim) for claim in claims.values())
+
+        equal(call('unlock', unlocked), LOST)
+        check('claim_acquire_wait', other.claim('/unlocked'), 1000 * BOUND_S)
+        equal(call('claim_release_wait', claims['/released']), INVALID_STATE)
+        check('claim_acquire_wait', other.claim('/released', 3, 1),
+              1000 * BOUND_S)
+        check('claim_acquire_wait', claims['/reacquired'], 1000 * BOUND_S)
+
+        s.zk.delete('/deleted/' + znodes['/deleted'][0])
+        wait_for(lambda: call('make_path_wait', client.handle, '/data') == LOST,
+                 'the writes to fail')
 
 
 def test_a_release_that_races_with_the_loss_deletes_the_znodes() -> None:

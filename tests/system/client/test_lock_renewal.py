@@ -200,10 +200,11 @@ def test_a_paused_holder_cannot_use_its_guard(s: Server) -> None:
                 agent.send('')  # Resumes the paused call.
             equal(guarded.result()[0], 'CORRAL_LOST')
             equal(agent.wait('changed a'), 'CORRAL_LOST')
-            agent.ok('create', data)
+            equal(agent.call('create', data)[0], 'CORRAL_LOST')
             for name in held:
                 s.zk.delete(name)
             assert agent.take('a') > token
+            agent.ok('create', data)
             agent.ok('guarded', 'a', s.path())
 
 
