@@ -351,12 +351,17 @@ CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);
 /* Returns the data, stat and child names of a znode from memory. The caller
  * must free *result with corral_result_free(). Fails with NO_NODE if the znode
  * does not exist, INVALID_STATE if the subtree is not in memory yet, or NO_AUTH
- * if the client may not read the root of the subtree. Thread-safe. */
+ * if the client may not read the root of the subtree.
+ *
+ * While the client is disconnected or LOST, the call returns the last known
+ * data. Once the cache can never be updated again, the call fails with the
+ * cause, such as SESSION_EXPIRED. Thread-safe. */
 CORRAL_API int corral_cache_get(const struct corral_cache *cache,
                                 const char *path,
                                 struct corral_result **result);
 
-/* Returns the number of cached znodes. Thread-safe. */
+/* Returns the number of cached znodes, or 0 once the cache can never be updated
+ * again. Thread-safe. */
 CORRAL_API size_t corral_cache_count(const struct corral_cache *cache);
 
 /* ---- functions that take the size of their options (see corral.h) -------- */

@@ -9,6 +9,9 @@ enum { CURSOR_REFRESH_MS = 15000 };
 void cache_fail(struct corral_cache *cache, int code)
 {
     cache->dead = true;
+    recipe_lock(&cache->recipe);
+    cache->failure = code;
+    recipe_unlock(&cache->recipe);
     recipe_timer_stop(&cache->cursor_timer);
     cache_cancel_reads(cache);
     recipe_ref(&cache->recipe);
@@ -326,6 +329,16 @@ static struct corral_result *copy_node(const struct cache_node *node)
     return copy;
 }
 
+/* Returns the error that has stopped the updates for good, or OK. Also checks
+ * the client's state, which other threads see before the cache is notified. The
+ * caller must hold the recipe's mutex. */
+static int find_failure_locked(const struct corral_cache *cache)
+{
+    return cache->failure != CORRAL_OK
+               ? cache->failure
+               : result_code_for_state(corral_state(cache->recipe.client));
+}
+
 int corral_cache_get(const struct corral_cache *cache, const char *path,
                      struct corral_result **result)
 {
@@ -343,7 +356,10 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     }
     recipe_lock(&locked->recipe);
     node = cache_find(cache, path);
-    if (!cache->ever_known) {
+    code = find_failure_locked(cache);
+    if (code != CORRAL_OK) {
+        reason_set("the cache is no longer updated (create a new cache)");
+    } else if (!cache->ever_known) {
         code = recipe_set_invalid_state_error(
             "the cache is not loaded yet; call corral_cache_wait() first");
     } else if (cache->denied) {
@@ -366,7 +382,8 @@ size_t corral_cache_count(const struct corral_cache *cache)
         return 0;
     }
     recipe_lock(&locked->recipe);
-    count = map_count(&cache->nodes);
+    count =
+        find_failure_locked(cache) == CORRAL_OK ? map_count(&cache->nodes) : 0;
     recipe_unlock(&locked->recipe);
     return count;
 }

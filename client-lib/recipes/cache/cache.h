@@ -70,6 +70,7 @@ struct corral_cache {
     struct map nodes; /* all cached znodes (struct cache_node), by path */
     struct list root; /* contains the subtree's root znode if it exists */
     bool ever_known;
+    int failure; /* the error that has stopped the updates for good, or OK */
     bool denied; /* the client may not read the root */
     struct cache_cursor place;
 

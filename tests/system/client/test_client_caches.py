@@ -11,13 +11,18 @@ from typing import Callable, Dict, Optional
 import kazoo.exceptions
 
 from harness import named_tests
-from harness.checks import equal
+from harness.checks import equal, wait_for
+from harness.claim_servers import Server
 from harness.kazoo_client import Kazoo
+from harness.libcorral import EXPIRED, OK, Client, call
+from harness.libcorral_sessions import expire
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
                                     children, on_each, picture, pressed,
                                     proxied)
+
+STATE_LOST = 3
 
 
 def tree(zk: Kazoo, path: str) -> Dict[str, str]:
@@ -178,6 +183,26 @@ def test_cache_loads_although_subtrees_keep_appearing(
         equal(set(old) - set(loaded), set())
 
 
+def test_reads_fail_only_when_the_cache_can_no_longer_be_updated() -> None:
+    def read() -> int:
+        return int(call('cache_get', cache, '/flag', None))
+
+    with Server('corral') as s, \
+            contextlib.closing(Proxy(s.address)) as proxy, \
+            Client(proxy.hosts, timeout_ms=4000) as client:
+        s.zk.create('/flag')
+        cache = client.recipe('cache_create', 'cache_destroy', '/flag', None,
+                              None)
+        equal(call('cache_wait', cache, -1), OK)
+        proxy.refuse()
+        expire(s, client)
+        wait_for(lambda: call('state', client.handle) == STATE_LOST, 'LOST')
+        equal((read(), call('cache_count', cache)), (OK, 1))
+        proxy.allow()
+        wait_for(lambda: call('state', client.handle) != STATE_LOST, 'expiry')
+        equal((read(), call('cache_count', cache)), (EXPIRED, 0))
+
+
 def test_cache_fails_if_the_server_lacks_add_watch() -> None:
     """A server older than ZooKeeper 3.6 replies with UNIMPLEMENTED (-6) and
     closes the connection."""
@@ -187,7 +212,7 @@ def test_cache_fails_if_the_server_lacks_add_watch() -> None:
             cache = a.make('cache', '/x')
             equal(a.call('cache-wait', cache, 20000)[0],
                   'CORRAL_UNIMPLEMENTED')
-            equal(a.call('cache-get', cache, '/x')[0], 'CORRAL_INVALID_STATE')
+            equal(a.call('cache-get', cache, '/x')[0], 'CORRAL_UNIMPLEMENTED')
     finally:
         server.close()
 
