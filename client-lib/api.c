@@ -155,7 +155,6 @@ struct watch_args {
     /* the watch type, as in the `what` field of struct watch_action */
     int what;
     const struct corral_watch *watch;
-    bool reports_gaps;
 };
 
 /* Prepends the chroot to path, stores the result in the request's *field, and
@@ -178,9 +177,6 @@ static int submit_path_request(struct corral *client,
     if (watching != NULL) {
         asked.extra = watch_action_create(watching->kind, watching->what,
                                           whole.path, watching->watch);
-        if (watching->reports_gaps) {
-            asked.extra->reports_gaps = true;
-        }
     }
     code = client_submit(client, request, &asked);
     full_path_deinit(&whole);
@@ -449,8 +445,8 @@ int corral_add_watch(struct corral *client, const char *path,
 {
     bool recursive = mode == CORRAL_WATCH_RECURSIVE ||
                      mode == CORRAL_WATCH_RECURSIVE_REPORT_GAPS;
-    bool reports_gaps = mode == CORRAL_WATCH_PERSISTENT_REPORT_GAPS ||
-                        mode == CORRAL_WATCH_RECURSIVE_REPORT_GAPS;
+    bool persistent = mode == CORRAL_WATCH_PERSISTENT ||
+                      mode == CORRAL_WATCH_PERSISTENT_REPORT_GAPS;
     struct client_request request = {.op = ZK_OP_ADD_WATCH,
                                      .path_type.type =
                                          recursive ? CORRAL_WATCH_RECURSIVE
@@ -458,11 +454,9 @@ int corral_add_watch(struct corral *client, const char *path,
     struct watch_args watching = {.kind = WATCH_ACTION_SET,
                                   .what = recursive ? WATCH_RECURSIVE
                                                     : WATCH_PERSISTENT,
-                                  .watch = watch,
-                                  .reports_gaps = reports_gaps};
+                                  .watch = watch};
 
-    if (watch == NULL || watch->fn == NULL ||
-        (mode != CORRAL_WATCH_PERSISTENT && !recursive && !reports_gaps)) {
+    if (watch == NULL || watch->fn == NULL || (!persistent && !recursive)) {
         return reason_bad_arguments(
             "the watch or its callback is NULL, or the watch mode is invalid");
     }

@@ -208,7 +208,6 @@ struct watch_action {
      * combined with CORRAL_WATCHES_LOCAL. */
     int what;
     bool all; /* remove the watches of all watchers (WATCH_ACTION_REMOVE) */
-    bool reports_gaps; /* see watches_enable_gap_events() */
     struct corral_watch watch;
     /* The queued WATCH_ACTION_SET requests for a path form a ring, whose oldest
      * element is in outbox.watch_requests. */
@@ -284,9 +283,8 @@ void client_change_state(struct corral *client, enum corral_state state);
  * the listeners. */
 void client_set_state(struct corral *client, enum corral_state state);
 void client_notify_state(struct corral *client);
-/* Tells the watches that have asked for gap events that they may have missed
- * events, or all watches if `all` is true. Must be called on the client's
- * thread. */
+/* Tells the persistent watches, or all watches if `all` is true, that they may
+ * have missed events. Must be called on the client's thread. */
 void client_notify_gap(struct corral *client, bool all);
 /* Passes a notice to the internal listeners, on the client's thread. */
 void client_send_notice(struct corral *client, enum client_notice notice);

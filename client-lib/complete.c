@@ -36,9 +36,6 @@ static void set_watch(struct corral *client, struct watch_action *extra,
         return;
     }
     watches_add(watches, table, path, &extra->watch);
-    if (extra->reports_gaps) {
-        watches_enable_gap_events(watches, table, path, &extra->watch);
-    }
     extra->watch.release = NULL;
 }
 

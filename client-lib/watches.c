@@ -29,7 +29,6 @@ struct watcher {
     uint64_t order;
     uint32_t refs;
     enum watch_table table;
-    bool reports_gaps;
 };
 
 struct watches {
@@ -218,17 +217,6 @@ void watches_add(struct watches *watches, enum watch_table table,
             watches->recursive_len_max = path.len;
         }
     }
-}
-
-void watches_enable_gap_events(struct watches *watches, enum watch_table table,
-                               struct slice path,
-                               const struct corral_watch *watch)
-{
-    struct watcher *watcher =
-        find_watcher(find_or_add_path(watches, path), table, watch);
-
-    CHECK(watcher != NULL);
-    watcher->reports_gaps = true;
 }
 
 static void add_notification(struct notification_list *round,
@@ -428,7 +416,8 @@ static void add_gap_watchers(const struct watched_path *at, bool all,
     LIST_EACH (&at->watchers, link, after) {
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
-        if (all || watcher->reports_gaps) {
+        if (all || watcher->table == WATCH_PERSISTENT ||
+            watcher->table == WATCH_RECURSIVE) {
             add_notification(round, watcher);
         }
     }

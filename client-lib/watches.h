@@ -33,10 +33,6 @@ void watches_destroy(struct watches *watches);
  * releases the new watch instead. */
 void watches_add(struct watches *watches, enum watch_table table,
                  struct slice path, const struct corral_watch *watch);
-/* Makes a watch that has been added receive CORRAL_EVENT_GAP. */
-void watches_enable_gap_events(struct watches *watches, enum watch_table table,
-                               struct slice path,
-                               const struct corral_watch *watch);
 
 /* Calls the watchers that match an event, in the order in which they were set,
  * and releases the one-shot watches. Each fn and arg pair is called once, even
@@ -51,7 +47,7 @@ void watches_notify(struct watches *watches, struct slice path,
  * calling each fn and arg pair once. */
 void watches_notify_session(struct watches *watches,
                             const struct corral_event *event);
-/* Delivers CORRAL_EVENT_GAP to the watches for which it is enabled, or to all
+/* Delivers CORRAL_EVENT_GAP to the persistent and recursive watches, or to all
  * watches, calling each fn and arg pair once per path. The watches remain set.
  */
 void watches_notify_gap(struct watches *watches, enum corral_state state,

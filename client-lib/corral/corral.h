@@ -206,7 +206,7 @@ enum corral_event_type {
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7,
     /* The watch on path may have missed events, but remains set. Every watch
      * receives this event when renew_session replaces an expired session. After
-     * an ordinary reconnect, only REPORT_GAPS watches can receive it. */
+     * an ordinary reconnect, only persistent watches can receive it. */
     CORRAL_EVENT_GAP = 100
 };
 
@@ -607,23 +607,20 @@ CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
 
-/* In the REPORT_GAPS modes, a watch also receives CORRAL_EVENT_GAP after each
- * reconnect at which the server cannot replay all missed events. With ZooKeeper
- * servers or no_replay, this happens at every reconnect. The event contains the
- * watched path, and arrives after the client's listeners learn of the
- * reconnect.
+/* In every mode, a watch also receives CORRAL_EVENT_GAP after each reconnect at
+ * which the server cannot replay all missed events. With ZooKeeper servers or
+ * no_replay, this happens at every reconnect. The event contains the watched
+ * path, and arrives after the client's listeners learn of the reconnect.
  *
  * After CORRAL_EVENT_GAP, read the watched znodes again, and retry any read
  * that fails with CONNECTION_LOSS. The watch normally remains set and reports
  * every later change. However, with no_watch_reset, a reconnect removes the
  * watch. If the new server refuses to restore the watch, the client retries,
- * and reports another gap when it succeeds.
- *
- * If you add the same watch both with and without REPORT_GAPS, the two are
- * merged into one watch that reports gaps. */
+ * and reports another gap when it succeeds. */
 enum corral_watch_mode {
     CORRAL_WATCH_PERSISTENT = 0,
     CORRAL_WATCH_RECURSIVE = 1, /* also watch descendants; no CHILDREN events */
+    /* These two modes are synonyms of the modes above. */
     CORRAL_WATCH_PERSISTENT_REPORT_GAPS = 16,
     CORRAL_WATCH_RECURSIVE_REPORT_GAPS = 17
 };

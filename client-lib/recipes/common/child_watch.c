@@ -126,8 +126,8 @@ static void add_recursive_watch(struct child_watch *watch)
         .fn = on_event, .arg = watch, .release = on_released};
 
     watch->adding = corral_add_watch(watch->recipe.client, watch->path,
-                                     CORRAL_WATCH_RECURSIVE_REPORT_GAPS, &set,
-                                     on_added, watch) == CORRAL_OK;
+                                     CORRAL_WATCH_RECURSIVE, &set, on_added,
+                                     watch) == CORRAL_OK;
     if (watch->adding) {
         /* The request and the watch each hold a reference. */
         recipe_ref(&watch->recipe);

@@ -9,14 +9,15 @@
 #define ZXID 100
 
 static struct fake fake;
-/* The events of a watch that reports gaps, and of a watch that does not. */
+/* The events of the watches with and without REPORT_GAPS in their mode. */
 static struct buf reporting, plain;
+static struct buf other; /* the events that no test examines */
 static bool rereads;
 
 static void on_event(void *log, const struct corral_event *event)
 {
     buf_printf(log, "%s %s;", corral_event_text(event->type), event->path);
-    if (event->type == CORRAL_EVENT_GAP && rereads) {
+    if (event->type == CORRAL_EVENT_GAP && rereads && log == &plain) {
         cr_assert_eq(corral_get(fake.client, event->path, NULL, NULL, NULL), 0);
     }
 }
@@ -26,6 +27,7 @@ static void finish(void)
     fake_finish(&fake);
     buf_deinit(&reporting);
     buf_deinit(&plain);
+    buf_deinit(&other);
 }
 
 TestSuite(gaps, .fini = finish, .timeout = 60);
@@ -129,11 +131,11 @@ static void expect_gaps(const char *gaps)
     char expected[64];
 
     fake_event(&fake, ZK_EVENT_DATA_CHANGED, "/app/w");
-    while (plain.len == 0) {
+    while (!slice_ends_with(buf_bytes(&plain), SLICE_LITERAL("changed /w;"))) {
         fake_turn(&fake, 100);
     }
     (void)snprintf(expected, sizeof(expected), "%schanged /w;", gaps);
-    cr_assert_str_eq(buf_text(&plain), "changed /w;");
+    cr_assert_str_eq(buf_text(&plain), expected);
     cr_assert_str_eq(buf_text(&reporting), expected);
     buf_clear(&plain);
     buf_clear(&reporting);
@@ -203,7 +205,7 @@ Test(gaps, refused_watches_are_sent_again_in_smaller_frames)
     struct client_request request;
 
     start(false, false);
-    (void)add_watch("/x", CORRAL_WATCH_RECURSIVE, &plain);
+    (void)add_watch("/x", CORRAL_WATCH_RECURSIVE, &other);
     reconnect();
     request = fake_expect(&fake, ZK_OP_SET_WATCHES2);
     cr_assert_eq(request.set_watches.recursive_count, 1);
@@ -249,6 +251,7 @@ Test(gaps, callback_is_told_once_per_path)
         CORRAL_WATCH_RECURSIVE);
     (void)add_watch("/", CORRAL_WATCH_RECURSIVE_REPORT_GAPS, &reporting);
     (void)add_watch("/", CORRAL_WATCH_RECURSIVE, &reporting);
+    (void)add_watch("/", CORRAL_WATCH_RECURSIVE, &plain);
     reconnect();
     restore_watches();
     /* The order of the paths is unspecified. */

@@ -229,13 +229,13 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
     const char *path = args->words[0];
     struct corral_watch watch = cli_make_watch(cli);
     const char *name = cli_opt_value(args, 'm');
-    enum corral_watch_mode mode = CORRAL_WATCH_PERSISTENT_REPORT_GAPS;
+    enum corral_watch_mode mode = CORRAL_WATCH_PERSISTENT;
     struct corral *client;
     int status, code;
 
     if (name == NULL ? cli_has_opt(args, 'R')
                      : strcasecmp(name, "PERSISTENT_RECURSIVE") == 0) {
-        mode = CORRAL_WATCH_RECURSIVE_REPORT_GAPS;
+        mode = CORRAL_WATCH_RECURSIVE;
     } else if (name != NULL && strcasecmp(name, "PERSISTENT") != 0) {
         return cli_error_about(
             cli, CLI_USAGE,
