@@ -19,7 +19,6 @@ struct make_path_job {
     int steps_left;
     /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
-    bool pinned;
     bool exempt;  /* see lost_locks_set_exempt() */
     bool looking; /* the pending request is exists, not create */
     /* The error from the last create request. The job then checks whether the
@@ -81,18 +80,6 @@ int make_path_within_chroot(struct corral *client, const char *path,
             .done = done,
             .arg = arg},
         path);
-}
-
-int make_path_pinned(struct corral *client, const char *path,
-                     corral_done_fn *done, void *arg)
-{
-    return start_make_path(&(struct make_path_job){.client = client,
-                                                   .top = 1,
-                                                   .kind = CORRAL_PERSISTENT,
-                                                   .pinned = true,
-                                                   .done = done,
-                                                   .arg = arg},
-                           path);
 }
 
 static void complete_make_path(struct make_path_job *job, int code)
@@ -198,9 +185,7 @@ static int send_next_request(struct make_path_job *job)
 
         request.create.path = path;
         request.create.data = slice_make("", 0);
-        client_pin_requests(job->pinned ? PIN_RETRIED : PIN_NONE);
         code = client_submit(job->client, &request, &asked);
-        client_pin_requests(PIN_NONE);
         (void)lost_locks_set_exempt(was_exempt);
         acl_copy_deinit(&acl);
     }

@@ -1,4 +1,4 @@
-/* Variants of corral_make_path() for the recipes. */
+/* A variant of corral_make_path() for the recipes. */
 #ifndef CORRAL_CLIENT_MAKE_PATH_H
 #define CORRAL_CLIENT_MAKE_PATH_H
 
@@ -10,8 +10,5 @@
 int make_path_within_chroot(struct corral *client, const char *path,
                             enum corral_kind kind, corral_done_fn *done,
                             void *arg);
-/* Works like corral_make_path(), but pins its writes (pinned.h). */
-int make_path_pinned(struct corral *client, const char *path,
-                     corral_done_fn *done, void *arg);
 
 #endif

@@ -6,10 +6,10 @@
  *
  * A raise or a lift must take effect at most once, because a second application
  * could start or end a later round. Each call therefore reads a stat before it
- * writes. If the reply to the write is lost, the call reads the stat again, and
- * repeats the write only if the two stats prove that it was not applied. */
+ * writes. If the reply to the write is lost and no server replays it, the call
+ * reads the stat again, and repeats the write only if the two stats prove that
+ * it was not applied. */
 #include "base/mem.h"
-#include "client-lib/make_path.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
 
@@ -61,7 +61,7 @@ static int send_update_step(void *arg, corral_done_fn *done, void *done_arg)
             break;
         case STEP_WRITE:
             code = update->raise
-                       ? make_path_pinned(client, path, done, done_arg)
+                       ? corral_make_path(client, path, done, done_arg)
                        : corral_delete(client, path, -1, done, done_arg);
             break;
         case STEP_EXISTS:
@@ -169,13 +169,23 @@ static void on_written(void *arg, enum write_outcome outcome,
     }
 }
 
+/* Lets a write move with the session if the witness might not reveal whether
+ * the write was applied. The parent cannot distinguish the end of a round from
+ * the deletion of a sibling. Other lifts stay on their connection, so that they
+ * never end a later round. */
+static enum write_policy choose_policy(const struct barrier_update *update)
+{
+    if (update->step == STEP_PARENT) {
+        return WRITE_REPEATABLE;
+    }
+    return update->raise || !update->observed ? WRITE_ONCE : WRITE_VERIFIED;
+}
+
 static void start_update_step(struct barrier_update *update)
 {
     if (update->step == STEP_WRITE || update->step == STEP_PARENT) {
-        retry_write(&update->writer,
-                    update->step == STEP_WRITE ? WRITE_VERIFIED
-                                               : WRITE_REPEATABLE,
-                    send_update_step, on_written, update);
+        retry_write(&update->writer, choose_policy(update), send_update_step,
+                    on_written, update);
     } else {
         retry_until_session_lost(update->call.client, send_update_step,
                                  on_update_reply, update);

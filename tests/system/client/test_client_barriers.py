@@ -188,7 +188,7 @@ def test_interrupted_barrier_creation_does_not_undo_a_later_removal(
         proxy.wait_for_loss()
         zk.delete(path + '/b')
         proxy.allow()
-        equal(raising.result()[0], 'CORRAL_CONNECTION_LOSS')
+        equal(raising.result()[0], OK if replay else 'CORRAL_CONNECTION_LOSS')
         equal(children(zk, path), [])
 
 
@@ -202,7 +202,9 @@ def test_barrier_creation_and_removal_survive_a_lost_message(
                 proxy.lose(opcodes, deliver)
                 pending = a.start(command, path + '/b')
                 proxy.wait_for_loss()
-                zk.create(path + '/sibling-', sequence=True)
+                sibling = zk.create(path + '/sibling-', sequence=True)
+                if replay:
+                    zk.delete(sibling)
                 proxy.allow()
                 equal(pending.result()[0], OK)
                 equal('b' in children(zk, path), command == 'raise')
