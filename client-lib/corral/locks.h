@@ -110,6 +110,8 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases. On Corral servers, an idle
  *   semaphore whose path is a container accepts the new number instead.
+ * - BAD_ARGUMENTS: a semaphore is held on the path of this lock, or a lock on
+ *   the path of this semaphore (the latter only in kazoo's layout).
  * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under
  *   the lock's path have overflowed. This happens only on Apache ZooKeeper.
  * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error.

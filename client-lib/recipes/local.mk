@@ -18,6 +18,7 @@ recipes_sources = \
 	client-lib/recipes/lock/claim_api.c \
 	client-lib/recipes/lock/claim_limit.c \
 	client-lib/recipes/lock/claim_loss.c \
+	client-lib/recipes/lock/claim_path.c \
 	client-lib/recipes/lock/claim_names.c \
 	client-lib/recipes/lock/claim_publish.c \
 	client-lib/recipes/lock/claim_queue.c \

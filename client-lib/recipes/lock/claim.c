@@ -37,17 +37,6 @@ enum { RECOVERY_WAIT_MS = 1000 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
 
-/* Completes the pending release calls if the client's state is LOST. The
- * deletions continue in the background. */
-static void fail_releases_if_lost(struct corral_claim *claim)
-{
-    if (claim->removing > 0 &&
-        corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
-        reason_set(REASON_NO_SERVER);
-        settled_set_result(&claim->removed, CORRAL_CONNECTION_LOSS);
-    }
-}
-
 static void unwatch_own_nodes(struct corral_claim *claim)
 {
     for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
@@ -338,6 +327,8 @@ static void on_lease_list(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         abandon_lock(claim, result->code);
+    } else if (claim_check_leases(result) != CORRAL_OK) {
+        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
     } else if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
         return;
     } else if (result->names_count < (size_t)claim->leases) {
@@ -360,8 +351,10 @@ static void on_lease_count(void *arg, const struct corral_result *result)
     if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
         return;
     }
+    /* Children without a stored limit may belong to a lock, so list them. */
     if (result->code == CORRAL_OK &&
-        result->stat->children_count < claim->leases) {
+        result->stat->children_count <
+            (claim->size_missing ? 1 : claim->leases)) {
         create_lease(claim);
     } else {
         watch_leases(claim);
@@ -518,6 +511,15 @@ static void record_queue_length(struct corral_claim *claim, size_t length)
                         claim->long_queue);
 }
 
+static void on_path_probed(void *claim, const struct corral_result *result)
+{
+    if (claim_check_probe(result) != CORRAL_OK) {
+        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
+    } else {
+        find_predecessor(claim);
+    }
+}
+
 /* Examines the wait queue, and watches the contender's predecessor if there is
  * one. */
 static void on_wait_queue_listed(void *arg, const struct corral_result *result)
@@ -528,6 +530,9 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK) {
         handle_node_error(claim, result->code);
+        return;
+    }
+    if (claim_probe_for_semaphore(claim, result, on_path_probed)) {
         return;
     }
     record_queue_length(claim,
@@ -681,7 +686,7 @@ void claim_handle_acquire(void *arg)
     CHECK(claim->state == CLAIM_IDLE);
     claim_remove_lost_node(claim);
     claim->request = *request;
-    claim->requeued = false;
+    claim->requeued = claim->path_probed = false;
     mem_free(request);
     claim->state = CLAIM_JOINING;
     if (claim->request.blocking && client_interrupted(client)) {
@@ -711,7 +716,7 @@ void claim_handle_release(void *arg)
     mem_free(request);
     claim_remove_lost_node(claim);
     abandon_lock(claim, CORRAL_REVOKED);
-    fail_releases_if_lost(claim);
+    claim_fail_releases_if_lost(claim);
 }
 
 void claim_handle_session_loss(void *arg)
@@ -737,7 +742,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         if (!waits_through_loss(claim)) {
             abandon_lock(claim, CORRAL_LOST);
         }
-        fail_releases_if_lost(claim);
+        claim_fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
         claim_forget_loss(claim);
         abandon_lock(claim, result_code_for_state(state));

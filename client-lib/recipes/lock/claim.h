@@ -139,6 +139,7 @@ struct corral_claim {
     /* True if another client has requested revocation. CORRAL_REVOKED is
      * reported once the lock is held. */
     bool revoked;
+    bool path_probed; /* see claim_probe_for_semaphore() */
     bool size_missing;
     /* The mzxid of the semaphore's znode when its lease limit last matched, or
      * 0. size_differs is true if the limit did not match at first. */
@@ -227,6 +228,10 @@ void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
  * until the deletion completes. */
 void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
+/* Completes the pending release calls if the client's state is LOST. The
+ * deletions continue in the background. */
+void claim_fail_releases_if_lost(struct corral_claim *claim);
+
 /* ---- claim_loss.c -------------------------------------------------------- */
 
 /* Moves the znode of a lock that has just been lost to lost_node. cause is as
@@ -241,6 +246,21 @@ void claim_remove_lost_node(struct corral_claim *claim);
 
 /* Acknowledges any loss, because the handle or the client has ended. */
 void claim_forget_loss(struct corral_claim *claim);
+
+/* ---- claim_path.c -------------------------------------------------------- */
+
+/* Returns true if the listing of a lock's wait queue has a child that could
+ * belong to a semaphore, at most once for each acquisition. In that case, reads
+ * the child and passes the claim and the result to done. */
+bool claim_probe_for_semaphore(struct corral_claim *claim,
+                               const struct corral_result *listing,
+                               corral_done_fn *done);
+
+/* Returns BAD_ARGUMENTS if the result of that read shows a held semaphore. */
+int claim_check_probe(const struct corral_result *probe);
+
+/* Returns BAD_ARGUMENTS if the listing of a semaphore's leases shows a lock. */
+int claim_check_leases(const struct corral_result *listing);
 
 /* ---- claim_limit.c ------------------------------------------------------- */
 

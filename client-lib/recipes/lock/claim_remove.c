@@ -49,3 +49,12 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node)
         *node = NULL;
     }
 }
+
+void claim_fail_releases_if_lost(struct corral_claim *claim)
+{
+    if (claim->removing > 0 &&
+        corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        settled_set_result(&claim->removed, CORRAL_CONNECTION_LOSS);
+    }
+}

@@ -424,5 +424,35 @@ def test_an_ensemble_keeps_the_paths_after_a_restart() -> None:
             equal([zk.exists(path).aversion for path in paths], stats)
 
 
+def test_a_lock_and_a_semaphore_refuse_each_others_path() -> None:
+    lock_kinds, semaphore, curator = (0, 1, 2, 4), 3, 1
+
+    def check_refused(claim: Any, use: str) -> None:
+        equal(libcorral.call('claim_acquire_wait', claim, 20000),
+              libcorral.BAD_ARGUMENTS)
+        assert 'in use as a ' + use in libcorral.reason(), libcorral.reason()
+
+    with Server('corral') as s, libcorral.Client(s.hosts) as client:
+        for layout in 0, curator:
+            path = s.path()
+            lease = client.claim(path, semaphore, 2, layout)
+            libcorral.check('claim_acquire_wait', lease, 0)
+            for kind in lock_kinds:
+                check_refused(client.claim(path, kind), 'semaphore')
+            libcorral.check('claim_release_wait', lease)
+            libcorral.check('claim_acquire_wait', client.claim(path), 20000)
+
+        libcorral.check('claim_acquire_wait', client.claim('/lock'), 0)
+        for leases in 1, 3, 100:
+            check_refused(client.claim('/lock', semaphore, leases), 'lock')
+
+        # Other locks and group members may have the name of a lease.
+        s.zk.create('/locks', b'data')
+        s.zk.create('/group/' + 'a' * 32, ephemeral=True, makepath=True)
+        for path in ('/locks/' + 'a' * 32, '/locks', '/app/leases', '/app',
+                     '/group'):
+            libcorral.check('claim_acquire_wait', client.claim(path), 0)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
