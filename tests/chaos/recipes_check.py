@@ -130,6 +130,7 @@ def check_claims(rows, leases):
     findings += tokens_in_order([h for h in every if h.first])
     findings += foreign_writes(rows, holds)
     findings += register_in_order(rows)
+    findings += writes_of_former_holders(rows)
     return findings
 
 
@@ -167,6 +168,21 @@ def foreign_writes(rows, holds):
                 findings.append(
                     'held after a write with token %d was seen: %s' % (
                         foreign['token'], holds[key_of(row)]))
+    return findings
+
+
+def writes_of_former_holders(rows: List[Row]) -> List[str]:
+    """Finds unguarded writes that were applied after a later holder's write.
+    The campaigns never delete a holder's znode, which would permit them."""
+    findings = []
+    latest = None
+    for row in sorted((row for row in rows if row['e'] == 'plain'),
+                      key=lambda row: int(row['version'])):
+        if latest and row['token'] < latest['token']:
+            findings.append('former holder %s wrote after its successor %s' % (
+                text_of(key_of(row)), text_of(key_of(latest))))
+        else:
+            latest = row
     return findings
 
 

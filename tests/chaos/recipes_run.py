@@ -305,6 +305,8 @@ class Run:
         if self.recipe in CLAIMS or self.recipe == 'double':
             ask('ensure_path', self.path + '-reg')
             ask('set', self.path + '-reg', b'0')
+        if self.recipe in CLAIMS:
+            ask('ensure_path', self.path + '-plain')
         if self.recipe in ('barrier', 'cache'):
             ask('ensure_path', self.path)
         if self.recipe == 'barrier':

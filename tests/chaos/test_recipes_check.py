@@ -191,6 +191,14 @@ def test_writes_out_of_the_tokens_order_are_found():
     found(claims(hist), 'token 6 written after token 7')
 
 
+def test_a_write_of_a_former_holder_is_found():
+    hist = Hist()
+    for version, token in ((1, 5), (3, 7), (2, 5)):
+        hist.row(version, token, 'plain', version=version, token=token)
+    nothing(claims(hist))
+    found(claims(hist.row(4, 5, 'plain', version=4, token=5)), 'former holder')
+
+
 def test_one_version_for_two_writes_is_found():
     hist = Hist().row(1, 0, 'wrote', code=OK, version=1, token=5)
     found(claims(hist.row(2, 1, 'wrote', code=OK, version=1, token=6)),

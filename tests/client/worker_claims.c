@@ -3,7 +3,10 @@
  *
  * The register beside the line (path "-reg") holds the token of whoever wrote
  * it last. Who holds alone writes it, together with a check that its own node
- * still stands in the line. */
+ * still stands in the line.
+ *
+ * An exclusive holder also writes to the znode "PATH-plain" without any check,
+ * even after it has lost the lock. Only the library protects those writes. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +16,7 @@
 #include "tests/client/worker_bugs.h"
 
 enum { LOOK_MS = 4, WRITE_MS = 500, DEATHS = 400 /* looks to one */ };
+enum { RECONNECT_MS = 2000, LATE_WRITES = 3, LATE_WRITE_MS = 50 };
 
 struct hold {
     struct worker *w;
@@ -150,6 +154,37 @@ static void fenced_write(struct hold *hold, int64_t token)
     }
 }
 
+static void plain_write(struct hold *hold, int64_t token)
+{
+    char path[PATH_SIZE];
+    struct corral_result *result = NULL;
+
+    if (snprintf(path, PATH_SIZE, "%s-plain", hold->w->path) >= PATH_SIZE) {
+        abort();
+    }
+    if (corral_set_wait(hold->w->client, path, "", 0, -1, &result) ==
+        CORRAL_OK) {
+        say(hold->w, "plain", "\"n\":%d,\"version\":%d,\"token\":%" PRId64,
+            hold->number, (int)result->stat->version, token);
+    }
+    corral_result_free(result);
+}
+
+/* Ignores the loss of the lock until the client has reconnected and a successor
+ * has had time to write. */
+static void write_after_loss(struct hold *hold, int64_t token)
+{
+    struct worker *w = hold->w;
+
+    (void)corral_connect_wait(w->client, RECONNECT_MS);
+    for (int i = 0; i < LATE_WRITES && !atomic_load(&w->stop) &&
+                    corral_state(w->client) == CORRAL_STATE_CONNECTED;
+         i++) {
+        plain_write(hold, token);
+        rest_ms(w, LATE_WRITE_MS);
+    }
+}
+
 /* Nobody writes while we read. */
 static void shared_read(struct hold *hold, struct written *first)
 {
@@ -182,6 +217,10 @@ static void use(struct hold *hold, int64_t token)
     bool alone =
         hold->kind != CORRAL_READ_LOCK && hold->kind != CORRAL_SEMAPHORE;
 
+    /* The token is 0 if the lock was lost before the worker read the token. */
+    if (alone && token != 0) {
+        plain_write(hold, token);
+    }
     while (look(hold)) {
         if (now_us() >= end || atomic_load(&w->stop) ||
             atomic_load(&hold->revoked)) {
@@ -195,6 +234,9 @@ static void use(struct hold *hold, int64_t token)
             die(w);
         }
         rest_ms(w, LOOK_MS);
+    }
+    if (alone && token != 0) {
+        write_after_loss(hold, token);
     }
 }
 
