@@ -222,7 +222,7 @@ static void on_synced(int code, const char *path, const void *arg)
 
 /* ---- Watchers ---- */
 
-static void on_event(void *arg, const struct corral_event *event)
+static void check_event(void *arg, const struct corral_event *event)
 {
     static const enum corral_event_type types[EVENTS_PER_CYCLE] = {
         CORRAL_EVENT_CREATED, CORRAL_EVENT_CREATED, CORRAL_EVENT_DATA,
@@ -244,6 +244,14 @@ static void on_event(void *arg, const struct corral_event *event)
     watcher->zxid = event->zxid;
     watcher->order = watcher->order * 1000003 + (uint64_t)event->zxid;
     watcher->events[writer]++;
+}
+
+/* Ignores gaps, because check_event() finds every event that was missed. */
+static void on_event(void *arg, const struct corral_event *event)
+{
+    if (event->type != CORRAL_EVENT_GAP) {
+        check_event(arg, event);
+    }
 }
 
 static void watch(struct corral *client, int index, bool only_slow)

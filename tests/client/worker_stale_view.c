@@ -21,8 +21,10 @@ static void update_entries(const char *name, bool exists)
 static void on_event(void *arg, const struct corral_event *event)
 {
     (void)arg;
-    update_entries(strrchr(event->path, '/') + 1,
-                   event->type != CORRAL_EVENT_DELETED);
+    if (event->type != CORRAL_EVENT_GAP) {
+        update_entries(strrchr(event->path, '/') + 1,
+                       event->type != CORRAL_EVENT_DELETED);
+    }
 }
 
 void stale_view_begin(struct worker *w)
