@@ -564,7 +564,8 @@ def test_a_server_that_says_nothing_takes_the_claim(s):
         equal(a.held('l')[0], False, 'held')
         equal(b.has('acquired'), False, 'before another is let in')
         proxy.allow()
-        # The session may live on: what is left of it goes, either way.
+        # If the session has survived, the znode remains until the release.
+        equal(a.call('release', 'l')[0], 'CORRAL_INVALID_STATE', 'release')
         equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
         equal(a.held('l')[0], False, 'not taken back')
         equal(len(s.children(path)), 1, 'line')
