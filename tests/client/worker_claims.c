@@ -69,6 +69,10 @@ static bool look(struct hold *hold)
                 has_bug(hold->w, "timeout-holds") ||
                 corral_claim_held(hold->claim);
 
+    if (has_bug(hold->w, "ignore-lost") && !corral_claim_held(hold->claim)) {
+        /* Let a successor in, because a lost lock keeps its znode. */
+        (void)corral_claim_release(hold->claim, NULL, NULL);
+    }
     say(hold->w, "look",
         "\"n\":%d,\"a\":%" PRId64 ",\"b\":%" PRId64 ",\"held\":%s",
         hold->number, before, now_us(), held ? "true" : "false");

@@ -108,7 +108,7 @@ def test_writes_resume_when_every_loss_is_acknowledged(s: Server) -> None:
 
 
 def test_calls_in_progress_stop_writing_when_the_lock_is_gone() -> None:
-    """The first attempts may have been applied, so their outcome is unknown."""
+    """The outcome of the first put can be unknown."""
     codes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
     report = CodeFn(lambda _, code: codes.put(code))
     with Server('corral') as s, \

@@ -94,7 +94,7 @@ def test_calls_return_in_an_outage_and_znodes_are_deleted_later() -> None:
 
 
 def test_a_lost_lock_keeps_its_znode_until_the_loss_is_acknowledged() -> None:
-    """The session survives. A partition shows when a delay would have ended."""
+    """The session survives. A partition shows when a delay would end."""
     changes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
     options = libcorral.PartitionOptions(
         count=1,
@@ -128,7 +128,7 @@ def test_a_lost_lock_keeps_its_znode_until_the_loss_is_acknowledged() -> None:
         check('claim_acquire_wait', claims['/reacquired'], 1000 * BOUND_S)
 
         s.zk.delete('/deleted/' + znodes['/deleted'][0])
-        wait_for(lambda: call('make_path_wait', client.handle, '/data') == LOST,
+        wait_for(lambda: call('make_path_wait', client.handle, '/a') == LOST,
                  'the writes to fail')
 
 
