@@ -20,9 +20,11 @@ OP_SET = 2
 DEADLINE_S = 30
 
 
-def renew(s: Server, client: Client) -> None:
+def renew(s: Server, client: Client, proxy: Interrupter) -> None:
     old = client.session
+    proxy.refuse()
     expire(s, client)
+    proxy.allow()
     wait_for(lambda: client.session not in (old, '0x0') and
              call('sync_wait', client.handle, '/') == OK, 'a new session')
 
@@ -40,13 +42,14 @@ def write(client: Client, path: str) -> int:
 def test_every_kind_of_write_fails_but_other_calls_continue(s: Server) -> None:
     path, data, jobs = s.path(), s.zk.create(s.path(), b'1'), s.path()
     op = ctypes.byref(Operation(OP_SET, data.encode(), None, 0, -1))
-    with Client(s.hosts, renew_session=1) as client:
+    with contextlib.closing(Interrupter(s.address)) as proxy, \
+            Client(proxy.hosts, renew_session=1) as client:
         handle, lock, items = client.handle, client.claim(path), \
             client.queue(jobs)
         for _ in range(2):
             check('queue_put_wait', items, 'job', 3, 100)
         check('claim_acquire_wait', lock, -1)
-        renew(s, client)
+        renew(s, client, proxy)
 
         # The library must also be able to create the parents of this lock.
         second = client.claim(s.path() + '/a/b', SEMAPHORE, 1)
@@ -87,7 +90,8 @@ def test_writes_resume_when_every_loss_is_acknowledged(s: Server) -> None:
         READ: lambda claim: call('claim_release_wait', claim),
         SEMAPHORE: lambda claim: check('claim_acquire', claim, -1, None, None),
         LEADER: lambda claim: check('claim_acquire_wait', claim, -1)}
-    with Client(s.hosts, renew_session=1) as client:
+    with contextlib.closing(Interrupter(s.address)) as proxy, \
+            Client(proxy.hosts, renew_session=1) as client:
         for kind, acknowledge in acknowledgments.items():
             path = s.path()
             claim = client.claim(path, kind, 1)
@@ -100,7 +104,7 @@ def test_writes_resume_when_every_loss_is_acknowledged(s: Server) -> None:
 
         # The locks above have been released, so the renewal ignores them.
         locks = [create('lock', client.handle, s.path()) for _ in range(2)]
-        renew(s, client)
+        renew(s, client, proxy)
         for lock in locks:
             equal(write(client, data), LOST)
             call('claim_destroy', lock)
