@@ -16,7 +16,7 @@
 #include "tests/client/worker_bugs.h"
 
 enum { LOOK_MS = 4, WRITE_MS = 500, DEATHS = 400 /* looks to one */ };
-enum { RECONNECT_MS = 2000, LATE_WRITES = 3, LATE_WRITE_MS = 50 };
+enum { RECONNECT_MS = 3000, LATE_WRITES = 8, LATE_WRITE_MS = 100 };
 
 struct hold {
     struct worker *w;
@@ -210,6 +210,10 @@ static int hold_ms(struct worker *w)
     if (atomic_load(&w->calm)) {
         return draw(w, 10);
     }
+    /* Hold the lock long enough for an outage to expire the session. */
+    if (w->renew && chance(w, 20)) {
+        return 2000;
+    }
     return chance(w, 8) ? 200 + draw(w, 1500) : 5 + draw(w, 40);
 }
 
@@ -226,7 +230,10 @@ static void use(struct hold *hold, int64_t token)
         plain_write(hold, token);
     }
     while (look(hold)) {
-        if (now_us() >= end || atomic_load(&w->stop) ||
+        /* Keep the lock during a disconnection, so that it can be lost. */
+        bool connected = corral_state(w->client) == CORRAL_STATE_CONNECTED;
+
+        if ((now_us() >= end && connected) || atomic_load(&w->stop) ||
             atomic_load(&hold->revoked)) {
             return;
         }
