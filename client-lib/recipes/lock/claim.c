@@ -20,7 +20,8 @@
  * the wait queue controls access to the leases: the first contender counts the
  * leases, creates its own when one is free, and then leaves the queue.
  *
- * long_queue.h describes how contenders avoid listing a long wait queue. */
+ * long_queue.h describes how contenders avoid listing a long wait queue, and
+ * claim_loss.c what follows the loss of a lock. */
 #include "client-lib/recipes/lock/claim.h"
 
 #include "base/check.h"
@@ -35,17 +36,6 @@
 enum { RECOVERY_WAIT_MS = 1000 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
-
-/* Completes the pending release calls if the client's state is LOST. The
- * deletions continue in the background. */
-static void fail_releases_if_lost(struct corral_claim *claim)
-{
-    if (claim->removing > 0 &&
-        corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
-        reason_set(REASON_NO_SERVER);
-        settled_set_result(&claim->removed, CORRAL_CONNECTION_LOSS);
-    }
-}
 
 static void unwatch_own_nodes(struct corral_claim *claim)
 {
@@ -91,10 +81,10 @@ static bool waits_through_loss(const struct corral_claim *claim)
 
 static void start_joining(struct corral_claim *claim);
 
-/* Returns the lock to the IDLE state and removes all of its znodes. A pending
- * acquire call fails with code, or queues again if it waits through a loss.
- * cause describes why the lock was lost, as in recipe_set_lost_error(). The
- * caller must not use the claim afterward. */
+/* Returns the lock to the IDLE state and removes all of its znodes, except for
+ * those of a lost lock. A pending acquire call fails with code, or queues again
+ * if it waits through a loss. cause describes why the lock was lost, as in
+ * recipe_set_lost_error(). The caller must not use the claim afterward. */
 static void abandon_lock_with_cause(struct corral_claim *claim, int code,
                                     int cause)
 {
@@ -122,12 +112,8 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_timer_stop(&claim->timer);
     stop_contending(claim);
     /* An application that has already released the lock has stopped working. */
-    if (held && ours && cause == CORRAL_LOST) {
-        claim_remove_lost_node(claim);
-        claim->lost_node = claim->lease ? claim->lease : claim->queue_node;
-        claim->lease = claim->queue_node = NULL;
-        recipe_timer_set(&claim->loss_delay,
-                         recipe_loss_delay_ms(claim->recipe.client));
+    if (held && ours && !recipe_session_ended(cause)) {
+        claim_keep_lost_node(claim, cause);
     }
     claim_remove_node(claim, &claim->lease);
     claim_remove_node(claim, &claim->queue_node);
@@ -341,6 +327,8 @@ static void on_lease_list(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         abandon_lock(claim, result->code);
+    } else if (claim_check_leases(result) != CORRAL_OK) {
+        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
     } else if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
         return;
     } else if (result->names_count < (size_t)claim->leases) {
@@ -363,8 +351,10 @@ static void on_lease_count(void *arg, const struct corral_result *result)
     if (claim_verify_lease_limit(claim, result, on_limit_verified)) {
         return;
     }
+    /* Children without a stored limit may belong to a lock, so list them. */
     if (result->code == CORRAL_OK &&
-        result->stat->children_count < claim->leases) {
+        result->stat->children_count <
+            (claim->size_missing ? 1 : claim->leases)) {
         create_lease(claim);
     } else {
         watch_leases(claim);
@@ -521,6 +511,15 @@ static void record_queue_length(struct corral_claim *claim, size_t length)
                         claim->long_queue);
 }
 
+static void on_path_probed(void *claim, const struct corral_result *result)
+{
+    if (claim_check_probe(result) != CORRAL_OK) {
+        abandon_lock(claim, CORRAL_BAD_ARGUMENTS);
+    } else {
+        find_predecessor(claim);
+    }
+}
+
 /* Examines the wait queue, and watches the contender's predecessor if there is
  * one. */
 static void on_wait_queue_listed(void *arg, const struct corral_result *result)
@@ -531,6 +530,9 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK) {
         handle_node_error(claim, result->code);
+        return;
+    }
+    if (claim_probe_for_semaphore(claim, result, on_path_probed)) {
         return;
     }
     record_queue_length(claim,
@@ -682,8 +684,9 @@ void claim_handle_acquire(void *arg)
     int code = result_code_for_state(corral_state(client));
 
     CHECK(claim->state == CLAIM_IDLE);
+    claim_remove_lost_node(claim);
     claim->request = *request;
-    claim->requeued = false;
+    claim->requeued = claim->path_probed = false;
     mem_free(request);
     claim->state = CLAIM_JOINING;
     if (claim->request.blocking && client_interrupted(client)) {
@@ -711,8 +714,9 @@ void claim_handle_release(void *arg)
 
     (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
+    claim_remove_lost_node(claim);
     abandon_lock(claim, CORRAL_REVOKED);
-    fail_releases_if_lost(claim);
+    claim_fail_releases_if_lost(claim);
 }
 
 void claim_handle_session_loss(void *arg)
@@ -738,9 +742,9 @@ static void on_session_state(void *recipe, enum corral_state state)
         if (!waits_through_loss(claim)) {
             abandon_lock(claim, CORRAL_LOST);
         }
-        fail_releases_if_lost(claim);
+        claim_fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
-        claim_remove_lost_node(claim);
+        claim_forget_loss(claim);
         abandon_lock(claim, result_code_for_state(state));
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
@@ -752,7 +756,7 @@ static void on_session_expired(void *recipe)
 {
     struct corral_claim *claim = recipe;
 
-    claim_remove_lost_node(claim);
+    claim_handle_lock_gone(claim, CORRAL_SESSION_EXPIRED);
     if (claim->state != CLAIM_RECOVERING) {
         abandon_lock(claim, CORRAL_LOST);
     }
@@ -772,7 +776,7 @@ static void stop_lock_handle(void *recipe)
     struct corral_claim *claim = recipe;
 
     abandon_lock(claim, CORRAL_CLOSING);
-    claim_remove_lost_node(claim);
+    claim_forget_loss(claim);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
     claim_cancel_writes(claim);
 }
@@ -783,6 +787,7 @@ static void claim_free(void *recipe)
 
     CHECK(claim->state == CLAIM_IDLE);
     corral_result_free(claim->contents);
+    mem_free(claim->path);
     mem_free(claim->queue_path);
     mem_free(claim->lease_path);
     mem_free(claim);

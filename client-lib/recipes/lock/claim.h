@@ -55,6 +55,11 @@ struct claim_shared {
     /* True if an acquire call has replaced a lost lock whose loss the state
      * machine has yet to report. */
     bool loss_unreported;
+    /* True from an acquisition until the application releases, destroys or
+     * reacquires the lock, even if the lock is lost in the meantime. */
+    bool unreleased;
+    bool rejects_writes; /* `lost` is in the client's list */
+    struct lost_lock lost;
     char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
     struct list writes; /* the pending guarded multis (struct claim_write) */
 };
@@ -85,6 +90,7 @@ struct corral_claim {
     enum corral_layout layout;
     int leases;
     bool fast_handover;
+    char *path;       /* the path that the application specified */
     char *queue_path; /* the parent path of the znodes in the wait queue */
     char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL
                        */
@@ -104,10 +110,10 @@ struct corral_claim {
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;
-    /* The znode of a lost lock. The znode is kept for recipe_loss_delay_ms()
-     * unless the application destroys the handle first. */
+    /* The znode of a lost lock, and the watches that report its deletion. See
+     * claim_loss.c. */
     struct recipe_node *lost_node;
-    struct recipe_timer loss_delay;
+    struct recipe_watch *lost_watches[CLAIM_ZNODES_MAX];
     struct retry *lock_wait; /* the pending query of lock_wait.h, or NULL */
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
@@ -133,6 +139,7 @@ struct corral_claim {
     /* True if another client has requested revocation. CORRAL_REVOKED is
      * reported once the lock is held. */
     bool revoked;
+    bool path_probed; /* see claim_probe_for_semaphore() */
     bool size_missing;
     /* The mzxid of the semaphore's znode when its lease limit last matched, or
      * 0. size_differs is true if the limit did not match at first. */
@@ -187,6 +194,12 @@ bool claim_publish_released(struct corral_claim *claim, int loss);
  * the application has already called release, and that call is still queued. */
 bool claim_publish_held(struct corral_claim *claim);
 
+/* These functions start and stop rejecting the client's writes. The first has
+ * no effect unless shared.unreleased is set, which the second clears. The
+ * caller must hold the recipe's mutex, and may run on any thread. */
+void claim_reject_writes_locked(struct corral_claim *claim);
+void claim_acknowledge_locked(struct corral_claim *claim);
+
 /* ---- claim_writes.c ------------------------------------------------------ */
 
 /* Calls submit(), and adds the write, which the caller owns, if that succeeds.
@@ -215,8 +228,39 @@ void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
  * until the deletion completes. */
 void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
-/* Starts deleting the lost_node of the claim `arg`, if there is one. */
-void claim_remove_lost_node(void *arg);
+/* Completes the pending release calls if the client's state is LOST. The
+ * deletions continue in the background. */
+void claim_fail_releases_if_lost(struct corral_claim *claim);
+
+/* ---- claim_loss.c -------------------------------------------------------- */
+
+/* Moves the znode of a lock that has just been lost to lost_node. cause is as
+ * in recipe_set_lost_error(). */
+void claim_keep_lost_node(struct corral_claim *claim, int cause);
+
+/* Rejects the client's writes, unless the loss has been acknowledged. */
+void claim_handle_lock_gone(struct corral_claim *claim, int cause);
+
+/* Starts deleting lost_node, if there is one. */
+void claim_remove_lost_node(struct corral_claim *claim);
+
+/* Acknowledges any loss, because the handle or the client has ended. */
+void claim_forget_loss(struct corral_claim *claim);
+
+/* ---- claim_path.c -------------------------------------------------------- */
+
+/* Returns true if the listing of a lock's wait queue has a child that could
+ * belong to a semaphore, at most once for each acquisition. In that case, reads
+ * the child and passes the claim and the result to done. */
+bool claim_probe_for_semaphore(struct corral_claim *claim,
+                               const struct corral_result *listing,
+                               corral_done_fn *done);
+
+/* Returns BAD_ARGUMENTS if the result of that read shows a held semaphore. */
+int claim_check_probe(const struct corral_result *probe);
+
+/* Returns BAD_ARGUMENTS if the listing of a semaphore's leases shows a lock. */
+int claim_check_leases(const struct corral_result *listing);
 
 /* ---- claim_limit.c ------------------------------------------------------- */
 

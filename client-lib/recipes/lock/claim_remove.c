@@ -50,10 +50,11 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node)
     }
 }
 
-void claim_remove_lost_node(void *arg)
+void claim_fail_releases_if_lost(struct corral_claim *claim)
 {
-    struct corral_claim *claim = arg;
-
-    recipe_timer_stop(&claim->loss_delay);
-    claim_remove_node(claim, &claim->lost_node);
+    if (claim->removing > 0 &&
+        corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        settled_set_result(&claim->removed, CORRAL_CONNECTION_LOSS);
+    }
 }
