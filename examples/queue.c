@@ -6,7 +6,7 @@
  *
  * An item is deleted only after it has been processed. If you kill a worker
  * with kill -9, another worker receives its item when the session expires.
- * After three deliveries, the item moves to the queue /jobs/failed.
+ * After three attempts, the item moves to the queue /jobs/failed.
  *
  * To simulate an outage of the workers' database, create the file
  * `database-down` in their directory. An empty item counts as malformed. */
@@ -82,10 +82,7 @@ int main(int argc, char **argv)
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct corral_options settings = {.hosts = argv[1], .renew_session = true};
-    struct corral_queue_options options = {.max_attempts = 3,
-                                           .finish_after_lost = true,
-                                           .retry_delay_ms = 5000,
-                                           .skip_unreadable = true};
+    struct corral_queue_options options = {.max_attempts = 3};
     int code = corral_open(&settings, &client);
     if (code == CORRAL_OK)
         code = corral_connect_wait(client, 10000);

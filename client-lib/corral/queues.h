@@ -31,21 +31,26 @@ CORRAL_API int corral_queue_create(struct corral *client, const char *path,
  * retried, so that item stays locked until you destroy the queue handle or the
  * session ends.
  *
- * With skip_unreadable, the callback also reports each skipped item, with the
- * code NO_AUTH, or MARSHALLING_ERROR if it exceeds the server's replySizeMax.
- */
+ * The callback also reports each unreadable item that is skipped, with the code
+ * NO_AUTH, or MARSHALLING_ERROR if it exceeds the server's replySizeMax. */
 typedef void corral_item_failed_fn(void *arg, int code, const char *name);
 
 struct corral_queue_options {
-    /* If positive, an item that has been delivered this many times without
-     * being finished moves atomically to the ordinary queue `path/failed`, with
-     * the same data, priority and ACL. Use the same limit for all consumers,
-     * because consumers without a limit do not count attempts.
+    /* If positive, an item that has been returned or lost this many times moves
+     * atomically to the ordinary queue `path/failed`, with the same data,
+     * priority and ACL. Use the same limit for all consumers, because consumers
+     * without a limit do not count attempts. The limit also enables the retry
+     * delay and skip_unreadable.
      *
      * An attempt is recorded in the item's znode when the item is taken, so it
      * counts even if the consumer crashes. If a full disk or an ACL prevents
      * that write, this handle counts the attempt in memory, and other consumers
      * do not see it.
+     *
+     * If an attempt has ended in a crash, the item's last attempt runs alone.
+     * The handle first waits for the items that it has delivered, and then
+     * delivers no other item during that attempt. Each wait is limited to one
+     * minute, or to retry_delay_max_ms if that is longer.
      *
      * To move an item that has a digest ACL, the consumer needs the ADMIN
      * permission on the item, because the servers otherwise hide the password
@@ -53,22 +58,14 @@ struct corral_queue_options {
      * own znodes in the same way. Without that permission, the `failed`
      * callback receives NO_AUTH. */
     int max_attempts;
-    /* Normally, a consumer loses ownership of its items when the client's state
-     * becomes LOST, and they are delivered again. If this field is not 0 and
-     * the session survives, each item stays locked until you call
-     * corral_item_finish() or corral_item_return(), so that a completed job is
-     * not repeated.
-     *
-     * corral_item_finish() still fails if the session has expired, the item's
-     * znode has been replaced, or another client holds the item. The option
-     * does not affect corral_item_held() or guarded multis, which still treat
-     * the item as lost. */
-    int finish_after_lost;
+    int finish_after_lost;         /* ignored */
     corral_item_failed_fn *failed; /* may be NULL */
     void *failed_arg;
-    /* If positive, corral_item_return() keeps the item locked for a delay,
-     * during which this handle takes no other item. A brief failure of another
-     * service then does not use up the attempts of every item.
+    /* The time for which corral_item_return() keeps the item locked, so that a
+     * brief failure of another service does not use up its attempts. The
+     * default is 5 seconds with max_attempts, and otherwise no delay. If three
+     * different items have been returned since the handle last finished an
+     * item, the handle also takes no other item during the delay.
      *
      * The delay starts at retry_delay_ms. It doubles with each further attempt
      * of the item, or with each further return since this handle last finished
@@ -76,10 +73,10 @@ struct corral_queue_options {
      * which defaults to six times retry_delay_ms. */
     int retry_delay_ms;
     int retry_delay_max_ms;
-    /* Normally, a take fails with NO_AUTH if this client may not read the next
-     * item. If this field is not 0, the handle leaves such an item to other
-     * consumers, and tries it again within 30 seconds. A take still fails if
-     * the handle is already skipping 100 items. */
+    /* If this field or max_attempts is not 0, the handle leaves an item that
+     * this client may not read to other consumers, and tries it again within 30
+     * seconds. Otherwise, or if the handle is already skipping 100 items, the
+     * take fails with NO_AUTH. */
     int64_t skip_unreadable;
 };
 
@@ -111,8 +108,8 @@ CORRAL_API int corral_queue_put_wait(struct corral_queue *queue,
 struct corral_item; /* an opaque handle for an item taken from a queue */
 
 /* Receives the result of corral_queue_take(). If code is OK, the caller owns
- * item and must pass it to corral_item_finish(), corral_item_return() or
- * corral_item_fail(). Otherwise, item is NULL. */
+ * item and must pass it to corral_item_finish(), corral_item_return(),
+ * corral_item_release() or corral_item_fail(). Otherwise, item is NULL. */
 typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
 
 /* Takes the next available item, waiting up to wait_ms for one. No other client
@@ -123,7 +120,7 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * include:
  *
  * - OPERATION_TIMEOUT: the last check found no available item, or the handle
- *   is waiting for a retry delay to end.
+ *   is paused (see max_attempts and retry_delay_ms).
  * - CONNECTION_LOSS: a positive wait_ms has elapsed, and the last check failed
  *   because the client was disconnected or a reply took more than 2 seconds.
  * - LOST: the client's state is or became LOST. With renew_session and a
@@ -142,39 +139,36 @@ CORRAL_API int corral_queue_count(struct corral_queue *queue,
 CORRAL_API int corral_queue_count_wait(struct corral_queue *queue);
 
 /* Returns an item's data, and stores its length in *len unless len is NULL. The
- * data is valid until you finish, return or fail the item. */
+ * data is valid until you give up the item. */
 CORRAL_API const void *corral_item_data(const struct corral_item *item,
                                         size_t *len);
 
-/* Returns the name of an item's znode. The string is valid until you finish,
- * return or fail the item. */
+/* Returns the name of an item's znode. The string is valid until you give up
+ * the item. */
 CORRAL_API const char *corral_item_name(const struct corral_item *item);
 
-/* Returns the number of this delivery of the item, starting at 1. Returns 0 if
- * the queue handle has no max_attempts, or an error code for an invalid item.
- */
+/* Returns the number of this attempt, starting at 1. Returns 0 if the queue
+ * handle has no max_attempts, or an error code for an invalid item. */
 CORRAL_API int corral_item_attempt(const struct corral_item *item);
 
 /* Deletes a processed item from the queue, and frees the handle regardless of
- * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
- * which case another client may process it or may already have done so.
+ * the outcome. Fails with CORRAL_LOST if the session has expired, the item's
+ * znode has been deleted, or another client holds the item. Another client may
+ * then process the item, or may already have done so.
  *
- * If the client's state becomes LOST during the call, the result is
- * CONNECTION_LOSS, and the item may or may not have been deleted.
- *
- * With finish_after_lost, you can also call this function while the state is
- * LOST. The result is CONNECTION_LOSS, but the library finishes the item in the
- * background if the session survives. The same applies if the state becomes
- * LOST during the call. */
+ * An item stays locked during an outage that the session survives, so you can
+ * finish it even though corral_item_held() has become false. If the client's
+ * state is or becomes LOST, the result is CONNECTION_LOSS, and the library
+ * finishes the item in the background if the session survives. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 
 /* Puts an item back at its position in the queue, and frees the handle. An item
- * that has already been delivered max_attempts times moves to the queue
- * `path/failed` instead, without a delay.
+ * that has used its max_attempts moves to the queue `path/failed` instead.
  *
- * With retry_delay_ms, the call completes after the delay. Destroying the queue
+ * The call completes after the retry delay, which applies to a last attempt
+ * only if it pauses the handle (see retry_delay_ms). Destroying the queue
  * handle ends the delay, and corral_interrupt() ends the delay of the blocking
  * form. In both cases, the item is returned and the call succeeds.
  *
@@ -183,6 +177,14 @@ CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);
+
+/* Like corral_item_return(), but uses no attempt and has no delay. Call this
+ * function if the job has not failed, for example because the worker is
+ * stopping. The attempt still counts if the session ends first, or if the
+ * client lacks the CREATE and DELETE permissions on the item. */
+CORRAL_API int corral_item_release(struct corral_item *item,
+                                   corral_code_fn *done, void *arg);
+CORRAL_API int corral_item_release_wait(struct corral_item *item);
 
 /* Moves an item that can never succeed to the queue `path/failed`, and frees
  * the handle. The queue does not need max_attempts. If the servers reject the

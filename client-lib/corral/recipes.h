@@ -40,9 +40,8 @@
  *
  * - For a lock, when you destroy the handle.
  * - For a partition, when you close the client.
- * - For a queue item, when you finish or return the item. If you set
- *   finish_after_lost in struct corral_queue_options, the delay has no time
- *   limit.
+ *
+ * A queue item stays locked until you give it up or the session ends.
  *
  * The LOST state does not remove a member that has entered a double barrier.
  * The member remains until you leave, destroy the handle or lose the session.

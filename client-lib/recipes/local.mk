@@ -63,6 +63,7 @@ recipes_sources = \
 	client-lib/recipes/queue/queue_item.h \
 	client-lib/recipes/queue/queue_item_api.c \
 	client-lib/recipes/queue/queue_item_query.c \
+	client-lib/recipes/queue/queue_item_return.c \
 	client-lib/recipes/queue/queue_order.c \
 	client-lib/recipes/queue/queue_order.h \
 	client-lib/recipes/queue/queue_put.c \

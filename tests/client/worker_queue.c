@@ -29,10 +29,7 @@ static void queue_begin(struct worker *w)
     struct corral_queue *queue;
     /* The limit makes every take count its attempt, but is never reached. */
     const struct corral_queue_options options = {
-        .max_attempts = w->renew ? 1000 : 0,
-        .finish_after_lost = w->renew,
-        .retry_delay_ms = RETRY_DELAY_MS,
-        .skip_unreadable = true};
+        .max_attempts = 1000, .retry_delay_ms = RETRY_DELAY_MS};
     int code = w->id % 2 == 0
                    ? corral_queue_open(w->client, w->path, &options, &queue)
                    : corral_queue_create(w->client, w->path, &queue);
@@ -113,7 +110,8 @@ static void put_away(struct worker *w, struct taken *taken)
     say(w, finish ? "finish" : "return", "\"n\":%d,\"item\":\"%s\"", w->number,
         taken->data);
     if (!finish) {
-        code = corral_item_return_wait(taken->item);
+        code = chance(w, 50) ? corral_item_return_wait(taken->item)
+                             : corral_item_release_wait(taken->item);
     } else if (has_bug(w, "finish-unchecked")) {
         code = bug_finish_unchecked(w, taken->name);
         corral_item_return_wait(taken->item);

@@ -44,7 +44,6 @@ struct queue_take {
     bool needs_refresh; /* no refresh has started since it began to wait */
     bool last_attempt;  /* wait_ms has elapsed */
     bool blocking;      /* corral_interrupt() applies to the call */
-    bool interrupted;   /* the call fails with INTERRUPTED at due_ms */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
     int64_t end_ms; /* the latest deadline of the last attempt */
@@ -89,7 +88,10 @@ struct corral_queue {
     size_t put_single;
     struct recipe_timer put_due; /* limits the wait for the first connection */
 
-    /* Consumer state. */
+    /* Consumer state. The items report to the takes with two callbacks. */
+    void (*handle_lock_result)(struct queue_take *take,
+                               const struct queue_lock_result *result);
+    void (*restart_takes)(struct corral_queue *queue);
     struct list takes_waiting, takes_locking, takes_done;
     struct recipe_timer take_due, take_poll;
     struct queue_view view;
@@ -104,10 +106,18 @@ struct corral_queue {
     size_t unsettled_items;
     struct list parked_items; /* the failed items that could not be moved */
     struct local_attempts *local_attempts; /* see queue_attempts.c */
-    /* The returned items that stay locked for their retry delay. No take starts
-     * to lock an entry until this list is empty. */
+    /* The returned items that stay locked for their retry delay. */
     struct list delayed_items;
-    int failures; /* the number of returns since the latest finish */
+    /* The number of returns since the latest finish, and the names of the first
+     * few returned items. */
+    int failures;
+    struct queue_set failing;
+    /* The number of items that have been admitted (see queue_backoff.h), and
+     * that the application has not given up yet. */
+    size_t running;
+    struct corral_item *isolated; /* runs alone or waits to do so, or NULL */
+    int64_t drain_end_ms; /* the end of the wait for the running items, or 0 */
+    struct recipe_timer resume_timer; /* continues the takes after a pause */
     /* The entries that the takes skip until the timer runs. */
     struct queue_set unreadable;
     struct recipe_timer unreadable_timer;
@@ -156,17 +166,9 @@ void queue_consumer_shutdown(struct corral_queue *queue);
 void queue_consumer_deinit(struct corral_queue *queue);
 
 /* Tries to lock the named entry for take, and reports the outcome to
- * queue_take_handle_lock_result(). The multi that creates the lock also deletes
+ * queue->handle_lock_result. The multi that creates the lock also deletes
  * take->ticket, if there is one. */
 void queue_item_try_lock(struct queue_take *take, const char *name);
-
-/* Handles the outcome of an attempt to lock an entry for a pending
- * corral_queue_take() call. If the code is OK, the call completes with its
- * item. NODE_EXISTS and NO_NODE mean that another client got the entry first or
- * that the `taken` znode is missing; the call then keeps waiting. Any other
- * code fails the call. */
-void queue_take_handle_lock_result(struct queue_take *take,
-                                   const struct queue_lock_result *result);
 
 /* Returns true if the client is connected, and has verified on this connection
  * that the item's lock znode is its own. A successor's lock znode has the same
@@ -191,8 +193,8 @@ void queue_item_make_finish_ops(const struct corral_item *item,
  * queue. */
 void queue_item_detach(struct corral_item *item);
 
-/* Returns true if the delivery of an item may already have been counted. */
-bool queue_item_is_counted(const struct corral_item *item);
+/* Continues the take of an item that waits for the handle's other items. */
+void queue_item_resume(struct corral_item *item);
 
 /* Unlocks the failed items that could not be moved, and the delayed items. */
 void queue_release_kept_items(struct corral_queue *queue);
@@ -202,12 +204,12 @@ enum item_disposal {
     DISPOSE_FINISH,
     DISPOSE_RETURN,
     DISPOSE_RETURN_BLOCKING, /* corral_interrupt() ends the retry delay */
-    DISPOSE_RETURN_AT_ONCE,  /* for a consumer that is stopping */
+    DISPOSE_RETURN_AT_ONCE,  /* uses an attempt, but has no retry delay */
+    DISPOSE_RELEASE,         /* uses no attempt */
     DISPOSE_FAIL
 };
 
-/* Implements corral_item_finish(), corral_item_return() and corral_item_fail().
- * Thread-safe. */
+/* Implements the public functions that give up an item. Thread-safe. */
 int queue_item_dispose(struct corral_item *item, enum item_disposal disposal,
                        corral_code_fn *done, void *arg);
 

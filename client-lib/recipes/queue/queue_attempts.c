@@ -8,6 +8,11 @@
 
 enum { LOCAL_ITEMS_MAX = 1024 };
 
+/* The state of an entry is its number of steps modulo STATES. It is the sum of
+ * a phase, and of CRASHED if an earlier attempt has ended in a crash. */
+enum { PHASE_IDLE, PHASE_OPEN, PHASE_RETURNED, PHASES };
+enum { CRASHED = PHASES, STATES = 2 * PHASES };
+
 struct local_count {
     int64_t czxid;
     char name[28]; /* possibly truncated */
@@ -38,11 +43,16 @@ static struct local_count *find_local_count(const struct corral_item *item)
     return NULL;
 }
 
+static uint32_t phase(const struct corral_item *item)
+{
+    return item->counters.steps % PHASES;
+}
+
 int64_t queue_attempts_used(const struct corral_item *item)
 {
     const struct local_count *local = find_local_count(item);
 
-    return (int64_t)item->entry->stat->version +
+    return item->counters.version + (phase(item) != PHASE_IDLE) +
            (local == NULL ? 0 : local->count);
 }
 
@@ -52,7 +62,13 @@ bool queue_attempts_are_exhausted(const struct corral_item *item)
            item->attempt >= item->queue->options.max_attempts;
 }
 
-void queue_attempts_count_locally(const struct corral_item *item)
+bool queue_attempts_include_crash(const struct corral_item *item)
+{
+    return phase(item) == PHASE_OPEN ||
+           item->counters.steps % STATES >= CRASHED;
+}
+
+static void count_locally(const struct corral_item *item)
 {
     struct local_count *local = find_local_count(item);
     struct local_attempts *ring = item->queue->local_attempts;
@@ -69,18 +85,103 @@ void queue_attempts_count_locally(const struct corral_item *item)
     local->count++;
 }
 
-static int send_count(void *arg, corral_done_fn *done, void *done_arg)
+static void set_goal(struct corral_item *item, uint32_t state, bool counts)
+{
+    uint32_t steps = item->counters.steps;
+
+    item->goal.steps = steps + (state + STATES - steps % STATES) % STATES;
+    item->goal.version = item->counters.version + counts;
+}
+
+void queue_attempts_open(struct corral_item *item)
+{
+    item->attempt = (int)queue_attempts_used(item) + 1;
+    item->attempt_open = true;
+    set_goal(item,
+             PHASE_OPEN + (queue_attempts_include_crash(item) ? CRASHED : 0),
+             phase(item) != PHASE_IDLE);
+}
+
+void queue_attempts_close(struct corral_item *item, bool failed)
+{
+    uint32_t crashed = item->counters.steps % STATES - phase(item);
+
+    item->attempt_open = false;
+    set_goal(item, (failed ? PHASE_RETURNED : PHASE_IDLE) + crashed, false);
+}
+
+static size_t count_missing_steps(const struct corral_item *item)
+{
+    uint32_t missing = item->goal.steps - item->counters.steps;
+
+    return missing < STATES ? missing : 0;
+}
+
+bool queue_attempts_are_recorded(const struct corral_item *item)
+{
+    return count_missing_steps(item) == 0 &&
+           item->counters.version >= item->goal.version;
+}
+
+/* The child is ephemeral, so that the recovery tools never restore it. */
+static int send_steps(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_item *item = arg;
+    struct corral_op ops[2 * STATES];
+    char *child = recipe_join_path(item->path, "attempt");
+    size_t count = 0;
+    int code;
+
+    while (count < 2 * count_missing_steps(item)) {
+        ops[count++] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                          .path = child,
+                                          .data = "",
+                                          .create.kind = CORRAL_EPHEMERAL};
+        ops[count++] = (struct corral_op){
+            .type = CORRAL_OP_DELETE, .path = child, .version = -1};
+    }
+    code = corral_multi(item->recipe.client, ops, count, done, done_arg);
+    mem_free(child);
+    return code;
+}
+
+/* This write is separate from the steps, because a multi with both would be too
+ * large for the largest items. */
+static int send_version(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_item *item = arg;
 
     return corral_set(item->recipe.client, item->path, item->entry->data,
-                      item->entry->data_len, item->entry->stat->version, done,
-                      done_arg);
+                      item->entry->data_len, (int32_t)item->counters.version,
+                      done, done_arg);
 }
 
-void queue_attempts_count(struct corral_item *item, retry_write_fn *counted)
+void queue_attempts_write(struct corral_item *item, retry_write_fn *written)
 {
-    retry_write(&item->writer, WRITE_VERIFIED, send_count, counted, item);
+    retry_write(&item->writer, WRITE_VERIFIED,
+                count_missing_steps(item) > 0 ? send_steps : send_version,
+                written, item);
+}
+
+void queue_attempts_handle_reply(struct corral_item *item, bool applied)
+{
+    struct entry_counters *counters = &item->counters, *goal = &item->goal;
+
+    if (count_missing_steps(item) == 0) {
+        counters->version += applied;
+        goal->version = counters->version;
+        if (!applied) {
+            count_locally(item);
+        }
+    } else if (applied) {
+        counters->steps = goal->steps;
+    } else if (!item->attempt_open) {
+        /* The attempt stays open, so the next take counts it. */
+        *goal = *counters;
+    } else {
+        item->attempt_open = phase(item) == PHASE_OPEN;
+        *goal = (struct entry_counters){counters->version + 1, counters->steps};
+    }
 }
 
 /* ---- copying ACLs -------------------------------------------------------- */

@@ -1,11 +1,17 @@
-/* Implements the options retry_delay_ms and skip_unreadable. */
+/* Implements retry delays, the isolation of items and the skipping of
+ * unreadable items. queue_backoff.h describes the design. */
 #include "client-lib/recipes/queue/queue_backoff.h"
 
 #include <limits.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/recipes/queue/queue_attempts.h"
 
 enum {
+    DEFAULT_DELAY_MS = 5000,
+    FAILING_ITEMS_MIN = 3, /* the number of items that pause the handle */
+    DEFAULT_ISOLATION_MS = 60000,
     DEFAULT_MAX_FACTOR = 6, /* retry_delay_max_ms / retry_delay_ms */
     DOUBLINGS_MAX = 31,
     UNREADABLE_RETRY_MS = 30000,
@@ -22,7 +28,9 @@ static int64_t smaller(int64_t a, int64_t b)
 static int retry_delay_ms(const struct corral_queue_options *options,
                           int failures)
 {
-    int64_t first_ms = options->retry_delay_ms;
+    int64_t first_ms = options->retry_delay_ms == 0 && options->max_attempts > 0
+                           ? DEFAULT_DELAY_MS
+                           : options->retry_delay_ms;
     int64_t max_ms = options->retry_delay_max_ms > 0
                          ? options->retry_delay_max_ms
                          : smaller(first_ms * DEFAULT_MAX_FACTOR, INT_MAX);
@@ -40,7 +48,13 @@ int queue_backoff_count_return(const struct corral_item *item)
         return 0;
     }
     queue->failures += queue->failures <= DOUBLINGS_MAX;
+    if (queue->failing.count < FAILING_ITEMS_MIN) {
+        queue_set_add(&queue->failing, recipe_basename(item->path));
+    }
+    /* After a last attempt, a delay serves only to pause the handle. */
     if (queue->recipe.ended || !corral_item_held(item) ||
+        (queue_attempts_are_exhausted(item) &&
+         queue->failing.count < FAILING_ITEMS_MIN) ||
         (item->disposal == DISPOSE_RETURN_BLOCKING &&
          client_interrupted(item->recipe.client))) {
         return 0;
@@ -49,6 +63,112 @@ int queue_backoff_count_return(const struct corral_item *item)
                                                ? item->attempt
                                                : queue->failures);
 }
+
+static bool is_failing(const struct corral_queue *queue)
+{
+    return queue->failing.count >= FAILING_ITEMS_MIN &&
+           !list_empty(&queue->delayed_items);
+}
+
+static void resume_after(struct corral_queue *queue, int64_t delay_ms)
+{
+    if (!queue->recipe.ended) {
+        recipe_timer_set(&queue->resume_timer, (int)delay_ms);
+    }
+}
+
+/* Makes the takes check whether failures still pause the handle. The end of an
+ * isolation resumes the takes by itself. */
+static void reconsider_pause(struct corral_queue *queue)
+{
+    if (is_failing(queue) && queue->isolated == NULL) {
+        resume_after(queue, 0);
+    }
+}
+
+void queue_backoff_end_delay(struct corral_item *item)
+{
+    reconsider_pause(item->queue);
+    list_remove(&item->link);
+}
+
+void queue_backoff_count_finish(struct corral_queue *queue)
+{
+    reconsider_pause(queue);
+    queue->failures = 0;
+    queue_set_clear(&queue->failing);
+}
+
+const char *queue_backoff_pause_reason(const struct corral_queue *queue)
+{
+    if (queue->isolated != NULL) {
+        return "an item must run alone, because its consumer has crashed";
+    }
+    return is_failing(queue)
+               ? "the consumer is waiting for a retry delay to end"
+               : NULL;
+}
+
+/* ---- isolation ----------------------------------------------------------- */
+
+/* Returns true if the isolated item must wait for the running items. The limit
+ * belongs to the handle, so that it also applies to a series of short takes. */
+static bool must_drain(struct corral_queue *queue, int limit_ms)
+{
+    int64_t now_ms = clock_boot_ms();
+
+    if (queue->drain_end_ms == 0) {
+        queue->drain_end_ms = now_ms + limit_ms;
+    }
+    if (queue->running == 0 || now_ms >= queue->drain_end_ms) {
+        return false;
+    }
+    resume_after(queue, queue->drain_end_ms - now_ms);
+    return true;
+}
+
+enum admission queue_backoff_admit(struct corral_item *item)
+{
+    struct corral_queue *queue = item->queue;
+    int limit_ms = queue->options.retry_delay_max_ms > DEFAULT_ISOLATION_MS
+                       ? queue->options.retry_delay_max_ms
+                       : DEFAULT_ISOLATION_MS;
+
+    if (queue->isolated != NULL && queue->isolated != item) {
+        return ADMISSION_REFUSED;
+    }
+    if (queue_attempts_include_crash(item) &&
+        queue_attempts_used(item) + 1 == queue->options.max_attempts) {
+        queue->isolated = item;
+        if (must_drain(queue, limit_ms)) {
+            return ADMISSION_DELAYED;
+        }
+        resume_after(queue, limit_ms);
+    }
+    queue->drain_end_ms = 0;
+    queue->running++;
+    item->running = true;
+    return ADMISSION_GRANTED;
+}
+
+void queue_backoff_dismiss(struct corral_item *item)
+{
+    struct corral_queue *queue = item->queue;
+    bool was_last = item->running && --queue->running == 0;
+
+    item->running = false;
+    if (was_last) {
+        queue->drain_end_ms = 0;
+    }
+    if (queue->isolated == item) {
+        queue->isolated = NULL;
+        resume_after(queue, 0);
+    } else if (queue->isolated != NULL && was_last) {
+        resume_after(queue, 0);
+    }
+}
+
+/* ---- unreadable items ---------------------------------------------------- */
 
 void queue_forget_removed_entries(struct corral_queue *queue)
 {
@@ -71,7 +191,8 @@ bool queue_skip_unreadable(const struct corral_item *item, int code)
 {
     struct corral_queue *queue = item->queue;
 
-    if (queue->options.skip_unreadable == 0 ||
+    if ((queue->options.skip_unreadable == 0 &&
+         queue->options.max_attempts == 0) ||
         (code != CORRAL_NO_AUTH && code != CORRAL_MARSHALLING_ERROR) ||
         queue->unreadable.count >= UNREADABLE_MAX) {
         return false;

@@ -4,9 +4,9 @@
  *
  * A successor's lock znode has the same name, so every write relies on a read
  * of the lock znode. After an interruption, the item reads that znode again,
- * and advance() then continues the current step. When the session is presumed
- * lost, a pending finish or return fails, and the item cleans up in the
- * background. */
+ * and queue_item_advance() then continues the current step. When the session is
+ * presumed lost, a pending finish or return fails, and the item cleans up in
+ * the background. */
 #include "client-lib/recipes/queue/queue_item.h"
 
 #include <string.h>
@@ -16,9 +16,9 @@
 #include "client-lib/recipes/queue/queue_attempts.h"
 #include "client-lib/recipes/queue/queue_backoff.h"
 
-enum { MOVE_PAUSE_FIRST_MS = 250, MOVE_PAUSE_DOUBLINGS_MAX = 7 };
-
-static void advance(struct corral_item *item);
+/* The time after which a held item watches its entry, so that short jobs do not
+ * pay for the watch. */
+enum { ENTRY_WATCH_DELAY_MS = 250 };
 
 /* ---- releasing ----------------------------------------------------------- */
 
@@ -29,13 +29,12 @@ static void stop_item(void *recipe)
     retry_stop(&item->writer.pending);
     retry_stop(&item->reading);
     recipe_unwatch(&item->lock_watch);
+    recipe_unwatch(&item->entry_watch);
     recipe_timer_stop(&item->timer);
     list_remove(&item->link);
 }
 
-/* Completes the pending take, finish or return, if there is one. A take
- * continues with another item if code is NODE_EXISTS or NO_NODE. */
-static void notify(struct corral_item *item, int code)
+void queue_item_notify(struct corral_item *item, int code)
 {
     struct queue_take *take = item->take;
     corral_code_fn *done = item->done;
@@ -46,14 +45,13 @@ static void notify(struct corral_item *item, int code)
         struct queue_lock_result result = item->lock_result;
 
         result.code = code;
-        queue_take_handle_lock_result(take, &result);
+        item->queue->handle_lock_result(take, &result);
     } else if (done != NULL) {
         done(item->arg, code);
     }
 }
 
-/* Makes the queue's takes wait until the item has been destroyed. */
-static void mark_unsettled(struct corral_item *item)
+void queue_item_mark_unsettled(struct corral_item *item)
 {
     item->queue->unsettled_items += !item->unsettled;
     item->unsettled = true;
@@ -64,9 +62,9 @@ static void destroy_item(struct corral_item *item, int code)
 {
     stop_item(item);
     recipe_destroy(item);
-    notify(item, code);
+    queue_item_notify(item, code);
     if (item->unsettled && --item->queue->unsettled_items == 0) {
-        queue_restart_takes(item->queue);
+        item->queue->restart_takes(item->queue);
     }
 }
 
@@ -95,26 +93,25 @@ static void unlock(struct corral_item *item)
     }
 }
 
-/* Deletes the lock znode if the item has one, and then destroys the item. */
-static void release(struct corral_item *item)
+void queue_item_discard(struct corral_item *item)
 {
     item->step = ITEM_RELEASE;
     stop_item(item);
+    queue_backoff_dismiss(item);
     /* A verified deletion is sent before the requests of any later take. */
     if (!queue_item_is_verified(item)) {
-        mark_unsettled(item);
+        queue_item_mark_unsettled(item);
     }
     unlock(item);
 }
 
-/* Completes the pending call, and releases the item in the background. */
-static void abandon(struct corral_item *item, int code)
+void queue_item_abandon(struct corral_item *item, int code)
 {
     struct reason reason = reason_save();
 
-    release(item);
+    queue_item_discard(item);
     reason_restore(&reason);
-    notify(item, code);
+    queue_item_notify(item, code);
 }
 
 /* Gives up an entry that cannot be read. The take either skips it or fails. */
@@ -122,8 +119,8 @@ static void abandon_unreadable(struct corral_item *item, int code)
 {
     bool skips = queue_skip_unreadable(item, code);
 
-    (item->locked ? abandon : destroy_item)(item,
-                                            skips ? CORRAL_NO_NODE : code);
+    (item->locked ? queue_item_abandon
+                  : destroy_item)(item, skips ? CORRAL_NO_NODE : code);
     if (skips) {
         queue_report_failed_item(item, code);
     }
@@ -150,24 +147,27 @@ static void on_entry_data(void *arg, const struct corral_result *result)
     struct corral_item *item = arg;
 
     item->entry = result_copy(result);
-    advance(item);
+    if (result->code == CORRAL_OK) {
+        item->counters = (struct entry_counters){
+            result->stat->version, (uint32_t)result->stat->cversion / 2};
+    }
+    queue_item_advance(item);
 }
 
-static void forget_entry(struct corral_item *item)
+void queue_item_forget_entry(struct corral_item *item)
 {
     corral_result_free(item->entry);
     item->entry = NULL;
 }
 
-static void read_entry(struct corral_item *item)
+void queue_item_read_entry(struct corral_item *item)
 {
-    forget_entry(item);
+    queue_item_forget_entry(item);
     retry_start(&item->reading, &item->recipe, send_read, on_entry_data, item);
 }
 
-/* Returns true if a read shows that the entry was deleted or replaced. */
-static bool is_entry_gone(const struct corral_item *item,
-                          const struct corral_result *result)
+bool queue_item_is_entry_gone(const struct corral_item *item,
+                              const struct corral_result *result)
 {
     return result->code == CORRAL_NO_NODE ||
            (result->code == CORRAL_OK && result->stat->czxid != item->czxid);
@@ -206,7 +206,7 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
     }
     atomic_store(&item->unverified, false);
     recipe_ref(&item->recipe);
-    advance(item);
+    queue_item_advance(item);
     recipe_unref(&item->recipe);
 }
 
@@ -216,9 +216,7 @@ static void watch_lock_node(struct corral_item *item)
                  item->lock_node, on_lock_node_data, item);
 }
 
-/* Suspends the current step until the lock znode has been read again. The sync
- * keeps a lagging server from showing a lock znode that has been deleted. */
-static void verify_lock_node(struct corral_item *item)
+void queue_item_verify_lock(struct corral_item *item)
 {
     atomic_store(&item->unverified, true);
     if (corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
@@ -280,7 +278,7 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
 
     if (outcome == WRITE_INTERRUPTED) {
         item->step = ITEM_FIND;
-        verify_lock_node(item);
+        queue_item_verify_lock(item);
     } else if (uses_ticket(item) && failed_because_of_ticket(result)) {
         item->lock_result.ticket_code = code;
         retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply,
@@ -291,13 +289,13 @@ static void on_lock_reply(void *arg, enum write_outcome outcome,
         atomic_store(&item->locked, true);
         item->step = ITEM_READ;
         watch_lock_node(item);
-        advance(item);
+        queue_item_advance(item);
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         retry_stop(&item->reading);
         retry_start(&item->reading, &item->recipe, send_check, on_refused_entry,
                     item);
     } else if (outcome == WRITE_UNCERTAIN && !recipe_session_ended(code)) {
-        abandon(item, code);
+        queue_item_abandon(item, code);
     } else if (result->parts_count > 0 &&
                result->parts[0].code == CORRAL_NO_AUTH) {
         abandon_unreadable(item, code);
@@ -315,161 +313,79 @@ static void start_locking(struct corral_item *item)
     atomic_store(&item->loss, CORRAL_OK);
     recipe_unwatch(&item->lock_watch);
     retry_write(&item->writer, WRITE_VERIFIED, send_lock, on_lock_reply, item);
-    read_entry(item);
-}
-
-/* ---- failed items -------------------------------------------------------- */
-
-/* Lets the pending take continue, or the pending return succeed. Only
- * corral_item_fail() receives the result of the move. */
-static void notify_after_move(struct corral_item *item, int code)
-{
-    if (item->disposal != DISPOSE_FAIL) {
-        code = item->take != NULL ? CORRAL_NO_NODE : CORRAL_OK;
-    }
-    notify(item, code);
-}
-
-static void complete_move(struct corral_item *item, bool moved)
-{
-    release(item);
-    if (moved) {
-        queue_report_failed_item(item, CORRAL_OK);
-    }
-    notify_after_move(item, moved ? CORRAL_OK
-                                  : recipe_set_lost_error(CORRAL_NO_NODE));
-}
-
-/* Keeps an item that cannot be moved locked, so that the rest of the queue can
- * drain. Never repeats an oversized request, which can close the connection. */
-static void park(struct corral_item *item, int code)
-{
-    int doublings = item->failed_moves;
-
-    if (item->queue->recipe.ended || recipe_session_ended(code)) {
-        bool reports = item->take != NULL || item->disposal == DISPOSE_FAIL;
-
-        abandon(item, reports ? code : CORRAL_OK);
-        return;
-    }
-    item->step = ITEM_PARKED;
-    item->failed_moves += doublings < MOVE_PAUSE_DOUBLINGS_MAX;
-    forget_entry(item);
-    if (code != CORRAL_CONNECTION_LOSS && code != CORRAL_BAD_ARGUMENTS &&
-        code != CORRAL_MARSHALLING_ERROR) {
-        recipe_timer_set(&item->timer, MOVE_PAUSE_FIRST_MS << doublings);
-    }
-    if (list_empty(&item->link)) {
-        list_push_back(&item->queue->parked_items, &item->link);
-        queue_report_failed_item(item, code);
-        notify_after_move(item, code);
-    }
-}
-
-static void on_moved(void *arg, enum write_outcome outcome,
-                     const struct corral_result *result)
-{
-    struct corral_item *item = arg;
-
-    if (outcome == WRITE_INTERRUPTED || result->code == CORRAL_BAD_VERSION) {
-        forget_entry(item);
-        verify_lock_node(item);
-    } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
-        complete_move(item, result->code == CORRAL_OK);
-    } else {
-        park(item, result->code);
-    }
-}
-
-static void continue_move(struct corral_item *item)
-{
-    if (!item->locked) {
-        complete_move(item, false);
-    } else if (item->entry == NULL) {
-        read_entry(item);
-    } else if (is_entry_gone(item, item->entry)) {
-        complete_move(item, item->writer.in_doubt);
-    } else if (item->entry->code != CORRAL_OK) {
-        park(item, item->entry->code);
-    } else {
-        queue_attempts_move(item, on_moved);
-    }
-}
-
-void queue_release_kept_items(struct corral_queue *queue)
-{
-    LIST_EACH (&queue->delayed_items, at, after) {
-        release(LIST_ENTRY(at, struct corral_item, link));
-    }
-    LIST_EACH (&queue->parked_items, at, after) {
-        release(LIST_ENTRY(at, struct corral_item, link));
-    }
+    queue_item_read_entry(item);
 }
 
 /* ---- delivering ---------------------------------------------------------- */
 
-static void deliver(struct corral_item *item)
-{
-    item->step = ITEM_HELD;
-    notify(item, CORRAL_OK);
-}
-
-static void on_counted(void *arg, enum write_outcome outcome,
-                       const struct corral_result *result)
+static void on_entry_stat(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
-    int code = result->code;
 
-    if (outcome == WRITE_INTERRUPTED) {
-        forget_entry(item);
-        verify_lock_node(item);
-    } else if (code == CORRAL_BAD_VERSION) {
-        item->counted_version = 0;
-        read_entry(item);
-    } else if (code == CORRAL_NO_NODE || recipe_session_ended(code)) {
-        abandon(item, code);
-    } else {
-        if (code != CORRAL_OK) {
-            queue_attempts_count_locally(item);
-        }
-        item->attempt_recorded = true;
-        advance(item);
+    if (queue_item_is_entry_gone(item, result)) {
+        atomic_store(&item->loss, CORRAL_NO_NODE);
+        recipe_unwatch(&item->entry_watch);
     }
 }
 
-/* Counts the attempt as the last step of a take, so that a lost race or a take
- * that is canceled earlier uses no attempt. */
+static void watch_entry(struct corral_item *item)
+{
+    recipe_watch(&item->entry_watch, item->recipe.client, RECIPE_EXISTS,
+                 item->path, on_entry_stat, item);
+    recipe_watch_disable_polling(item->entry_watch);
+}
+
+/* Starts an attempt if the item may run now, and returns true in that case. */
+static bool start_attempt(struct corral_item *item)
+{
+    enum admission admission;
+
+    if (queue_attempts_used(item) >= item->queue->options.max_attempts) {
+        queue_backoff_dismiss(item);
+        item->step = ITEM_MOVE;
+        queue_item_continue_move(item);
+        return false;
+    }
+    admission = queue_backoff_admit(item);
+    if (admission == ADMISSION_GRANTED) {
+        queue_attempts_open(item);
+    } else if (admission == ADMISSION_REFUSED) {
+        queue_item_abandon(item, CORRAL_NODE_EXISTS);
+    } else if (item->take->last_attempt) {
+        reason_set(queue_backoff_pause_reason(item->queue));
+        queue_item_abandon(item, CORRAL_OPERATION_TIMEOUT);
+    }
+    return admission == ADMISSION_GRANTED;
+}
+
+/* Counts the attempt as the last step of a take, so that a lost race uses no
+ * attempt. */
 static void count_and_deliver(struct corral_item *item)
 {
-    int limit = item->queue->options.max_attempts;
-    int64_t version = item->entry->stat->version;
-    int64_t used;
-
     item->czxid = item->entry->stat->czxid;
-    used = queue_attempts_used(item);
-    if (limit == 0 || item->attempt_recorded ||
-        (queue_item_is_counted(item) && version == item->counted_version)) {
-        deliver(item);
-    } else if (used >= limit) {
-        item->step = ITEM_MOVE;
-        continue_move(item);
+    if (item->queue->options.max_attempts > 0 && item->attempt == 0 &&
+        !start_attempt(item)) {
+        return;
+    }
+    if (item->attempt > 0 && !queue_attempts_are_recorded(item)) {
+        queue_item_record(item);
     } else {
-        item->attempt = (int)used + 1;
-        item->counted_version = version + 1;
-        queue_attempts_count(item, on_counted);
+        item->step = ITEM_HELD;
+        recipe_timer_set(&item->timer, ENTRY_WATCH_DELAY_MS);
+        queue_item_notify(item, CORRAL_OK);
     }
 }
 
 static void continue_take(struct corral_item *item)
 {
     if (!item->locked && item->loss != CORRAL_NO_NODE) {
-        abandon(item, item->loss);
+        queue_item_abandon(item, item->loss);
     } else if (item->step == ITEM_FIND) {
         start_locking(item);
     } else if (!item->locked) {
         destroy_item(item, CORRAL_NODE_EXISTS);
     } else if (item->entry == NULL) {
-        read_entry(item);
+        queue_item_read_entry(item);
     } else if (item->entry->code != CORRAL_OK) {
         abandon_unreadable(item, item->entry->code);
     } else if (!recipe_session_is_lost(item->recipe.client)) {
@@ -479,11 +395,6 @@ static void continue_take(struct corral_item *item)
 }
 
 /* ---- finishing ----------------------------------------------------------- */
-
-static bool may_finish_after_loss(const struct corral_item *item)
-{
-    return item->queue->options.finish_after_lost != 0 && !item->session_ended;
-}
 
 /* If the lock znode is gone, the multi first creates that znode, which proves
  * that no other client holds the item. */
@@ -512,7 +423,7 @@ static void on_finish_reply(void *arg, enum write_outcome outcome,
     int code = result->code;
 
     if (outcome == WRITE_INTERRUPTED) {
-        verify_lock_node(item);
+        queue_item_verify_lock(item);
     } else if (code == CORRAL_SESSION_EXPIRED) {
         destroy_item(item, recipe_set_lost_error(code));
     } else if (code == CORRAL_OK || recipe_session_ended(code)) {
@@ -522,7 +433,8 @@ static void on_finish_reply(void *arg, enum write_outcome outcome,
                     code == CORRAL_NODE_EXISTS;
 
         atomic_store(&item->unverified, true);
-        abandon(item, lost ? recipe_set_lost_error(CORRAL_NO_NODE) : code);
+        queue_item_abandon(item,
+                           lost ? recipe_set_lost_error(CORRAL_NO_NODE) : code);
     }
 }
 
@@ -531,14 +443,14 @@ static void on_finish_reply(void *arg, enum write_outcome outcome,
 static void on_lost_entry(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
-    bool gone = is_entry_gone(item, result);
+    bool gone = queue_item_is_entry_gone(item, result);
 
     if (gone && item->writer.in_doubt) {
-        abandon(item, CORRAL_OK);
+        queue_item_abandon(item, CORRAL_OK);
     } else if (!gone && result->code != CORRAL_OK) {
-        abandon(item, result->code);
-    } else if (gone || !may_finish_after_loss(item)) {
-        abandon(item, recipe_set_lost_error(CORRAL_NO_NODE));
+        queue_item_abandon(item, result->code);
+    } else if (gone || item->session_ended) {
+        queue_item_abandon(item, recipe_set_lost_error(CORRAL_NO_NODE));
     } else {
         retry_write(&item->writer, WRITE_VERIFIED, send_finish, on_finish_reply,
                     item);
@@ -558,8 +470,7 @@ static void continue_finish(struct corral_item *item)
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-/* Continues the current step, unless the step is waiting for a reply. */
-static void advance(struct corral_item *item)
+void queue_item_advance(struct corral_item *item)
 {
     if (item->writer.pending != NULL || item->reading != NULL ||
         item->unverified) {
@@ -569,9 +480,11 @@ static void advance(struct corral_item *item)
         continue_take(item);
     } else if (item->step == ITEM_FINISH) {
         continue_finish(item);
+    } else if (item->step == ITEM_RECORD) {
+        queue_item_continue_record(item);
     } else if (item->step == ITEM_MOVE ||
                (item->step == ITEM_PARKED && !item->locked)) {
-        continue_move(item);
+        queue_item_continue_move(item);
     }
 }
 
@@ -581,45 +494,41 @@ static void on_timer(void *recipe)
 
     if (item->step == ITEM_PARKED) {
         item->step = ITEM_MOVE;
-        advance(item);
+        queue_item_advance(item);
     } else if (item->step == ITEM_DELAY) {
-        release(item);
-    } else {
-        unlock(item);
+        queue_item_put_back(item);
+    } else if (item->step == ITEM_HELD) {
+        watch_entry(item);
     }
 }
 
 /* Handles the LOST state. An item that has not been delivered is unaffected,
- * because nobody relies on its lock yet. */
+ * because nobody relies on its lock yet. A held item keeps its lock znode, so
+ * that its job is not repeated if the session survives. */
 static void handle_lost_session(struct corral_item *item)
 {
     if (item->step == ITEM_HELD) {
-        if (item->locked) {
+        if (item->loss == CORRAL_OK) {
             atomic_store(&item->loss, CORRAL_LOST);
-        }
-        if (item->locked && !may_finish_after_loss(item)) {
-            /* The session may survive, so delete the lock znode explicitly. */
-            atomic_store(&item->locked, false);
-            recipe_timer_set(&item->timer,
-                             recipe_loss_delay_ms(item->recipe.client));
         }
     } else if (item->step == ITEM_FINISH) {
         atomic_store(&item->loss, CORRAL_LOST);
-        if (!may_finish_after_loss(item)) {
-            release(item);
-        }
         reason_set(REASON_NO_SERVER);
-        notify(item, CORRAL_CONNECTION_LOSS);
-    } else if (item->step == ITEM_DELAY) {
-        abandon(item, recipe_set_lost_error(CORRAL_LOST));
+        queue_item_notify(item, CORRAL_CONNECTION_LOSS);
     } else if (item->take == NULL) {
-        notify(item, recipe_set_lost_error(CORRAL_LOST));
+        if (item->step == ITEM_DELAY) {
+            queue_item_put_back(item);
+        }
+        queue_item_notify(item, recipe_set_lost_error(CORRAL_LOST));
     }
 }
 
 static void handle_ended_session(struct corral_item *item, int code)
 {
     item->session_ended = true;
+    if (item->step == ITEM_DELAY) {
+        queue_backoff_end_delay(item);
+    }
     if (item->loss == CORRAL_OK) {
         atomic_store(&item->loss, code);
     }
@@ -650,9 +559,9 @@ static void on_session_state(void *recipe, enum corral_state state)
         return;
     }
     if (item->step == ITEM_RELEASE) {
-        mark_unsettled(item);
+        queue_item_mark_unsettled(item);
     } else if (item->step != ITEM_LOCK && !item->session_ended) {
-        verify_lock_node(item);
+        queue_item_verify_lock(item);
     }
     if (state == CORRAL_STATE_LOST) {
         handle_lost_session(item);
@@ -664,7 +573,7 @@ static void on_interrupted(void *recipe)
     struct corral_item *item = recipe;
 
     if (item->step == ITEM_DELAY && item->disposal == DISPOSE_RETURN_BLOCKING) {
-        release(item);
+        queue_item_put_back(item);
     }
 }
 
@@ -674,8 +583,9 @@ static void end_item(void *recipe)
 
     /* A guarded multi destroys the item that it has finished in ITEM_HELD. */
     if (item->step == ITEM_HELD || item->step == ITEM_FINISH) {
-        item->queue->failures = 0;
+        queue_backoff_count_finish(item->queue);
     }
+    queue_backoff_dismiss(item);
     stop_item(item);
 }
 
@@ -722,29 +632,32 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
 void queue_item_detach(struct corral_item *item)
 {
     item->take = NULL;
-    release(item);
+    item->disposal = DISPOSE_RELEASE;
+    queue_backoff_dismiss(item);
+    queue_item_put_back(item);
+}
+
+void queue_item_resume(struct corral_item *item)
+{
+    recipe_ref(&item->recipe);
+    queue_item_advance(item);
+    recipe_unref(&item->recipe);
 }
 
 /* ---- calls from the application ------------------------------------------ */
-
-/* Forgets any interrupted write of the take. */
-static void reset_writer(struct corral_item *item)
-{
-    item->writer = (struct retry_writer){.client = item->recipe.client,
-                                         .recipe = &item->recipe};
-}
 
 static void handle_item_finish(void *arg)
 {
     struct corral_item *item = arg;
 
-    if (!corral_item_held(item) && !may_finish_after_loss(item)) {
-        abandon(item, CORRAL_LOST);
+    if (item->session_ended) {
+        queue_item_abandon(item, recipe_set_lost_error(item->loss));
         return;
     }
-    reset_writer(item);
+    recipe_unwatch(&item->entry_watch);
+    queue_item_reset_writer(item);
     item->step = ITEM_FINISH;
-    advance(item);
+    queue_item_advance(item);
     if (recipe_session_is_lost(item->recipe.client)) {
         handle_lost_session(item);
     }
@@ -753,25 +666,21 @@ static void handle_item_finish(void *arg)
 static void handle_item_return(void *arg)
 {
     struct corral_item *item = arg;
-    bool fails = item->disposal == DISPOSE_FAIL;
     int delay_ms = queue_backoff_count_return(item);
 
-    if (item->locked && (fails || queue_attempts_are_exhausted(item))) {
-        reset_writer(item);
-        item->step = ITEM_MOVE;
-        forget_entry(item);
-        advance(item);
-    } else if (fails) {
-        abandon(item, recipe_set_lost_error(item->loss));
+    recipe_unwatch(&item->entry_watch);
+    queue_backoff_dismiss(item);
+    if (item->disposal == DISPOSE_FAIL && !item->locked) {
+        queue_item_abandon(item, recipe_set_lost_error(item->loss));
     } else if (delay_ms > 0) {
         item->step = ITEM_DELAY;
         list_push_back(&item->queue->delayed_items, &item->link);
         recipe_timer_set(&item->timer, delay_ms);
-        /* Hold the takes back until the item is unlocked. */
-        mark_unsettled(item);
-        queue_restart_takes(item->queue);
+        if (queue_backoff_pause_reason(item->queue) != NULL) {
+            item->queue->restart_takes(item->queue); /* gives up the tickets */
+        }
     } else {
-        release(item);
+        queue_item_put_back(item);
     }
     if (recipe_session_is_lost(item->recipe.client)) {
         handle_lost_session(item);

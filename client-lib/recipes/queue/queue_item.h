@@ -11,9 +11,16 @@ enum item_step {
     ITEM_HELD,   /* wait for the application to finish or return the item */
     ITEM_FINISH, /* delete the lock znode and the entry */
     ITEM_DELAY,  /* keep the lock of a returned item for the retry delay */
+    ITEM_RECORD, /* record the end of the attempt in the entry */
     ITEM_MOVE,   /* move the entry to the queue of failed items */
     ITEM_PARKED, /* keep the lock until the move is retried */
     ITEM_RELEASE /* delete the lock znode */
+};
+
+/* The part of an entry's stat that records attempts. See queue_attempts.h. */
+struct entry_counters {
+    int64_t version;
+    uint32_t steps; /* half of the cversion */
 };
 
 struct corral_item {
@@ -26,7 +33,7 @@ struct corral_item {
     enum item_step step;
     struct retry_writer writer;
     struct retry *reading;
-    struct recipe_timer timer;   /* unlocks the item, or retries a move */
+    struct recipe_timer timer;   /* starts entry_watch, or ends a delay */
     struct corral_result *entry; /* the result of reading the entry, or NULL */
     int64_t czxid;               /* the czxid of the entry when it was locked */
     enum item_disposal disposal; /* valid after ITEM_HELD */
@@ -34,7 +41,7 @@ struct corral_item {
     void *arg;
 
     struct queue_lock_result lock_result;
-    struct recipe_watch *lock_watch;
+    struct recipe_watch *lock_watch, *entry_watch;
     atomic_bool locked;     /* the lock znode belongs to this handle */
     atomic_bool unverified; /* the lock znode must be read again */
     atomic_int loss;        /* the cause for recipe_set_lost_error(), or OK */
@@ -43,11 +50,14 @@ struct corral_item {
     bool session_ended;
     bool unlocking; /* the lock znode is being deleted */
     bool unsettled; /* the item is included in queue->unsettled_items */
+    bool running;   /* the item is included in queue->running */
+
+    int attempt;
+    /* The entry's counters as last seen, and the values to be written. */
+    struct entry_counters counters, goal;
+    bool attempt_open; /* the entry's state must be reset after this attempt */
 
     /* The remaining fields are used only for items that fail. */
-    int attempt;
-    bool attempt_recorded;   /* a reply has settled the count of this attempt */
-    int64_t counted_version; /* the entry's version with this attempt, or 0 */
     struct corral_result *acl; /* the ACL that a move is copying */
     int parent; /* the parent of failed items that a move is creating */
     retry_write_fn *moved;
@@ -61,5 +71,54 @@ static inline int queue_item_check_verified(const struct corral_item *item)
     reason_set("");
     return item->unverified ? CORRAL_CONNECTION_LOSS : CORRAL_OK;
 }
+
+/* ---- queue_item.c -------------------------------------------------------- */
+
+/* Completes the pending take, finish or return, if there is one. A take
+ * continues with another item if code is NODE_EXISTS or NO_NODE. */
+void queue_item_notify(struct corral_item *item, int code);
+
+/* Makes the queue's takes wait until the item has been destroyed. */
+void queue_item_mark_unsettled(struct corral_item *item);
+
+/* Deletes the lock znode if the item has one, and then destroys the item. */
+void queue_item_discard(struct corral_item *item);
+
+/* Completes the pending call, and discards the item in the background. */
+void queue_item_abandon(struct corral_item *item, int code);
+
+/* Frees item->entry, so that the current step reads the entry again. */
+void queue_item_forget_entry(struct corral_item *item);
+
+/* Reads the entry, and then advances the item. */
+void queue_item_read_entry(struct corral_item *item);
+
+/* Returns true if a read shows that the entry was deleted or replaced. */
+bool queue_item_is_entry_gone(const struct corral_item *item,
+                              const struct corral_result *result);
+
+/* Suspends the current step until the lock znode has been read again. The sync
+ * keeps a lagging server from showing a lock znode that has been deleted. */
+void queue_item_verify_lock(struct corral_item *item);
+
+/* Continues the current step, unless the step is waiting for a reply. */
+void queue_item_advance(struct corral_item *item);
+
+/* ---- queue_item_return.c ------------------------------------------------- */
+
+/* Moves the entry to the queue of failed items, and unlocks the item. */
+void queue_item_continue_move(struct corral_item *item);
+
+/* Sends the next write toward item->goal, and then advances the item. */
+void queue_item_record(struct corral_item *item);
+
+/* Completes the writes of the take, closes the attempt and unlocks the item. */
+void queue_item_continue_record(struct corral_item *item);
+
+/* Forgets any interrupted write of the take. */
+void queue_item_reset_writer(struct corral_item *item);
+
+/* Gives up an item that has not been finished, after any retry delay. */
+void queue_item_put_back(struct corral_item *item);
 
 #endif

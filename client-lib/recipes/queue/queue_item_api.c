@@ -1,4 +1,4 @@
-/* Implements the public functions that finish, return or fail a queue item. */
+/* Implements the public functions that give up a queue item. */
 #include "client-lib/recipes/queue/queue.h"
 #include "client-lib/wait.h"
 
@@ -12,6 +12,12 @@ int corral_item_return(struct corral_item *item, corral_code_fn *done,
                        void *arg)
 {
     return queue_item_dispose(item, DISPOSE_RETURN, done, arg);
+}
+
+int corral_item_release(struct corral_item *item, corral_code_fn *done,
+                        void *arg)
+{
+    return queue_item_dispose(item, DISPOSE_RELEASE, done, arg);
 }
 
 int corral_item_fail(struct corral_item *item, corral_code_fn *done, void *arg)
@@ -36,6 +42,11 @@ int corral_item_finish_wait(struct corral_item *item)
 int corral_item_return_wait(struct corral_item *item)
 {
     return dispose_and_wait(item, DISPOSE_RETURN_BLOCKING);
+}
+
+int corral_item_release_wait(struct corral_item *item)
+{
+    return dispose_and_wait(item, DISPOSE_RELEASE);
 }
 
 int corral_item_fail_wait(struct corral_item *item)

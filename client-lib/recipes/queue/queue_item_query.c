@@ -43,11 +43,6 @@ bool queue_item_is_verified(const struct corral_item *item)
            !item->unverified && item->locked;
 }
 
-bool queue_item_is_counted(const struct corral_item *item)
-{
-    return item->counted_version != 0;
-}
-
 bool queue_item_make_lock_check(const struct corral_item *item,
                                 struct corral_stat *stat, struct corral_op *op)
 {

@@ -31,10 +31,7 @@ enum {
      * another consumer. */
     CONTENDED_TAKES = 8,
     /* The time for which a take waits for a reply after its deadline. */
-    LAST_REPLY_MS = 2000,
-    /* The time for which an interrupted take waits for an item whose attempt is
-       being counted, so that the attempt is not wasted. */
-    COUNT_REPLY_MS = 500
+    LAST_REPLY_MS = 2000
 };
 
 static size_t count_waiting_takes(const struct corral_queue *queue)
@@ -216,7 +213,8 @@ static void on_view_refreshed(void *recipe, int code)
 {
     struct corral_queue *queue = recipe;
 
-    if (code == CORRAL_OK && queue->unsettled_items == 0) {
+    if (code == CORRAL_OK && queue->unsettled_items == 0 &&
+        queue_backoff_pause_reason(queue) == NULL) {
         queue_forget_removed_entries(queue);
         use_refreshed_view(queue);
     }
@@ -324,10 +322,11 @@ static void wait_for_entries(struct corral_queue *queue)
     }
 }
 
-/* Stops looking for entries during a retry delay. Gives up the tickets, which
- * would reserve entries, and lets the takes in their last attempt time out. */
+/* Stops looking for entries during a pause. Gives up the tickets, which would
+ * reserve entries, and lets the takes in their last attempt time out. */
 static void pause_takes(struct corral_queue *queue)
 {
+    queue->stale = true;
     stop_polling(queue);
     queue_view_release(&queue->view);
     queue_tickets_shrink(&queue->tickets, 0);
@@ -349,7 +348,7 @@ void queue_serve_pending_takes(struct corral_queue *queue)
     if (list_empty(&queue->takes_waiting)) {
         stop_polling(queue);
         queue_view_release(&queue->view);
-    } else if (!list_empty(&queue->delayed_items)) {
+    } else if (queue_backoff_pause_reason(queue) != NULL) {
         pause_takes(queue);
     } else if (queue->view.refreshing || queue->making != 0 ||
                queue->unsettled_items > 0 ||
@@ -405,14 +404,12 @@ static void await_reply(struct queue_take *take, int64_t since_ms)
 static void handle_deadline(struct queue_take *take, int64_t now_ms)
 {
     struct corral *client = take->queue->recipe.client;
+    const char *pause = queue_backoff_pause_reason(take->queue);
 
-    if (take->interrupted) {
-        reason_set("");
-        mark_take_done(take, CORRAL_INTERRUPTED);
-        return;
-    }
-    if (take->item == NULL && !list_empty(&take->queue->delayed_items)) {
-        reason_set("the consumer is waiting for a retry delay to end");
+    if (pause != NULL &&
+        (take->item == NULL ||
+         (take->item == take->queue->isolated && !take->item->running))) {
+        reason_set(pause);
         mark_take_done(take, CORRAL_OPERATION_TIMEOUT);
         return;
     }
@@ -487,16 +484,27 @@ void queue_interrupt_takes(void *recipe)
     for (size_t i = 0; i < 2; i++) {
         LIST_EACH (lists[i], at, after) {
             struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
-            bool counted =
-                take->item != NULL && queue_item_is_counted(take->item);
 
-            if (take->blocking && !take->interrupted) {
-                take->interrupted = true;
-                take->due_ms = clock_boot_ms() + (counted ? COUNT_REPLY_MS : 0);
+            if (take->blocking) {
+                reason_set("");
+                mark_take_done(take, CORRAL_INTERRUPTED);
             }
         }
     }
     check_deadlines(queue);
+}
+
+/* Continues the takes when a pause has ended or reached its limit. */
+static void resume_takes(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+
+    if (queue->isolated != NULL && !queue->isolated->running) {
+        queue_item_resume(queue->isolated);
+    } else {
+        queue->isolated = NULL;
+        queue_restart_takes(queue);
+    }
 }
 
 static void retry_unreadable_entries(void *recipe)
@@ -505,27 +513,6 @@ static void retry_unreadable_entries(void *recipe)
 
     queue_set_clear(&queue->unreadable);
     queue_restart_takes(queue);
-}
-
-void queue_consumer_init(struct corral_queue *queue)
-{
-    list_init(&queue->delayed_items);
-    list_init(&queue->takes_waiting);
-    list_init(&queue->takes_locking);
-    list_init(&queue->takes_done);
-    list_init(&queue->parked_items);
-    queue->view = (struct queue_view){.recipe = &queue->recipe,
-                                      .entries_path = queue->entries,
-                                      .taken_path = queue->taken,
-                                      .refreshed = on_view_refreshed,
-                                      .count_wanted = count_wanted_entries,
-                                      .list_tickets = list_tickets};
-    queue_tickets_init(&queue->tickets, &queue->recipe, queue->waiting_path,
-                       on_tickets_changed);
-    recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);
-    recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
-    recipe_timer_init(&queue->unreadable_timer, &queue->recipe,
-                      retry_unreadable_entries);
 }
 
 void queue_consumer_handle_disconnect(struct corral_queue *queue)
@@ -602,7 +589,7 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
  * canceled. */
 static void return_unwanted_item(void *item)
 {
-    (void)queue_item_dispose(item, DISPOSE_RETURN_AT_ONCE, NULL, NULL);
+    (void)queue_item_dispose(item, DISPOSE_RELEASE, NULL, NULL);
 }
 
 static void on_blocking_take_done(void *waiter, int code,
@@ -640,6 +627,7 @@ void queue_consumer_shutdown(struct corral_queue *queue)
     stop_polling(queue);
     queue_view_reset(&queue->view);
     recipe_timer_stop(&queue->unreadable_timer);
+    recipe_timer_stop(&queue->resume_timer);
     queue_release_kept_items(queue);
     queue_fail_pending_takes(queue, CORRAL_CLOSING);
 }
@@ -647,6 +635,7 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 void queue_consumer_deinit(struct corral_queue *queue)
 {
     mem_free(queue->local_attempts);
+    queue_set_clear(&queue->failing);
     queue_set_clear(&queue->unreadable);
     queue_view_reset(&queue->view);
 }
@@ -668,8 +657,13 @@ static void settle_ticket(struct queue_take *take,
     }
 }
 
-void queue_take_handle_lock_result(struct queue_take *take,
-                                   const struct queue_lock_result *result)
+/* Handles the outcome of an attempt to lock an entry for a pending
+ * corral_queue_take() call. If the code is OK, the call completes with its
+ * item. NODE_EXISTS and NO_NODE mean that another client got the entry first or
+ * that the `taken` znode is missing; the call then keeps waiting. Any other
+ * code fails the call. */
+static void handle_lock_result(struct queue_take *take,
+                               const struct queue_lock_result *result)
 {
     struct corral_queue *queue = take->queue;
     int code = result->code;
@@ -696,4 +690,28 @@ void queue_take_handle_lock_result(struct queue_take *take,
         queue->contended_takes = CONTENDED_TAKES;
         queue_serve_pending_takes(queue);
     }
+}
+
+void queue_consumer_init(struct corral_queue *queue)
+{
+    queue->handle_lock_result = handle_lock_result;
+    queue->restart_takes = queue_restart_takes;
+    list_init(&queue->delayed_items);
+    list_init(&queue->takes_waiting);
+    list_init(&queue->takes_locking);
+    list_init(&queue->takes_done);
+    list_init(&queue->parked_items);
+    queue->view = (struct queue_view){.recipe = &queue->recipe,
+                                      .entries_path = queue->entries,
+                                      .taken_path = queue->taken,
+                                      .refreshed = on_view_refreshed,
+                                      .count_wanted = count_wanted_entries,
+                                      .list_tickets = list_tickets};
+    queue_tickets_init(&queue->tickets, &queue->recipe, queue->waiting_path,
+                       on_tickets_changed);
+    recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);
+    recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
+    recipe_timer_init(&queue->resume_timer, &queue->recipe, resume_takes);
+    recipe_timer_init(&queue->unreadable_timer, &queue->recipe,
+                      retry_unreadable_entries);
 }

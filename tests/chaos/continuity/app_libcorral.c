@@ -86,9 +86,7 @@ static void on_item(void *arg, int code, struct corral_item *item)
 
 static void run_worker(bool long_job)
 {
-    corral_queue_open(client, cell,
-                      &(struct corral_queue_options){.finish_after_lost = true},
-                      &queue);
+    corral_queue_create(client, cell, &queue);
     corral_queue_take(queue, CORRAL_WAIT_FOREVER, on_item, NULL);
     while (next_step()) {
         struct corral_item *item = atomic_exchange(&taken, NULL);

@@ -151,6 +151,7 @@ ROWS: Dict[str, Row] = {
     'queue_count_wait': Row(on(Client.queue), FAILED),
     'item_finish_wait': Row(on(taken_item), FAILED),
     'item_return_wait': Row(on(taken_item), RELEASED),
+    'item_release_wait': Row(on(taken_item), RELEASED),
     'item_fail_wait': Row(on(taken_item), FAILED),
     'guarded_multi_wait': Row(on(held_claim, None, None, 0, None), FAILED),
     'barrier_raise_wait': Row(on_path()),
@@ -256,7 +257,7 @@ def test_calls_return_without_a_first_connection() -> None:
     need_session = {
         'unlock', 'claim_release_wait', 'item_finish_wait', 'item_return_wait',
         'guarded_multi_wait', 'double_barrier_leave_wait', 'member_set_wait',
-        'item_fail_wait', 'plan_apply_wait'}
+        'item_fail_wait', 'item_release_wait', 'plan_apply_wait'}
     unlimited = {'lock', 'lock_timed', 'claim_acquire_wait', 'queue_take_wait',
                  'barrier_wait', 'double_barrier_enter_wait', 'member_wait',
                  'cache_wait'}
@@ -337,7 +338,8 @@ def test_a_pause_of_the_only_server_fails_no_call() -> None:
 def test_repeated_calls_do_not_spin_while_the_session_is_lost() -> None:
     """Omits the calls that release a lock or an item, which are valid once."""
     names = set(ROWS) - {'unlock', 'claim_release_wait', 'item_finish_wait',
-                         'item_return_wait', 'item_fail_wait'}
+                         'item_return_wait', 'item_release_wait',
+                         'item_fail_wait'}
     stop = threading.Event()
 
     def count_calls(function: Call) -> int:

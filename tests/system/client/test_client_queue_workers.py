@@ -592,7 +592,8 @@ def lose_session_with_pending_calls(s: Server) -> None:
         with Kazoo(s.hosts) as zk:
             wait_for(lambda: not children(zk, '/jobs/taken') and
                      not tickets(zk, '/idle'), 'the cleanup')
-        equal(drain(s.hosts, '/jobs', 1), ['b', 'c', 'd', 'applied', 'next'])
+        # The finish of b has succeeded in the background.
+        equal(drain(s.hosts, '/jobs', 1), ['c', 'd', 'applied', 'next'])
         equal(a.ok('count', idle), ['0'])
         Cli(s.hosts)('queue', 'put', '/cli', 'after')
         equal(command.communicate(timeout=30)[0].strip(), 'after')

@@ -158,9 +158,9 @@ def test_an_item_cannot_be_finished_after_the_session_expires(
         other, data = take(b, qb, 20000)
         equal(data, 'one')
         b.ok('finish', other)
-        equal(a.call('finish', item)[0], 'CORRAL_LOST')
         proxy.allow()
         a.wait_for(lambda: 'expired' in a.states, 'expired')
+        equal(a.call('finish', item)[0], 'CORRAL_LOST')
         equal(a.call('take', qa, 5000)[0], 'CORRAL_SESSION_EXPIRED')
         equal(a.call('put', qa, 'x', 100)[0], 'CORRAL_SESSION_EXPIRED')
 

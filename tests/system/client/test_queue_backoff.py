@@ -29,9 +29,22 @@ def return_ms(item: Handle) -> float:
     return (time.monotonic() - started) * 1000 + 1
 
 
+def fail_two_items(client: Client, queue: Queue) -> None:
+    """Makes the next returned item pause the handle of an empty queue."""
+    for data in 'xy':
+        equal(queue.put(data), OK)
+    items = [queue.take(data) for data in 'xy']
+    call('interrupt', client.handle)
+    for item in items:
+        check('item_return_wait', item)
+    call('interrupt_clear', client.handle)
+    for data in 'xy':
+        check('item_fail_wait', queue.take(data))
+
+
 def start_delay(queue: Queue, item: Handle) -> Any:
-    """Returns the item on another thread, and waits until the delay has begun.
-    The queue must have no other item."""
+    """Returns the item on another thread, and waits until the handle has
+    paused. The queue must have no other item."""
     def is_delayed() -> bool:
         equal(queue.take_error(), TIMEOUT)
         return 'retry delay' in libcorral.reason()
@@ -85,13 +98,14 @@ def test_the_delay_is_limited_and_reset_by_a_finish(s: Any) -> None:
 
 
 @each_server
-def test_a_delayed_consumer_keeps_its_item_and_takes_no_other(s: Any) -> None:
+def test_a_paused_consumer_keeps_its_item_and_takes_no_other(s: Any) -> None:
     for end in 'interrupt', 'destroy', 'expire':
         with proxied(s.address, renew_session=1) as (client, proxy), \
                 Client(s.hosts) as other_client:
             path = s.path()
-            other = Queue(other_client, path, 'a')
             queue = Queue(client, path, retry_delay_ms=HOUR_MS)
+            fail_two_items(client, queue)
+            other = Queue(other_client, path, 'a')
             item = queue.take('a')
             taken: List[Handle] = []
             done = ctypes.CFUNCTYPE(
@@ -127,7 +141,9 @@ def test_the_lost_state_ends_a_delay(s: Any) -> None:
     """Otherwise, the next take would report an empty queue."""
     with proxied(s.address, timeout_ms=4000,
                  renew_session=1) as (client, proxy):
-        queue = Queue(client, s.path(), 'a', retry_delay_ms=HOUR_MS)
+        queue = Queue(client, s.path(), retry_delay_ms=HOUR_MS)
+        fail_two_items(client, queue)
+        equal(queue.put('a'), OK)
         returning = start_delay(queue, queue.take('a'))
         proxy.refuse()
         equal(returning.result(30), LOST)
@@ -171,12 +187,12 @@ def test_unreadable_items_are_skipped(s: Any) -> None:
     path = s.path()
     add_private_items(s, path, 20)
     with Client(s.hosts) as client, Client(s.hosts, 'a:b') as owner:
-        equal(Queue(client, path, 'a', max_attempts=3).take_error(), NO_AUTH)
-        queue = Queue(client, path, skip_unreadable=1)
-        check('item_finish_wait', queue.take('a'))
+        equal(Queue(client, path, 'a').take_error(), NO_AUTH)
+        queue = Queue(client, path, max_attempts=3)
+        check('item_finish_wait', queue.take('a', 1))
         equal(queue.failures, [NO_AUTH] * 20)
         equal(queue.take_error(), TIMEOUT)
-        waiting = start(queue.take, 'b')
+        waiting = start(queue.take, 'b', 1)
         s.wait_children(path + '/waiting', 1)
         check('item_finish_wait', Queue(owner, path).take('x'))
         equal(queue.put('b'), OK)
@@ -220,7 +236,13 @@ def test_the_command_delays_fails_and_skips(s: Any) -> None:
     worker = Follower(cli, *patient)
     equal(worker.line(), 'a1')
     equal(len(children(s.zk, path + '/failed/entries')), 1)
-    errors = worker.end(signal.SIGTERM)[2]
+    # A signal that arrives before the command has exited releases the item.
+    errors = ''
+    for line in worker.process.stderr:
+        errors += line.decode()
+        if 'attempt 1 of 3' in errors:
+            break
+    worker.end(signal.SIGTERM)
     assert 'skipping item entry-001-' in errors, errors
     s.wait_children(path + '/taken', 0)
     s.zk.delete(path + '/entries/entry-001-0000000003')

@@ -43,7 +43,8 @@ def test_failing_and_crashing_commands_use_up_their_attempts(
         os.chmod(script, 0o700)
         for unusable in directory, script:
             cli(*take, '--', unusable, status=126)
-    cli('queue', 'take', '--attempts', '2', path, '--', 'false', status=1)
+    cli('queue', 'take', '--attempts', '2', '--retry-delay', '0s', path, '--',
+        'false', status=1)
     worker = Follower(cli, *take, '--', 'sh')
     equal(worker.line(), 'a2')
     worker.end(signal.SIGKILL)
@@ -71,10 +72,12 @@ def test_interrupted_writes_count_and_move_an_item_once(
             proxy.allow()
             return result.result(30)
 
-        queue = Queue(client, path, 'a', 'a', max_attempts=2)
+        queue = Queue(client, path, 'a', 'a', max_attempts=2, retry_delay_ms=1)
         for deliver in False, True:
             item = interrupt(MULTI, deliver, queue.take, 'a', 1)
-            check('item_return_wait', item)
+            interrupt(MULTI, deliver, check, 'item_release_wait', item)
+            interrupt(MULTI, deliver, check, 'item_return_wait',
+                      queue.take('a', 1))
             item = interrupt(SET_DATA, deliver, queue.take, 'a', 2)
             interrupt(MULTI, deliver, check, 'item_return_wait', item)
         equal(queue.failures, [OK, OK])
@@ -139,7 +142,8 @@ def test_the_largest_item_can_be_moved() -> None:
 def test_a_full_queue_drains_past_a_failing_item() -> None:
     for limit in 'fill_quota', 'fill_disk':
         with new_world() as world, Client(world.hosts) as client:
-            queue = Queue(client, '/t/q', 'bad', 'good', max_attempts=2)
+            queue = Queue(client, '/t/q', 'bad', 'good', max_attempts=2,
+                          retry_delay_ms=1)
             getattr(world, limit)()
             for attempt in 1, 2:
                 check('item_return_wait', queue.take('bad', attempt))
@@ -155,18 +159,16 @@ def test_a_full_queue_drains_past_a_failing_item() -> None:
 def test_items_after_an_outage_that_the_session_survives() -> None:
     with new_world() as world, \
             Client(world.hosts, timeout_ms=4000) as client:
-        names = 'during', 'after', 'free', 'stolen', 'replaced', 'plain'
-        queues = {name: Queue(client, '/t/' + name, 'a', 'b',
-                              finish_after_lost=name != 'plain')
-                  for name in names}
+        names = 'during', 'after', 'free', 'stolen', 'replaced', 'returned'
+        queues = {name: Queue(client, '/t/' + name, 'a', 'b') for name in names}
         items = {name: queues[name].take('a') for name in names}
         world.server.kill()
-        equal(queues['plain'].take_error(30000), LOST)
+        equal(queues['returned'].take_error(30000), LOST)
         equal(call('item_finish_wait', items['during']), CONNECTION_LOSS)
         world.server.start()
         check('connect_wait', client.handle, 30000)
-        equal(call('item_finish_wait', items['plain']), LOST)
-        check('item_finish_wait', queues['plain'].take('a'))
+        check('item_return_wait', items['returned'])
+        check('item_finish_wait', queues['returned'].take('a'))
         equal(call('item_held', items['after']), False)
         equal(call('guarded_multi_wait', None, items['after'], None, 0, None),
               LOST)
@@ -187,7 +189,7 @@ def test_items_after_an_outage_that_the_session_survives() -> None:
 def test_takes_and_puts_continue_in_a_new_session(
         address: Address, zk: Kazoo, path: str) -> None:
     with proxied(address, renew_session=1) as (client, proxy):
-        queue = Queue(client, path, finish_after_lost=1)
+        queue = Queue(client, path)
         for while_locking in False, True:
             equal(queue.put('a'), OK)
             lost = queue.take('a')

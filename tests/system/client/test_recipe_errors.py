@@ -506,7 +506,7 @@ def test_error_messages_name_the_cause() -> None:
                                         stdout=subprocess.PIPE,
                                         stderr=subprocess.PIPE)
         assert holder.stdout and 'held' in holder.stdout.readline()
-        for path in '/t/lock', '/t/jobs/taken', '/t/cli':
+        for path in '/t/lock', '/t/jobs/taken', '/t/jobs/entries', '/t/cli':
             name, = without_companions(world.root('ls', path).split())
             world.root('delete', path + '/' + name)
         wait_for(lambda: not call('claim_held', lock), 'the loss')

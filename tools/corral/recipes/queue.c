@@ -15,8 +15,6 @@
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
-enum { RETRY_DELAY_MS = 5000 };
-
 static const struct corral_queue_options default_options;
 
 /* The state of "corral queue take". */
@@ -361,7 +359,7 @@ static int process_item(struct worker *worker, struct corral_item *item)
     if (completed && !cli_is_interrupted(cli)) {
         return handle_failed_command(worker, item, status);
     }
-    (void)release_item(worker, item, DISPOSE_RETURN_AT_ONCE);
+    (void)release_item(worker, item, DISPOSE_RELEASE);
     return status;
 }
 
@@ -373,7 +371,7 @@ static void return_unprocessed_items(struct cli *cli)
 
     while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
         if (mail->type == CLI_EVENT_ITEM && mail->pointer != NULL) {
-            (void)corral_item_return(mail->pointer, NULL, NULL);
+            (void)corral_item_release(mail->pointer, NULL, NULL);
         }
         cli_event_free(mail);
     }
@@ -450,14 +448,14 @@ int cli_queue_take(struct cli *cli, const struct cli_args *args)
         .max_attempts = (int)cli_opt_number(args, CLI_OPTION_ATTEMPTS, 0),
         .survives_loss =
             cli->renew_session && cli_has_opt(args, CLI_OPTION_REPEAT)};
-    bool retries =
-        worker.max_attempts > 0 && cli_has_opt(args, CLI_OPTION_REPEAT);
+    int delay_ms = (int)cli_opt_number(args, CLI_OPTION_RETRY_DELAY, 0);
     const struct corral_queue_options options = {
         .max_attempts = worker.max_attempts,
-        .retry_delay_ms = (int)cli_opt_number(args, CLI_OPTION_RETRY_DELAY,
-                                              retries ? RETRY_DELAY_MS : 0),
-        .skip_unreadable = retries,
-        .finish_after_lost = worker.survives_loss,
+        /* In the library, 0 selects the default delay. */
+        .retry_delay_ms =
+            delay_ms == 0 && cli_has_opt(args, CLI_OPTION_RETRY_DELAY)
+                ? 1
+                : delay_ms,
         .failed = report_failed_item,
         .failed_arg = &worker};
     int status;

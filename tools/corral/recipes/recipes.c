@@ -19,12 +19,13 @@ static const struct cli_option take_options[] = {
              "pipe"},
     {CLI_OPTION_ATTEMPTS, "attempts", "N", CLI_INT, .min = 1,
      .help = "move an item to the queue PATH/failed after N unsuccessful "
-             "deliveries; --repeat then continues if COMMAND fails"},
+             "attempts; --repeat then continues if COMMAND fails; stopping "
+             "corral uses no attempt"},
     {CLI_OPTION_RETRY_DELAY, "retry-delay", "DURATION", CLI_TIME,
      .help =
          "after COMMAND fails, keep the item locked and take no other item for "
          "this long; further failures double the delay, up to six times "
-         "DURATION (default: 5s with --repeat and --attempts, otherwise 0s)"},
+         "DURATION (default: 5s with --attempts, otherwise 0s)"},
     {CLI_OPTION_FAIL_STATUS, "fail-status", "N", CLI_INT, .min = 1, .max = 255,
      .help = "if COMMAND exits with status N, move the item to PATH/failed at "
              "once; --repeat then continues"},
@@ -89,7 +90,7 @@ const struct cli_command cli_recipe_commands[] = {
          "item in CORRAL_ITEM. The item is removed if COMMAND succeeds. If "
          "COMMAND fails or dies from a signal, the item returns to its "
          "position in the queue. With --attempts, CORRAL_ATTEMPT contains the "
-         "number of the delivery, starting at 1.\n"
+         "number of the attempt, starting at 1.\n"
          "\n"
          "Without COMMAND, corral removes the first item and prints it.\n"
          "\n"

@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""Tests that a failure or a crash costs only the job that caused it."""
+
+import signal
+
+from kazoo.security import make_acl
+
+from harness import libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_servers import each_server
+from harness.corral_cli import Cli, Follower
+from harness.libcorral import LOST, OK, TIMEOUT, Client, call, check
+from harness.libcorral_queues import Queue, start
+from harness.recipe_servers import children
+
+HOUR_MS = 3600000
+FIRST = '/entries/entry-007-0000000000'
+
+
+def crash(s, path, *items):
+    """Leaves the queue in the state that an expired session leaves."""
+    for name in children(s.zk, path + '/taken'):
+        s.zk.delete(path + '/taken/' + name)
+    for item in items:
+        wait_for(lambda item=item: not call('item_held', item), 'the loss')
+        check('item_return_wait', item)
+
+
+def expect_pause(queue, cause):
+    for wait_ms in 0, 20:
+        equal(queue.take_error(wait_ms), TIMEOUT)
+        assert cause in libcorral.reason(), libcorral.reason()
+
+
+@each_server
+def test_only_failures_of_several_items_pause_the_handle(s):
+    with Client(s.hosts) as client:
+        queue = Queue(client, s.path(), *'abcdef', max_attempts=3,
+                      retry_delay_ms=HOUR_MS)
+        running = queue.take('a', 1)
+        for data in 'bcd':
+            check('item_return', queue.take(data, 1), None, None)
+        expect_pause(queue, 'retry delay')
+        waiting = start(queue.take, 'e', 1)
+        check('item_finish_wait', running)
+        check('item_return', waiting.result(30), None, None)
+        check('item_finish_wait', queue.take('f', 1))
+
+
+@each_server
+def test_failed_last_attempts_pause_the_handle(s):
+    with Client(s.hosts) as client:
+        queue = Queue(client, s.path(), *'abcd', max_attempts=1,
+                      retry_delay_ms=HOUR_MS)
+        for data in 'abc':
+            check('item_return', queue.take(data, 1), None, None)
+        expect_pause(queue, 'retry delay')
+        wait_for(lambda: queue.failures == [OK, OK], 'the moves')
+
+
+@each_server
+def test_max_attempts_enables_the_delay(s):
+    with Client(s.hosts) as client:
+        queue = Queue(client, s.path(), *'ab', max_attempts=3)
+        check('item_return', queue.take('a', 1), None, None)
+        check('item_finish_wait', queue.take('b', 1))
+
+
+@each_server
+def test_a_last_attempt_after_a_crash_runs_alone(s):
+    path = s.path()
+    with Client(s.hosts) as client:
+        queue = Queue(client, path, *'abcde', max_attempts=3, retry_delay_ms=1)
+        crash(s, path, *[queue.take(data, 1) for data in 'abc'])
+        items = [queue.take(data, 2) for data in 'abc']
+        running = queue.take('d', 1)
+        for item in items:
+            check('item_return_wait', item)
+        expect_pause(queue, 'run alone')
+        waiting = start(queue.take, 'a', 3)
+        s.wait_children(path + '/taken', 2)
+        expect_pause(queue, 'run alone')
+        check('item_finish_wait', running)
+        alone = waiting.result(30)
+        waiting = start(queue.take, 'b', 3)
+        expect_pause(queue, 'run alone')
+        check('item_finish_wait', alone)
+        crash(s, path, waiting.result(30))
+        check('item_finish_wait', queue.take('c', 3))
+        check('item_finish_wait', queue.take('e', 1))
+        equal(queue.failures, [OK])
+
+
+@each_server
+def test_a_last_attempt_without_a_crash_does_not_run_alone(s):
+    with Client(s.hosts) as client:
+        queue = Queue(client, s.path(), *'ab', max_attempts=2, retry_delay_ms=1)
+        check('item_return_wait', queue.take('a', 1))
+        for item in queue.take('a', 2), queue.take('b', 1):
+            check('item_finish_wait', item)
+
+
+@each_server
+def test_a_release_uses_no_attempt(s):
+    path = s.path()
+    with Client(s.hosts) as client:
+        queue = Queue(client, path, 'a', max_attempts=3, retry_delay_ms=1)
+        for attempt, fail in ((1, lambda it: check('item_return_wait', it)),
+                              (2, lambda it: crash(s, path, it)),
+                              (3, lambda it: check('item_return_wait', it))):
+            for _ in range(5):
+                check('item_release_wait', queue.take('a', attempt))
+            fail(queue.take('a', attempt))
+        equal(queue.failures, [OK])
+
+
+@each_server
+def test_a_return_counts_if_the_client_closes_at_once(s):
+    path = s.path()
+    for attempt in 1, 2, 3:
+        with Client(s.hosts) as client:
+            queue = Queue(client, path, 'a', max_attempts=9)
+            check('item_return', queue.take('a', attempt), None, None)
+
+
+@each_server
+def test_a_stopped_command_uses_no_attempt(s):
+    path = s.path()
+    s.zk.LockingQueue(path).put(b'echo $CORRAL_ATTEMPT; exec sleep 60')
+    for _ in range(3):
+        worker = Follower(Cli(s.hosts), 'queue', 'take', '--repeat',
+                          '--attempts', '2', path, '--', 'sh')
+        equal(worker.line(), '1')
+        worker.end(signal.SIGTERM)
+
+
+@each_server
+def test_a_take_leaves_the_entry_unchanged(s):
+    path = s.path()
+    with Client(s.hosts) as client:
+        queue = Queue(client, path, 'a', max_attempts=3)
+        s.zk.set(path + FIRST, b'a')  # An older consumer counts in this way.
+        item = queue.take('a', 2)
+        stat = s.zk.exists(path + FIRST)
+        equal((stat.version, stat.numChildren), (1, 0))
+        check('item_finish_wait', item)
+
+
+@each_server
+def test_write_permission_suffices_to_count_attempts(s):
+    path = s.path()
+    acl = [make_acl('world', 'anyone', read=True, write=True)]
+    with Client(s.hosts) as client:
+        Queue(client, path, 'a')
+        s.zk.set_acls(path + FIRST, acl)
+        crash(s, path, Queue(client, path, max_attempts=3).take('a', 1))
+        for attempt in 2, 3:
+            queue = Queue(client, path, max_attempts=3, retry_delay_ms=1)
+            check('item_return_wait', queue.take('a', attempt))
+        equal(queue.failures, [OK])
+
+
+@each_server
+def test_a_deleted_item_is_lost(s):
+    for dispose, code in ('item_finish_wait', LOST), ('item_return_wait', OK):
+        path = s.path()
+        with Client(s.hosts) as client:
+            item = Queue(client, path, 'a', max_attempts=3).take('a', 1)
+            s.zk.delete(path + FIRST)
+            wait_for(lambda item=item: not call('item_held', item), 'the loss')
+            equal(call(dispose, item), code)
+            s.wait_children(path + '/taken', 0)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
