@@ -66,8 +66,10 @@ struct corral_queue {
     char *path, *entries, *taken, *puts, *waiting_path;
     struct corral_queue_options options;
     /* The parent znode being created: 1 for entries, 2 for taken, 3 for puts,
-     * or 0 if none. */
+     * or 0 if none. It is also 1 while `listing` is pending. */
     int making;
+    struct retry *listing; /* lists the queue's path before any write */
+    unsigned existing;     /* has bit N set if the listing included parent N */
     struct retry_writer paths;
     struct list counts; /* the pending corral_queue_count() calls */
 
@@ -128,7 +130,7 @@ struct corral_queue {
 int queue_check_session(const struct corral *client);
 
 /* Creates the queue's missing parent znodes, and then resumes the pending puts
- * and takes. */
+ * and takes. Fails them if the path belongs to another kind of queue. */
 void queue_create_parents(struct corral_queue *queue);
 
 void queue_producer_init(struct corral_queue *queue);

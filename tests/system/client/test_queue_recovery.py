@@ -129,6 +129,22 @@ def test_the_failed_queue_gets_the_acls_of_the_queue(
           [acl(create=True, delete=True, admin=True)] * 2)
 
 
+@on_each
+def test_the_path_of_a_plain_queue_is_refused(address: Address, zk: Kazoo,
+                                              path: str) -> None:
+    cli = Cli('%s:%d' % address)
+    zk.Queue(path).put(b'job')
+    for args in (('take', '--wait', '0s', path), ('put', path, 'a'),
+                 ('count', path)):
+        status, _, err = cli.result('queue', *args)
+        assert status != 0 and b'another kind of queue' in err, (status, err)
+    equal(children(zk, path), ['entry-100-0000000000'])
+    equal(zk.Queue(path).get(), b'job')
+    zk.create(path + '/queue-settings')
+    cli('queue', 'put', path, 'a')
+    equal(zk.LockingQueue(path).get(30), b'a')
+
+
 def test_the_largest_item_can_be_moved() -> None:
     with new_world('jute.maxbuffer=4096\n') as world, \
             Client(world.hosts) as client:
