@@ -13,15 +13,22 @@
  * was not applied. If it holds the same value, or the version is higher still,
  * the outcome is unknown, and the call fails with CONNECTION_LOSS.
  *
+ * The additions of one client to one path would invalidate each other's reads.
+ * Only one of them, the *writer*, therefore proceeds beyond its first read. The
+ * others wait for their turn, and then read the counter again.
+ *
  * A counter may use the path of a lock. If the path is a container, the
  * marker's name makes Corral servers keep the path (znode/prep_retain.c). */
 #include <inttypes.h>
+#include <search.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/common/context.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/wait.h"
@@ -57,6 +64,8 @@ struct counter {
     int64_t sum; /* the new value, which is encoded in sum_bytes */
     struct encoded_value sum_bytes;
     char *marker; /* the path of the marker znode */
+    bool is_writer;
+    struct list turn; /* a ring of the writer and the waiting additions */
 };
 
 static int parse_text(struct counter *counter)
@@ -170,13 +179,77 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     return CORRAL_BAD_ARGUMENTS;
 }
 
+static int compare_paths(const void *a, const void *b)
+{
+    const struct counter *left = a, *right = b;
+
+    return strcmp(left->call.path, right->call.path);
+}
+
+/* Makes the addition the writer of its path and returns true, or makes it wait
+ * for the current writer. */
+static bool take_turn(struct counter *counter)
+{
+    struct counter **writer;
+
+    if (!counter->is_writer) {
+        writer =
+            tsearch(counter, &recipe_context(counter->call.client)->counters,
+                    compare_paths);
+        CHECK(writer != NULL);
+        counter->is_writer = *writer == counter;
+        list_init(&counter->turn);
+        if (!counter->is_writer) {
+            list_push_back(&(*writer)->turn, &counter->turn);
+        }
+    }
+    return counter->is_writer;
+}
+
+/* Makes the next waiting addition the writer and returns it, or returns NULL if
+ * there is none. */
+static struct counter *pass_turn(struct counter *counter)
+{
+    void **writers = &recipe_context(counter->call.client)->counters;
+    struct counter *next;
+
+    if (list_empty(&counter->turn)) {
+        (void)tdelete(counter, writers, compare_paths);
+        return NULL;
+    }
+    next = LIST_ENTRY(counter->turn.next, struct counter, turn);
+    list_remove(&counter->turn);
+    *(struct counter **)tfind(counter, writers, compare_paths) = next;
+    next->is_writer = true;
+    return next;
+}
+
+static void start_step(struct counter *counter, enum counter_step step);
+
+/* If the session is lost or has ended, also fails the waiting additions, which
+ * would otherwise pause one after another before they fail. */
 static void complete_counter_add(struct counter *counter, int code)
 {
-    if (counter->done != NULL) {
-        counter->done(counter->arg, code, code == CORRAL_OK ? counter->sum : 0);
+    struct corral *client = counter->call.client;
+    struct reason reason = reason_save();
+    bool fails_all = recipe_session_ended(code) ||
+                     (recipe_may_retry(code) && recipe_session_is_lost(client));
+    struct counter *next;
+
+    do {
+        next = counter->is_writer ? pass_turn(counter) : NULL;
+        reason_restore(&reason);
+        if (counter->done != NULL) {
+            counter->done(counter->arg, code,
+                          code == CORRAL_OK ? counter->sum : 0);
+        }
+        mem_free(counter->marker);
+        mem_free(counter);
+        counter = next;
+    } while (next != NULL && fails_all);
+    if (next != NULL) {
+        start_step(next, STEP_READ);
     }
-    mem_free(counter->marker);
-    mem_free(counter);
 }
 
 static void on_read(void *arg, const struct corral_result *result);
@@ -242,6 +315,10 @@ static void on_read(void *arg, const struct corral_result *result)
     int code = result->code;
     bool found = code == CORRAL_OK;
 
+    if ((found || code == CORRAL_NO_NODE) && counter->add != 0 &&
+        !take_turn(counter)) {
+        return;
+    }
     if (found) {
         counter->version = result->stat->version;
         code = parse_value(counter, result->data, result->data_len);

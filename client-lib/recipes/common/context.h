@@ -16,6 +16,7 @@ struct recipe_context {
     /* True if the latest deletion event had no zxid, as before ZooKeeper 3.9.
      */
     bool events_lack_zxids;
+    void *counters;       /* a tsearch() tree of the writers in counter.c */
     struct list removals; /* the unfinished deletions of owned_delete.c */
     /* The znodes with shared names that are in use, and the hashes of the paths
      * of long wait queues. See lock/long_queue.h. */

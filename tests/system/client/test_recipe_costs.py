@@ -363,5 +363,22 @@ def test_double_barrier_cost_per_member_is_bounded() -> None:
     assert many.listings < 1.5, many
 
 
+def test_pending_additions_do_not_compete() -> None:
+    def scenario(run: Run, count: int) -> Cost:
+        def add_all() -> None:
+            for _ in range(count):
+                check('counter_add', run.client(0).handle, run.path, 0,
+                      ctypes.c_int64(1), added, None)
+            equal(sorted(run.results.get(timeout=60) for _ in range(count)),
+                  [(libcorral.OK, n + 1) for n in range(count)])
+
+        added = ctypes.CFUNCTYPE(
+            None, libcorral.Handle, ctypes.c_int, ctypes.c_int64)(
+                lambda _, code, value: run.results.put((code, value)))
+        return run.measure(count, add_all)
+
+    check_constant('counter addition', scenario)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
