@@ -11,6 +11,11 @@ static bool is_unrelated(const struct deletion *deletion)
 {
     const struct deletion_txn *txn = &deletion->pending;
 
+    /* A queue consumer records an attempt with a znode that never exists
+     * outside its transaction. */
+    if (txn->others == 0 && txn->entry->stat.czxid == txn->entry->zxid) {
+        return true;
+    }
     /* A deletion that ends in a batch consists only of batches. */
     if (deletion->ends_in_batch) {
         return txn->others <= 1;
