@@ -2,6 +2,7 @@
 """Tests that a failure or a crash costs only the job that caused it."""
 
 import signal
+from typing import Any
 
 from kazoo.security import make_acl
 
@@ -9,7 +10,7 @@ from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import each_server
 from harness.corral_cli import Cli, Follower
-from harness.libcorral import LOST, OK, TIMEOUT, Client, call, check
+from harness.libcorral import LOST, OK, TIMEOUT, Client, Handle, call, check
 from harness.libcorral_queues import Queue, start
 from harness.recipe_servers import children
 
@@ -17,23 +18,23 @@ HOUR_MS = 3600000
 FIRST = '/entries/entry-007-0000000000'
 
 
-def crash(s, path, *items):
+def crash(s: Any, path: str, *items: Handle) -> None:
     """Leaves the queue in the state that an expired session leaves."""
     for name in children(s.zk, path + '/taken'):
         s.zk.delete(path + '/taken/' + name)
     for item in items:
-        wait_for(lambda item=item: not call('item_held', item), 'the loss')
+        wait_for(lambda: not call('item_held', item), 'the loss')
         check('item_return_wait', item)
 
 
-def expect_pause(queue, cause):
+def expect_pause(queue: Queue, cause: str) -> None:
     for wait_ms in 0, 20:
         equal(queue.take_error(wait_ms), TIMEOUT)
         assert cause in libcorral.reason(), libcorral.reason()
 
 
 @each_server
-def test_only_failures_of_several_items_pause_the_handle(s):
+def test_only_failures_of_several_items_pause_the_handle(s: Any) -> None:
     with Client(s.hosts) as client:
         queue = Queue(client, s.path(), *'abcdef', max_attempts=3,
                       retry_delay_ms=HOUR_MS)
@@ -48,7 +49,7 @@ def test_only_failures_of_several_items_pause_the_handle(s):
 
 
 @each_server
-def test_failed_last_attempts_pause_the_handle(s):
+def test_failed_last_attempts_pause_the_handle(s: Any) -> None:
     with Client(s.hosts) as client:
         queue = Queue(client, s.path(), *'abcd', max_attempts=1,
                       retry_delay_ms=HOUR_MS)
@@ -59,7 +60,7 @@ def test_failed_last_attempts_pause_the_handle(s):
 
 
 @each_server
-def test_max_attempts_enables_the_delay(s):
+def test_max_attempts_enables_the_delay(s: Any) -> None:
     with Client(s.hosts) as client:
         queue = Queue(client, s.path(), *'ab', max_attempts=3)
         check('item_return', queue.take('a', 1), None, None)
@@ -67,7 +68,7 @@ def test_max_attempts_enables_the_delay(s):
 
 
 @each_server
-def test_a_last_attempt_after_a_crash_runs_alone(s):
+def test_a_last_attempt_after_a_crash_runs_alone(s: Any) -> None:
     path = s.path()
     with Client(s.hosts) as client:
         queue = Queue(client, path, *'abcde', max_attempts=3, retry_delay_ms=1)
@@ -92,16 +93,17 @@ def test_a_last_attempt_after_a_crash_runs_alone(s):
 
 
 @each_server
-def test_a_last_attempt_without_a_crash_does_not_run_alone(s):
+def test_a_last_attempt_without_a_crash_does_not_run_alone(s: Any) -> None:
     with Client(s.hosts) as client:
-        queue = Queue(client, s.path(), *'ab', max_attempts=2, retry_delay_ms=1)
+        queue = Queue(client, s.path(), *'ab', max_attempts=2,
+                      retry_delay_ms=1)
         check('item_return_wait', queue.take('a', 1))
         for item in queue.take('a', 2), queue.take('b', 1):
             check('item_finish_wait', item)
 
 
 @each_server
-def test_a_release_uses_no_attempt(s):
+def test_a_release_uses_no_attempt(s: Any) -> None:
     path = s.path()
     with Client(s.hosts) as client:
         queue = Queue(client, path, 'a', max_attempts=3, retry_delay_ms=1)
@@ -115,7 +117,7 @@ def test_a_release_uses_no_attempt(s):
 
 
 @each_server
-def test_a_return_counts_if_the_client_closes_at_once(s):
+def test_a_return_counts_if_the_client_closes_at_once(s: Any) -> None:
     path = s.path()
     for attempt in 1, 2, 3:
         with Client(s.hosts) as client:
@@ -124,7 +126,7 @@ def test_a_return_counts_if_the_client_closes_at_once(s):
 
 
 @each_server
-def test_a_stopped_command_uses_no_attempt(s):
+def test_a_stopped_command_uses_no_attempt(s: Any) -> None:
     path = s.path()
     s.zk.LockingQueue(path).put(b'echo $CORRAL_ATTEMPT; exec sleep 60')
     for _ in range(3):
@@ -135,7 +137,7 @@ def test_a_stopped_command_uses_no_attempt(s):
 
 
 @each_server
-def test_a_take_leaves_the_entry_unchanged(s):
+def test_a_take_leaves_the_entry_unchanged(s: Any) -> None:
     path = s.path()
     with Client(s.hosts) as client:
         queue = Queue(client, path, 'a', max_attempts=3)
@@ -147,7 +149,7 @@ def test_a_take_leaves_the_entry_unchanged(s):
 
 
 @each_server
-def test_write_permission_suffices_to_count_attempts(s):
+def test_write_permission_suffices_to_count_attempts(s: Any) -> None:
     path = s.path()
     acl = [make_acl('world', 'anyone', read=True, write=True)]
     with Client(s.hosts) as client:
@@ -161,13 +163,13 @@ def test_write_permission_suffices_to_count_attempts(s):
 
 
 @each_server
-def test_a_deleted_item_is_lost(s):
+def test_a_deleted_item_is_lost(s: Any) -> None:
     for dispose, code in ('item_finish_wait', LOST), ('item_return_wait', OK):
         path = s.path()
         with Client(s.hosts) as client:
             item = Queue(client, path, 'a', max_attempts=3).take('a', 1)
             s.zk.delete(path + FIRST)
-            wait_for(lambda item=item: not call('item_held', item), 'the loss')
+            wait_for(lambda: not call('item_held', item), 'the loss')
             equal(call(dispose, item), code)
             s.wait_children(path + '/taken', 0)
 

@@ -176,7 +176,8 @@ def test_items_after_an_outage_that_the_session_survives() -> None:
     with new_world() as world, \
             Client(world.hosts, timeout_ms=4000) as client:
         names = 'during', 'after', 'free', 'stolen', 'replaced', 'returned'
-        queues = {name: Queue(client, '/t/' + name, 'a', 'b') for name in names}
+        queues = {name: Queue(client, '/t/' + name, 'a', 'b')
+                  for name in names}
         items = {name: queues[name].take('a') for name in names}
         world.server.kill()
         equal(queues['returned'].take_error(30000), LOST)
