@@ -514,7 +514,8 @@ def test_voters_without_a_leader_do_not_follow_a_reverted_sole_voter() -> None:
         wait_for(lambda: two.mode() or
                  'event=competing_leader' in one.log_text(), 'a decision')
         equal((one.mode(), two.mode()), (None, None))
-        wait_for_status(one, 'servers on the other side: 2')
+        status = wait_for_status(one, 'servers on the other side: 2')
+        assert 'newest data' not in status, status
         three.start()
         for member in two, three:
             member.wait_serving()
