@@ -257,6 +257,27 @@ static void add_epochs(struct query_context *query)
     }
 }
 
+/* Returns the reason for a refusal, which begins with the path of the first
+ * znode whose value is withheld. The client may see that path. */
+static const char *explain_partial_view(struct query_context *query)
+{
+    const struct zk_history_response *response = &query->response;
+
+    for (size_t i = 0; i < response->entries_count; i++) {
+        struct slice path = response->entries[i].path;
+
+        if ((response->entries[i].flags & ZK_HISTORY_WITHHELD) != 0) {
+            size_t size = path.len + sizeof(": " ZK_HISTORY_WITHHELD_REASON);
+            char *text = ARENA_NEW(query->arena, char, size);
+
+            (void)snprintf(text, size, "%.*s: " ZK_HISTORY_WITHHELD_REASON,
+                           (int)path.len, (const char *)path.ptr);
+            return text;
+        }
+    }
+    return ZK_HISTORY_WITHHELD_REASON;
+}
+
 /* Fails a query that lacks a withheld value, so that no subscriber, export or
  * undo can work from a partial view. A LOG query is still useful to a person,
  * unless it asks for exact ACLs in order to restore the znodes. */
@@ -267,7 +288,7 @@ static void refuse_partial_view(struct query_context *query)
     if ((query->response.notes & ZK_HISTORY_VALUES_WITHHELD) != 0 &&
         (request->question != ZK_HISTORY_LOG ||
          (request->options & ZK_HISTORY_EXACT_ACLS) != 0)) {
-        set_rejection(query, ZK_HISTORY_UNKNOWN, ZK_HISTORY_WITHHELD_REASON);
+        set_rejection(query, ZK_HISTORY_UNKNOWN, explain_partial_view(query));
         query->response.notes = ZK_HISTORY_VALUES_WITHHELD;
     }
 }

@@ -124,6 +124,8 @@ def test_names_and_current_values_stay_readable() -> None:
         zxid = replace_secret(cli, '/app/password')
         cli('delete', '/app/password')
         equal(cli('get', '--at', zxid, '/app/kept').strip(), 'still')
+        assert b'/app/password: permission denied' in cli.result(
+            'revert', '-R', '--at', zxid, '/app')[2]
         equal(cli('ls', '--at', zxid, '/app').split(), ['kept', 'password'])
         for words in ['stat'], ['ls', '-s']:
             assert b'withheld' in cli.result(*words, '--at', zxid,

@@ -222,7 +222,7 @@ int cli_history_report_error(const struct cli *cli,
         return cli_fail(cli, page->code, history->what, history->path);
     }
     text = text_printf("%s: %s%s", history->what, reason,
-                       strcmp(reason, ZK_HISTORY_WITHHELD_REASON) == 0
+                       strstr(reason, ZK_HISTORY_WITHHELD_REASON) != NULL
                            ? ", or " CLI_AS_OPERATOR
                            : "");
     status = cli_fail_with_text(cli, page->code, text, history->path);

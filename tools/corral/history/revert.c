@@ -306,9 +306,10 @@ static void print_suggestions(const struct plan_job *job)
     if (job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
         plan->cause->session == 0 &&
         (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) {
-        cli_notice(job->cli,
-                   "znodes and ACLs that you cannot read are skipped; to "
-                   "restore them as the superuser " CLI_AS_OPERATOR);
+        cli_notice(
+            job->cli,
+            "the plan omits any deleted znodes that you may not read; to "
+            "include them as the superuser " CLI_AS_OPERATOR);
     }
 }
 
