@@ -40,6 +40,7 @@ static int check_locked(const struct corral *client)
                    SHOWN_PATH_MAX, path,
                    strlen(path) > SHOWN_PATH_MAX ? "..." : "");
     reason_set(text);
+    reason_set_cause(REASON_LOST_LOCK);
     return CORRAL_LOST;
 }
 

@@ -27,6 +27,7 @@ enum reason_cause {
     REASON_TOO_BIG,            /* see reason_too_big() */
     REASON_POSSIBLY_OVERSIZED, /* see reason_set_possibly_oversized() */
     REASON_LOCK_WAIT,          /* see lock_wait.h */
+    REASON_LOST_LOCK,          /* see lost_locks.h */
     REASON_SECURITY_OPTIONS,   /* The TLS or SASL options are unusable. */
 };
 

@@ -1,5 +1,6 @@
 /* Passes the outcome of an asynchronous call to a thread that waits for it. */
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -10,6 +11,9 @@
 #include "client-lib/client.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
+
+/* The duration of a call that is rejected because a lock was lost. */
+enum { LOST_LOCK_PAUSE_MS = 100 };
 
 struct waiter {
     sem_t done;
@@ -128,6 +132,10 @@ int waiter_wait_and_release(struct waiter *waiter, int code, void **value)
         waiter->value = NULL;
     }
     release_waiter(waiter);
+    if (code == CORRAL_LOST && reason_cause() == REASON_LOST_LOCK) {
+        /* Pause, because a caller that repeats the write would spin. */
+        (void)poll(NULL, 0, LOST_LOCK_PAUSE_MS);
+    }
     return code;
 }
 

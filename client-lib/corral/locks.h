@@ -26,7 +26,8 @@ extern "C" {
  *   all of the client's writes fail with CORRAL_LOST, and corral_reason() names
  *   the lock. This includes puts, counter additions, recursive deletes, and
  *   raising or lifting a barrier. You can still read, acquire and release
- *   locks, and take and finish queue items.
+ *   locks, and take and finish queue items. Repeating a write does not help,
+ *   and a blocking call pauses for 100 ms before it fails.
  *
  * If another client deletes the znode, a write that you submit before the
  * notification arrives can still be applied. corral_guarded_multi() prevents

@@ -5,6 +5,7 @@ has acknowledged the loss."""
 import contextlib
 import ctypes
 import queue
+import time
 from typing import Any, Callable, Dict
 
 from harness import named_tests
@@ -109,6 +110,24 @@ def test_writes_resume_when_every_loss_is_acknowledged(s: Server) -> None:
             equal(write(client, data), LOST)
             call('claim_destroy', lock)
         equal(write(client, data), OK)
+
+
+def test_a_loop_that_repeats_a_rejected_write_does_not_spin() -> None:
+    """A slow machine only lowers the number of calls."""
+    with Server('corral') as s, Client(s.hosts) as client:
+        lock, items = client.claim('/lock'), client.queue('/jobs')
+        check('claim_acquire_wait', lock, -1)
+        break_lock(s, lock, '/lock')
+        for name, *args in [
+                ('set_wait', client.handle, '/', '2', 1, -1, None),
+                ('queue_put_wait', items, 'job', 3, 100),
+                ('counter_add_wait', client.handle, '/count', 0, 1, None)]:
+            calls, end = 0, time.monotonic() + 0.2
+            while time.monotonic() < end:
+                equal(call(name, *args), LOST, name)
+                assert 'the lock /lock was lost' in reason(), reason()
+                calls += 1
+            assert calls < 10, (name, calls)
 
 
 def test_calls_in_progress_stop_writing_when_the_lock_is_gone() -> None:
