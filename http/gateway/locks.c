@@ -52,12 +52,17 @@ void api_locks_destroy_all(struct api_session *session)
     }
 }
 
+static bool is_lost(const struct lock *lock)
+{
+    return lock->call == NULL && !corral_claim_held(lock->claim);
+}
+
 const char *api_locks_find_lost(struct api_session *session)
 {
     LIST_EACH (&session->locks, at, after) {
         const struct lock *lock = LIST_ENTRY(at, struct lock, link);
 
-        if (lock->call == NULL && !corral_claim_held(lock->claim)) {
+        if (is_lost(lock)) {
             return lock->path;
         }
     }
@@ -149,7 +154,8 @@ void api_lock_post(struct call *call)
         !call_parse_number(call, "wait", 0, WAIT_MAX_MS, &wait_ms)) {
         return;
     }
-    if (find_lock(call) != NULL) {
+    lock = find_lock(call);
+    if (lock != NULL && !is_lost(lock)) {
         call_refuse(call, 409, "LOCKED",
                     "this session already holds or is waiting for the lock");
         return;
@@ -157,6 +163,9 @@ void api_lock_post(struct call *call)
     if (wait_ms > 0 && !call_try_mark_long_lived(call)) {
         call_reply_busy(call);
         return;
+    }
+    if (lock != NULL) {
+        lock_free(lock); /* Acknowledge the loss. */
     }
     lock = mem_zalloc(sizeof(*lock) + size);
     memcpy(lock->path, call->path, size);

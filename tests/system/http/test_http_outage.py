@@ -41,6 +41,28 @@ def test_the_keepalive_reports_a_lost_lock() -> None:
         wait_for(lambda: keepalive(holder) == 200, 'a successful keepalive')
 
 
+def test_a_session_can_acquire_its_lost_lock_again() -> None:
+    with server_and_web() as (_, web):
+        token = web('POST', '/v1/session?raw').text
+
+        def status(method: str, url: str) -> int:
+            return web(method, url, Corral_Session=token).status
+
+        equal(status('POST', '/v1/lock/l'), 200)
+        equal(status('POST', '/v1/lock/l'), 409)
+        name = web('GET', '/v1/lock/l').json['line'][0]['name']
+        equal(web('DELETE', '/v1/node/l/' + name).status, 204)
+        wait_for(lambda: status('GET', '/v1/session') == 409, 'the loss')
+        answer = web('POST', '/v1/node/a', Corral_Session=token)
+        equal((answer.status, answer.json['error']), (409, 'LOST'))
+        equal(web('POST', '/v1/node/other').status, 201)
+
+        equal(status('POST', '/v1/lock/l?wait=20000'), 200)
+        equal(status('GET', '/v1/session'), 200)
+        equal(status('POST', '/v1/node/a'), 201)
+        equal(status('DELETE', '/v1/lock/l'), 204)
+
+
 def test_reads_continue_in_read_only_mode() -> None:
     with Ensemble(config='readonlymode.enabled=true') as e:
         api = Api('127.0.0.1', e.servers[0].enable_http())
