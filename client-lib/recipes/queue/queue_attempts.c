@@ -43,9 +43,17 @@ static struct local_count *find_local_count(const struct corral_item *item)
     return NULL;
 }
 
+/* An undo re-creates an entry with its old cversion, which does not describe an
+ * attempt of the new znode. */
+static uint32_t current_state(const struct corral_item *item)
+{
+    return item->counters.untouched ? PHASE_IDLE
+                                    : item->counters.steps % STATES;
+}
+
 static uint32_t phase(const struct corral_item *item)
 {
-    return item->counters.steps % PHASES;
+    return current_state(item) % PHASES;
 }
 
 int64_t queue_attempts_used(const struct corral_item *item)
@@ -64,8 +72,7 @@ bool queue_attempts_are_exhausted(const struct corral_item *item)
 
 bool queue_attempts_include_crash(const struct corral_item *item)
 {
-    return phase(item) == PHASE_OPEN ||
-           item->counters.steps % STATES >= CRASHED;
+    return phase(item) == PHASE_OPEN || current_state(item) >= CRASHED;
 }
 
 static void count_locally(const struct corral_item *item)
@@ -88,8 +95,12 @@ static void count_locally(const struct corral_item *item)
 static void set_goal(struct corral_item *item, uint32_t state, bool counts)
 {
     uint32_t steps = item->counters.steps;
+    uint32_t missing = (state + STATES - steps % STATES) % STATES;
 
-    item->goal.steps = steps + (state + STATES - steps % STATES) % STATES;
+    if (missing == 0 && item->counters.untouched) {
+        missing = STATES;
+    }
+    item->goal.steps = steps + missing;
     item->goal.version = item->counters.version + counts;
 }
 
@@ -104,7 +115,7 @@ void queue_attempts_open(struct corral_item *item)
 
 void queue_attempts_close(struct corral_item *item, bool failed)
 {
-    uint32_t crashed = item->counters.steps % STATES - phase(item);
+    uint32_t crashed = current_state(item) - phase(item);
 
     item->attempt_open = false;
     set_goal(item, (failed ? PHASE_RETURNED : PHASE_IDLE) + crashed, false);
@@ -114,7 +125,7 @@ static size_t count_missing_steps(const struct corral_item *item)
 {
     uint32_t missing = item->goal.steps - item->counters.steps;
 
-    return missing < STATES ? missing : 0;
+    return missing <= STATES ? missing : 0;
 }
 
 bool queue_attempts_are_recorded(const struct corral_item *item)
@@ -175,12 +186,14 @@ void queue_attempts_handle_reply(struct corral_item *item, bool applied)
         }
     } else if (applied) {
         counters->steps = goal->steps;
+        counters->untouched = false;
     } else if (!item->attempt_open) {
         /* The attempt stays open, so the next take counts it. */
         *goal = *counters;
     } else {
         item->attempt_open = phase(item) == PHASE_OPEN;
-        *goal = (struct entry_counters){counters->version + 1, counters->steps};
+        *goal = *counters;
+        goal->version++;
     }
 }
 

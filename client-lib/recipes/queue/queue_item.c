@@ -149,7 +149,9 @@ static void on_entry_data(void *arg, const struct corral_result *result)
     item->entry = result_copy(result);
     if (result->code == CORRAL_OK) {
         item->counters = (struct entry_counters){
-            result->stat->version, (uint32_t)result->stat->cversion / 2};
+            .version = result->stat->version,
+            .steps = (uint32_t)result->stat->cversion / 2,
+            .untouched = result->stat->pzxid == result->stat->czxid};
     }
     queue_item_advance(item);
 }

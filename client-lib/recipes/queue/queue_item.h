@@ -21,6 +21,7 @@ enum item_step {
 struct entry_counters {
     int64_t version;
     uint32_t steps; /* half of the cversion */
+    bool untouched; /* no step has been taken since the znode was created */
 };
 
 struct corral_item {

@@ -8,7 +8,7 @@ from kazoo.security import make_acl
 
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
-from harness.claim_servers import each_server
+from harness.claim_servers import each_server, servers
 from harness.corral_cli import Cli, Follower
 from harness.libcorral import LOST, OK, TIMEOUT, Client, Handle, call, check
 from harness.libcorral_queues import Queue, start
@@ -146,6 +146,26 @@ def test_a_take_leaves_the_entry_unchanged(s: Any) -> None:
         stat = s.zk.exists(path + FIRST)
         equal((stat.version, stat.numChildren), (1, 0))
         check('item_finish_wait', item)
+
+
+def test_a_restored_item_has_all_its_attempts() -> None:
+    s = servers('corral')
+    cli = Cli(s.hosts)
+    for steps in range(1, 7):
+        path = s.path()
+        with Client(s.hosts) as client:
+            Queue(client, path, 'a')
+            for _ in range(steps):
+                s.zk.delete(s.zk.create(path + FIRST + '/attempt'))
+            s.zk.delete(path + FIRST)
+            zxid = s.zk.exists(path + '/entries').pzxid
+            cli('--auth-file', s.server.data_dir + '/operator.auth', 'undo',
+                '--yes', hex(zxid))
+            equal(s.zk.exists(path + FIRST).cversion, 2 * steps)
+            queue = Queue(client, path, max_attempts=2, retry_delay_ms=1)
+            for attempt in 1, 2:
+                check('item_return_wait', queue.take('a', attempt))
+            equal(queue.failures, [OK])
 
 
 @each_server
