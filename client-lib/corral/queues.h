@@ -180,8 +180,9 @@ CORRAL_API int corral_item_return_wait(struct corral_item *item);
 
 /* Like corral_item_return(), but uses no attempt and has no delay. Call this
  * function if the job has not failed, for example because the worker is
- * stopping. The attempt still counts if the session ends first, or if the
- * client lacks the CREATE and DELETE permissions on the item. */
+ * stopping. The attempt still counts if the session ends first, if a server's
+ * disk is full, or if the client lacks the CREATE and DELETE permissions on the
+ * item. */
 CORRAL_API int corral_item_release(struct corral_item *item,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_release_wait(struct corral_item *item);
