@@ -568,10 +568,10 @@ struct zab {
     /* True after ZAB_IN_RESIGN without a successor. The server never leads
      * again. */
     bool resigning;
+    bool is_observer_master; /* See observer_master.c. */
     /* See zab_competing_leader(). While this ID is set, the server neither
      * leads nor follows, because following would discard its data. */
     uint64_t competing_leader;
-    bool is_observer_master; /* See observer_master.c. */
     /* ID of the server to transfer leadership to, or 0. Cleared when the
      * leadership ends. */
     uint64_t successor;

@@ -113,13 +113,13 @@ struct link {
     struct liveness liveness;
     int64_t answered_ms; /* send time of the last answered request */
     bool read_only;      /* the server is read-only */
+    bool passed_password_check;
     struct identification server;
     /* The cluster ID from the last history page, or "" if unknown. */
     char cluster[CLUSTER_TEXT_SIZE];
     struct probe probe;
     /* Asks whether the server may receive the operator's password. */
     struct blocking_job *password_check;
-    bool passed_password_check;
     /* Frames that are sent ahead of the outbox, such as the handshake and
      * pings. */
     struct buf urgent;
