@@ -32,6 +32,9 @@ Test(sasl, authentication_under_faults_violates_no_invariant)
             /* Disable observer masters, as corral-sim does, because a
              * membership change may remove all followers. */
             options.fed = options.unnamed = false;
+        } else {
+            /* The simulator supports these faults only with spares. */
+            options.faults.arrive = options.faults.change = 0;
         }
         sim = sim_create(&options);
         if (sim_run(sim, 20 * SIM_SECOND)) {
