@@ -218,7 +218,8 @@ def succeeds(deployment: Deployment, field: str, column: str, row: Row,
     host = name if column == 'R' else '127.0.0.1'
     # An unreachable port is retried until the timeout, so keep it short
     # unless the command must succeed.
-    corral = 'corral -t %s -s %%s' % ('30s' if column in getattr(row, field) else '5s')
+    timeout = '30s' if column in getattr(row, field) else '5s'
+    corral = 'corral -t %s -s %%s' % timeout
     variables = {
         'corral': corral % name + ' ' + login.corral,
         'proxied': corral % '%s:%d' % (host, PROXY_PORT),
