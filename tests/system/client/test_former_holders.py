@@ -124,7 +124,7 @@ def test_a_loop_that_repeats_a_rejected_write_does_not_spin() -> None:
                 ('counter_add_wait', client.handle, '/count', 0, 1, None)]:
             calls, end = 0, time.monotonic() + 0.2
             while time.monotonic() < end:
-                equal(call(name, *args), LOST, name)
+                equal(call(str(name), *args), LOST)
                 assert 'the lock /lock was lost' in reason(), reason()
                 calls += 1
             assert calls < 10, (name, calls)
