@@ -160,7 +160,14 @@ struct peer_msg {
             /* The health of the sender's disk. has_health is false until the
              * sender has assessed its disk. */
             bool has_health, disk_slow, disk_low;
-            uint32_t sync_ms; /* the estimated latency of a sync */
+            /* True if commits wait to be applied by the sender. */
+            bool backlogged;
+            /* The estimated latency of a sync, or the sender's lag if that is
+             * greater. */
+            uint32_t sync_ms;
+            /* The last zxid that the sender has applied, if the sender is
+             * backlogged or ahead of its disk. Otherwise 0. */
+            zxid_t applied;
         } vote;
         /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
          * last zxid. */

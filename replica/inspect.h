@@ -378,7 +378,7 @@ bool inspect_session_owner(const struct replica *replica, uint64_t id,
 
 /* inspect_redactions_version() returns a value that changes whenever the
  * redactions in the tree change. inspect_redactions() copies the redactions
- * into the arena. Both functions require replica_applied_zxid() to be nonzero.
+ * into the arena. Both functions require replica_durable_zxid() to be nonzero.
  */
 zxid_t inspect_redactions_version(const struct replica *replica);
 struct redaction_list inspect_redactions(const struct replica *replica,

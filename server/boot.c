@@ -202,6 +202,7 @@ static void fill_memory_limits(const struct config *config,
     replica->restore_memory_max = budget.restore;
     replica->writes_memory_max = budget.writes;
     replica->backlog_max = budget.backlog;
+    replica->ahead_memory_max = budget.ahead;
     replica->checkpoint_memory_max = budget.checkpoint;
     replica->replay_bytes = (uint32_t)budget.replay;
     replica->missed_events_memory_max = budget.missed_events;

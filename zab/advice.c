@@ -81,9 +81,11 @@ static bool is_left_out(const struct zab *zab)
 
 enum zab_advice zab_client_advice(const struct zab *zab)
 {
-    if (health_disk_lags(zab)) {
-        /* A session cannot move before the leader has handed over. */
-        return zab->role == ZAB_LEADING ? ZAB_ADVICE_UNSURE : ZAB_ADVICE_MOVE;
+    if (health_disk_lags(zab) || health_applies_slowly(zab)) {
+        /* A session cannot move while a lagging leader delays all writes. */
+        return zab->role == ZAB_LEADING && zab_lag_ms(zab) > 0
+                   ? ZAB_ADVICE_UNSURE
+                   : ZAB_ADVICE_MOVE;
     }
     if (zab->role == ZAB_LOOKING) {
         return is_left_out(zab) ? ZAB_ADVICE_MOVE : ZAB_ADVICE_UNSURE;

@@ -664,6 +664,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     if (health_on_vote(zab, peer, msg)) {
         zab_probe_disk(zab, effects);
     }
+    sync_on_applied(zab, peer, effects);
     if (is_competing_leader(zab, peer)) {
         zab->competing_leader = from->id;
     }
@@ -757,4 +758,6 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.disk_slow = health->slow;
     msg->vote.disk_low = health->low;
     msg->vote.sync_ms = health->sync_ms;
+    msg->vote.applied = health->applied;
+    msg->vote.backlogged = health->backlogged;
 }

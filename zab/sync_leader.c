@@ -123,13 +123,14 @@ bool sync_send_window_has_space(const struct zab *zab, size_t peer,
     size_t limit = learner->sync.stage == LEARNER_SYNCED
                        ? WINDOW_BYTES
                        : catch_up_window(zab, learner);
+    zxid_t received = learner_received_zxid(learner);
     size_t in_flight;
 
-    if (learner->sync.acked >= learner->sync.sent) {
+    if (received >= learner->sync.sent) {
         return true; /* Always allow one message, whatever its size. */
     }
-    in_flight = proposal_cache_range_bytes(
-        &zab->proposal_cache, learner->sync.acked, learner->sync.sent);
+    in_flight = proposal_cache_range_bytes(&zab->proposal_cache, received,
+                                           learner->sync.sent);
     return in_flight <= limit && bytes <= limit - in_flight;
 }
 
@@ -202,7 +203,7 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
     struct store_op *op;
 
     if (learner->sync.read_seq != 0 ||
-        learner->sync.acked < learner->sync.batch_start) {
+        learner_received_zxid(learner) < learner->sync.batch_start) {
         return;
     }
     op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
@@ -311,6 +312,19 @@ void sync_send_pending(struct zab *zab, size_t peer,
     if (!delayed || learner->sync.sent != before) {
         zab->leader.held &= ~zab_bit(peer);
         send_commit(zab, peer, effects);
+    }
+}
+
+void sync_on_applied(struct zab *zab, size_t peer, struct zab_effects *effects)
+{
+    struct zab_peer *learner = &zab->peers[peer];
+    zxid_t applied = learner->health.applied;
+
+    if (learner->sync.stage == LEARNER_SYNCED &&
+        applied > learner_received_zxid(learner) &&
+        applied <= learner->sync.sent) {
+        learner->sync.applied = applied;
+        sync_send_pending(zab, peer, effects);
     }
 }
 

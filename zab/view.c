@@ -82,7 +82,8 @@ struct zab_voter_status zab_get_voter_status(const struct zab *zab)
     status.connected = connected & status.voters;
     if (zab->role == ZAB_LEADING) {
         status.up = ((zab_synced_learners(zab) & voting) | zab_bit(zab->self)) &
-                    connected & quorum_voters(&zab->quorum);
+                    connected & quorum_voters(&zab->quorum) &
+                    ~lag_servers_with_hung_disks(zab);
         status.tolerated_failures =
             quorum_tolerated_failures(&zab->quorum, status.up);
     }

@@ -121,6 +121,7 @@ struct zab *zab_create(const struct zab_config *config,
     if (config->ticks_disk_max == 0) {
         zab->config.ticks_disk_max = config->ticks_init_max;
     }
+    zab->ahead_memory_max = WINDOW_BYTES;
     prng_init(&zab->prng, config->seed);
     zab->arena = arena_create(4096);
     zab->refusal = members_init(zab, config, durable);
@@ -155,6 +156,14 @@ static void on_tick(struct zab *zab, const struct zab_input *input,
                     struct zab_effects *effects)
 {
     zab->ticks++;
+    zab->applied = input->applied != 0 ? input->applied : zab->delivered;
+    if (zab->tree != ZAB_TREE_LOADED) {
+        zab->applied = zab->committed; /* Loading a tree is not lag. */
+    }
+    if (input->ahead_memory_max != 0) {
+        zab->ahead_memory_max = input->ahead_memory_max;
+    }
+    lag_on_tick(zab);
     health_on_tick(zab, input->checkpoint_blocked);
     advice_on_tick(zab);
     if (zab->phase == ZAB_PHASE_NEW) {

@@ -10,7 +10,7 @@
 #include "zab/proposal_cache.h"
 #include "zab/zab.h"
 
-/* Limits on the unacknowledged bytes sent to a learner. */
+/* Limits on the bytes that a learner has neither acknowledged nor applied. */
 #define SYNC_WINDOW_BYTES ((size_t)256 * 1024) /* at first */
 #define WINDOW_BYTES ((size_t)4 * 1024 * 1024) /* at most */
 /* The limit on undelivered proposals. More would not fit into the send window,
@@ -74,12 +74,14 @@ struct peer_exit {
     zxid_t members;
 };
 
-/* The health of a server's disk, as reported in the server's VOTE. */
+/* A server's health, as reported in its VOTE (see proto/peer.h). */
 struct disk_health {
     bool known; /* False until the server has assessed its disk. */
     bool slow;
     bool low; /* True if the disk is low on free space. */
+    bool backlogged;
     uint32_t sync_ms;
+    zxid_t applied;
 };
 
 /* Heartbeat state for one learner. Times are values of zab->ticks. */
@@ -134,6 +136,9 @@ struct learner_sync {
     zxid_t last;  /* The learner's last zxid before any truncation. */
     zxid_t sent;  /* Last zxid sent to the learner. */
     zxid_t acked; /* Last zxid that the learner acknowledged. */
+    /* The last zxid that the learner has reported as applied. It exceeds
+     * `acked` while the learner runs ahead of its disk. */
+    zxid_t applied;
     /* The zxid of the last COMMIT or INFORM sent to the learner. */
     zxid_t committed_sent;
     zxid_t last_at_new_leader; /* The leader's last zxid at the time it sent
@@ -378,8 +383,13 @@ struct zab_discovery {
 
 #define COMMIT_TIMES_MAX 64
 
-/* Samples of the leader's commit point, oldest first (lag.c). */
+/* Samples of the commit point, oldest first (lag.c). */
 struct commit_times {
+    /* The current time of the samples, in ticks. This clock stops while the
+     * leader cannot commit. */
+    uint64_t now;
+    /* The time at which the leader last committed or had nothing to commit. */
+    uint64_t progressed;
     /* The commits after the previous sample and up to zxid were noticed between
      * first_tick and tick. */
     struct commit_time {
@@ -398,6 +408,9 @@ struct zab_leader {
     uint64_t epoch_acks;
     /* The highest zxid that each voter has acknowledged in this epoch. */
     zxid_t acked[MEMBERS_MAX];
+    /* The highest zxid that a quorum has acknowledged. It exceeds `committed`
+     * while the leader must wait for its own disk. */
+    zxid_t quorum_acked;
     zxid_t initial; /* The last zxid in the log when the epoch began. */
     /* The highest zxid whose commit has been announced to the learners with
      * leader_announce_committed(). */
@@ -410,9 +423,9 @@ struct zab_leader {
      * for them to disconnect. */
     uint64_t resigned_to;
     uint64_t resigned_at; /* Tick at which draining began or RESIGN was sent. */
-    /* True if the leadership transfer must not wait for our slow disk. */
+    /* True if the leadership transfer must not wait for our disk. The successor
+     * commits the outstanding proposals, as after a crash. */
     bool disk_too_slow;
-    struct commit_times commit_times;
 };
 
 /* The numbers of the last PING round started and the last one completed. Only
@@ -543,8 +556,11 @@ struct zab {
      * zab_get_wait_reason(). */
     bool alone;
     /* The last zxid delivered to replica/, and the last zxid known to be
-     * committed. `delivered` never exceeds `committed` or `stored`. */
+     * committed. `delivered` never exceeds `committed`, but can exceed
+     * `stored`. */
     zxid_t delivered, committed;
+    zxid_t applied; /* The last zxid that replica/ had applied at a tick. */
+    size_t ahead_memory_max; /* See struct zab_input. */
     /* The last durable zxid and the last appended zxid. Neither `stored` nor
      * `committed` exceeds `logged`. */
     zxid_t stored, logged;
@@ -553,6 +569,7 @@ struct zab {
         proposal_cache; /* In-memory cache of the most recent proposals. */
     struct zab_disk disk;
     struct zab_health health;
+    struct commit_times commit_times;
     enum zab_tree tree;
 
     struct zab_election election;
@@ -651,6 +668,14 @@ static inline uint64_t zab_count_txns_between(zxid_t from, zxid_t to)
 static inline zxid_t members_record_zxid(const struct zab *zab)
 {
     return zab->records.items[zab->records.count - 1].zxid;
+}
+
+/* Returns the last zxid that the learner is known to have received. */
+static inline zxid_t learner_received_zxid(const struct zab_peer *learner)
+{
+    const struct learner_sync *sync = &learner->sync;
+
+    return sync->applied > sync->acked ? sync->applied : sync->acked;
 }
 
 /* Returns true if the leader may transfer leadership to the learner. */

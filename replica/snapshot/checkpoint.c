@@ -50,6 +50,10 @@ bool checkpoint_due(const struct replica *r)
         restore_is_staged(r)) {
         return false;
     }
+    /* A checkpoint waits for the log, and could then block the transactions. */
+    if (zab_is_ahead_of_slow_sync(r->zab)) {
+        return false;
+    }
     return dirty_count(r) >= r->config.checkpoint_records ||
            r->checkpoint.txns >=
                TXNS_PER_RECORD_MAX * (uint64_t)r->config.checkpoint_records ||

@@ -20,6 +20,7 @@ void space_set_memory(struct replica *r, const struct replica_memory *memory)
     config->restore_memory_max = memory->restore;
     config->writes_memory_max = memory->writes;
     config->backlog_max = memory->backlog;
+    config->ahead_memory_max = memory->ahead;
     config->checkpoint_memory_max = memory->checkpoint;
     config->replay_bytes = (uint32_t)memory->replay;
     config->missed_events_memory_max = memory->missed_events;

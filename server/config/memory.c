@@ -62,6 +62,7 @@ struct memory_budget memory_budget_get(const struct config *config)
             key_or(config->http_memory_max, clamp(total / 8, reply, UNLIMITED)),
         .writes = clamp(total / 32, MIB, UNLIMITED),
         .backlog = total / (total < LARGE_SERVER_BYTES ? 32 : 8),
+        .ahead = clamp(total / 32, MIB, 256 * MIB),
         .checkpoint = clamp(total / 64, 2 * MIB, 32 * MIB),
         .replay = config->replay_bytes_given
                       ? config->replay_bytes

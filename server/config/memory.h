@@ -24,8 +24,9 @@ struct memory_budget {
      * receive buffer. 0 selects the kernel's default. */
     uint64_t socket_send, socket_receive;
     uint64_t http;
-    uint64_t writes;     /* The uncommitted writes of the whole ensemble. */
-    uint64_t backlog;    /* A learner's unapplied transactions. */
+    uint64_t writes;  /* The uncommitted writes of the whole ensemble. */
+    uint64_t backlog; /* A learner's unapplied transactions. */
+    uint64_t ahead;   /* The transactions that are applied but not durable. */
     uint64_t checkpoint; /* The changes in one checkpoint. */
     uint64_t replay;
     uint64_t missed_events;

@@ -507,7 +507,7 @@ static void pass_redactions(struct history_thread *thread,
 void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica)
 {
-    zxid_t zxid = replica_applied_zxid(replica);
+    zxid_t zxid = replica_durable_zxid(replica);
 
     if (zxid != 0 && thread->history != NULL &&
         zxid != atomic_load_explicit(&thread->zxid, memory_order_relaxed)) {

@@ -16,6 +16,7 @@ static void apply_budget(struct loop *loop)
         .restore = budget->restore,
         .writes = budget->writes,
         .backlog = budget->backlog,
+        .ahead = budget->ahead,
         .checkpoint = budget->checkpoint,
         .replay = budget->replay,
         .missed_events = budget->missed_events,

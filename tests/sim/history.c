@@ -208,7 +208,7 @@ static bool can_be_asked(const struct server *server)
         return false;
     }
     inspect_point(server->replica, &point);
-    return point.whole && point.zxid == replica_applied_zxid(server->replica);
+    return point.whole && point.zxid == replica_durable_zxid(server->replica);
 }
 
 static void ask_one(struct histories *all, struct server *server)
@@ -219,7 +219,7 @@ static void ask_one(struct histories *all, struct server *server)
 
     /* After a restart a read-only server may be behind its index, which then
      * takes a later committed state for the present. */
-    if (die < 2 || replica_applied_zxid(server->replica) <
+    if (die < 2 || replica_durable_zxid(server->replica) <
                        all->mirrors[server->id].applied_max) {
         history_check_state(all, server, &history_identities[0]);
     } else if (die < 3) {

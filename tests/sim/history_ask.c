@@ -21,7 +21,7 @@ static struct mirror *mirror_of(const struct question *q)
 void history_advance_on(struct histories *all, struct server *server)
 {
     struct mirror *mirror = &all->mirrors[server->id];
-    zxid_t applied = replica_applied_zxid(server->replica);
+    zxid_t applied = replica_durable_zxid(server->replica);
 
     if (applied > mirror->applied_max) {
         mirror->applied_max = applied;
@@ -44,7 +44,7 @@ struct question question_make(struct histories *all, struct server *server,
         .server = server,
         .identity = identity,
         .request = request,
-        .now = past_at(&all->past, replica_applied_zxid(server->replica))};
+        .now = past_at(&all->past, replica_durable_zxid(server->replica))};
 }
 
 void question_fail(const struct question *q, const char *format, ...)

@@ -247,7 +247,7 @@ static bool has_committed_tree(struct sim *sim, const struct server *server,
     *zxid = point.zxid;
     return summary.serving && !sim_tree_is_corrupt(sim, server->id) &&
            point.whole && point.zxid != 0 &&
-           point.zxid == replica_applied_zxid(server->replica) &&
+           point.zxid == replica_durable_zxid(server->replica) &&
            point.zxid <= model_zxid(checker_model(sim->checker));
 }
 

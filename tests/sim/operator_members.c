@@ -74,7 +74,7 @@ static struct readiness find_readiness(struct sim *sim)
         return ready;
     }
     ready.epoch = zab_epoch(zab);
-    ready.applied = replica_applied_zxid(leader->replica);
+    ready.applied = replica_durable_zxid(leader->replica);
     ready.synchronizations = zab_counts(zab)->diffs + zab_counts(zab)->truncs +
                              zab_counts(zab)->snaps;
     ready.members = UINT64_C(1) << leader->number;
@@ -430,7 +430,7 @@ static void check_transfer(struct task *task)
 
     if (stayed_ready(task, successor) &&
         leader->number != successor->items[0].id &&
-        replica_applied_zxid(leader->replica) > task->zxid &&
+        replica_durable_zxid(leader->replica) > task->zxid &&
         zab_can_propose(server_zab(leader))) {
         sim_fail(task->sim,
                  "Operator: server %u has not transferred its leadership after "

@@ -31,6 +31,7 @@ static void config_draw(struct sim *sim)
 {
     static const uint32_t restart_waits[] = {0, 50, 100, 150,
                                              ZAB_WAIT_UNLIMITED};
+    static const uint32_t ahead_sizes[] = {0, 1, 4000};
     struct replica_config *config = &sim->config;
 
     if (draw_chance(sim, PRNG_SERVERS, 3)) {
@@ -73,6 +74,7 @@ static void config_draw(struct sim *sim)
     }
     /* Use the seed, because a draw would change all later draws. */
     config->zab.ticks_restart_wait = restart_waits[sim->options.seed % 5];
+    config->ahead_memory_max = ahead_sizes[sim->options.seed % 3];
 }
 
 static void config_make(struct sim *sim)

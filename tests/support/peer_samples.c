@@ -256,6 +256,8 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.has_health == b->vote.has_health &&
                    a->vote.disk_slow == b->vote.disk_slow &&
                    a->vote.disk_low == b->vote.disk_low &&
+                   a->vote.backlogged == b->vote.backlogged &&
+                   a->vote.applied == b->vote.applied &&
                    a->vote.sync_ms == b->vote.sync_ms;
         case PEER_FOLLOWER_INFO:
             return a->follower_info.voting == b->follower_info.voting &&

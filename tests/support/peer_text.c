@@ -54,6 +54,10 @@ static void put_vote(struct line *line, const struct peer_msg *msg)
     }
     line_printf(line, "%s%s", msg->vote.disk_slow ? " disk-slow" : "",
                 msg->vote.disk_low ? " disk-low" : "");
+    if (msg->vote.applied != 0) {
+        line_printf(line, " applied=0x%" PRIx64 "%s", msg->vote.applied,
+                    msg->vote.backlogged ? " backlogged" : "");
+    }
     if (msg->vote.sync_ms != 0) {
         line_printf(line, " sync=%" PRIu32 "ms", msg->vote.sync_ms);
     }

@@ -68,7 +68,7 @@ Test(replica_drain, started_requests_are_answered_and_no_others_start)
     peers_pass(&peers, 100);
     cr_assert(client->closed && client->lingers);
     cr_assert_eq(client->notice, RESUME_DRAINED);
-    cr_assert_eq(client->notice_zxid, replica_applied_zxid(rig->replica));
+    cr_assert_eq(client->notice_zxid, replica_durable_zxid(rig->replica));
     cr_assert(exists("/started") && !exists("/held"));
 }
 
@@ -231,5 +231,5 @@ Test(replica_drain, the_notice_follows_all_events_of_a_transaction)
     cr_assert_not(replica_is_disconnecting(rig->replica));
     cr_assert_eq(watcher->events, PARTS);
     cr_assert_eq(watcher->notice, RESUME_DRAINED);
-    cr_assert_eq(watcher->notice_zxid, replica_applied_zxid(rig->replica));
+    cr_assert_eq(watcher->notice_zxid, replica_durable_zxid(rig->replica));
 }

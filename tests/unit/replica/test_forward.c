@@ -119,12 +119,9 @@ Test(replica_forward, a_rejection_is_returned_in_zxid_order)
 
     peers_propose(&peers, &before);
     peers_propose(&peers, &behind);
-    peers_commit(&peers, z(3));
     peers_refuse(&peers, refused, ZK_NODE_EXISTS, z(3));
-    peers_commit(&peers, z(4));
     rig_expect(client, "");
-    /* Both transactions become durable, and are therefore applied, together. */
-    rig_settle(rig);
+    peers_commit(&peers, z(4)); /* Both transactions are applied together. */
     rig_expect(client, "1 create z3 -110\n2 getChildren z3 (a zookeeper)\n");
     rig_expect(other, "1 create z3 /a\n2 create z4 /b\n");
 }
@@ -237,10 +234,9 @@ Test(replica_forward, a_sync_waits_until_the_leaders_zxid_is_applied)
     rig_send(rig, other, request_create("/a", "", ZK_PERSISTENT));
     txn = peers_create(&peers, "/a");
     peers_propose(&peers, &txn);
-    peers_commit(&peers, z(3));
     peers_sync_reply(&peers, sync, z(3));
     rig_expect(client, "");
-    rig_settle(rig);
+    peers_commit(&peers, z(3));
     rig_expect(client, "1 sync z3 /\n2 exists z3 v0 c0\n");
 }
 

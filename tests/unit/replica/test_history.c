@@ -51,7 +51,7 @@ Test(replica_history, query_waits_for_earlier_writes_and_blocks_later_ones)
     rig_expect_log(&rig, "history conn=1 now=100000003");
     rig_expect(client, "1 create z3 /a\n");
     rig_make(&rig, other, "/c", "");
-    cr_expect_eq(replica_applied_zxid(rig.replica), 0x100000004);
+    cr_expect_eq(replica_durable_zxid(rig.replica), 0x100000004);
     answer(2);
     rig_expect(client, "2 history z3 outcome=0 zxid=0\n3 create z5 /b\n");
 }

@@ -102,7 +102,7 @@ static void expect_new_tree(void)
     cr_assert(rig->serving);
     cr_assert_eq(rig_view(rig).zxid, peers_last(&peers));
     cr_assert_eq(rig_view(rig).tree_digest, digest);
-    cr_assert_eq(replica_applied_zxid(rig->replica), peers_last(&peers));
+    cr_assert_eq(replica_durable_zxid(rig->replica), peers_last(&peers));
     /* The tree is the same after a restart, so no other data was stored. */
     rig_crash(rig, 0);
     rig_start(rig);

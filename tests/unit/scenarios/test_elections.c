@@ -111,26 +111,28 @@ Test(scenario_34, leader_that_crashes_with_a_stalled_disk_is_replaced)
     scenario_finish(sim);
 }
 
-/* A hung disk reports no error. The followers stay connected, but nothing is
- * committed. */
-Test(scenario_34, a_leader_whose_disk_hangs_steps_down)
+/* A hung disk reports no error. The followers commit without the leader. */
+Test(scenario_34, a_leader_whose_disk_hangs_keeps_serving)
 {
     struct sim *sim = scenario_start(3, 0, 2);
-    unsigned old = sim_leader(sim), leader;
+    unsigned leader = sim_leader(sim);
+    unsigned follower = scenario_other_server(sim, leader, 0);
 
-    scenario_connect(sim, 0, old);
-    scenario_connect(sim, 1, scenario_other_server(sim, old, 0));
-    sim_disk_hold(sim, old, true);
-    scenario_send(sim, 0, "create /a x");
-    leader = scenario_wait_other_leader(sim, old);
-    scenario_connect(sim, 1, leader);
-    scenario_create_znodes(sim, 1, "/n", 5);
-    scenario_run_ms(sim, 3000);
+    scenario_connect(sim, 0, leader);
+    scenario_connect(sim, 1, follower);
+    sim_disk_hold(sim, leader, true);
+    scenario_create_znodes(sim, 0, "/a", 5);
+    scenario_run_ms(sim, 30000);
+    scenario_create_znodes(sim, 0, "/b", 5);
+    scenario_create_znodes(sim, 1, "/c", 5);
     cr_expect_eq(sim_leader(sim), leader);
-    sim_disk_hold(sim, old, false);
-    scenario_wait_serving(sim, old);
+    /* The leader restarts without the writes that it has acknowledged. */
+    sim_crash(sim, leader);
+    sim_disk_hold(sim, leader, false);
+    sim_restart(sim, leader);
+    scenario_wait_serving(sim, leader);
     scenario_run_ms(sim, 20);
-    scenario_expect_same_txns(sim, old, leader);
+    scenario_expect_same_txns(sim, leader, follower);
     scenario_finish(sim);
 }
 

@@ -194,8 +194,8 @@ Test(golden_trace, rejected_write_between_two_commits_matches_the_trace)
     scenario_finish(sim);
 }
 
-/* The leader's disk lags, so one message announces three commits. The rejection
- * follows that message. */
+/* The followers acknowledge three writes together, so one message announces
+ * three commits. The rejection follows that message. */
 Test(golden_trace, rejected_write_after_batched_commits_matches_the_trace)
 {
     struct sim *sim = scenario_start(3, 0, 1);

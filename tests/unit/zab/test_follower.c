@@ -70,19 +70,32 @@ Test(zab_follower, follower_delivers_stored_proposals_up_to_the_committed_zxid)
     fixture_finish(f);
 }
 
-/* A quorum can commit without this follower, but the follower's checkpoint must
- * never be ahead of its log. */
-Test(zab_follower, committed_proposal_is_delivered_only_once_durable)
+Test(zab_follower,
+     committed_proposal_is_delivered_but_not_acked_before_its_sync)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
     leader_sends_type(f, PEER_COMMIT, 5, Z(5, 2));
-    cr_assert_eq(f->delivered, 0);
-    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
-    fixture_disk_step(f);
-    cr_assert_eq(f->delivered, Z(5, 1));
-    fixture_disk_step(f);
     cr_assert_eq(f->delivered, Z(5, 2));
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
+    cr_assert_null(fixture_message(f, PEER_ACK));
+    fixture_disk_step(f);
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 1));
+    fixture_finish(f);
+}
+
+Test(zab_follower, delivery_waits_for_the_disk_once_the_memory_is_used_up)
+{
+    begin();
+    fixture_input(
+        f, &(struct zab_input){.type = ZAB_IN_TICK, .ahead_memory_max = 600});
+    for (uint32_t i = 1; i <= 3; i++) {
+        leader_sends_records(f, PEER_PROPOSE, 5, Z(5, i), 1);
+        leader_sends_type(f, PEER_COMMIT, 5, Z(5, i));
+    }
+    cr_assert_eq(f->delivered, Z(5, 2));
+    fixture_disk_step(f);
+    cr_assert_eq(f->delivered, Z(5, 3));
     fixture_finish(f);
 }
 
@@ -206,15 +219,14 @@ Test(zab_follower,
     fixture_finish(f);
 }
 
-Test(zab_follower,
-     observer_delivers_transactions_from_inform_messages_once_durable)
+Test(zab_follower, observer_delivers_transactions_from_inform_messages)
 {
     fixture_init_observer(f);
     run_to_following(f, 5);
     leader_sends_records(f, PEER_INFORM, 5, Z(5, 1), 2);
-    cr_assert_eq(f->delivered, 0);
-    fixture_settle(f);
     cr_assert_eq(f->delivered, Z(5, 2));
+    cr_assert_null(fixture_message(f, PEER_ACK));
+    fixture_settle(f);
     cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 2));
     cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_OBSERVER_INFORMED], 1);
     fixture_finish(f);

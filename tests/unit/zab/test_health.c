@@ -130,34 +130,99 @@ Test(zab_health, disk_is_declared_hung_sooner_if_another_disk_is_fast)
     finish();
 }
 
-Test(zab_health, one_slow_disk_causes_at_most_one_leader_change)
+/* Makes a server's memory for running ahead run out with the first write. */
+static void limit_running_ahead(unsigned id)
+{
+    net.servers[id].zab->ahead_memory_max = 1;
+}
+
+/* Checks that every server delivers a write at once. */
+static void expect_fast_write_everywhere(void)
+{
+    zxid_t zxid = net_propose(&net, net_leader(&net));
+
+    net_settle(&net);
+    for (unsigned id = 1; id <= net.count; id++) {
+        cr_assert(net_serving(&net, id));
+        cr_assert(net_has_delivered(&net, id, zxid));
+    }
+}
+
+static unsigned count_voters_up(void)
+{
+    const struct zab *zab = net.servers[net_leader(&net)].zab;
+
+    return (unsigned)__builtin_popcountll(zab_get_voter_status(zab).up);
+}
+
+Test(zab_health, one_slow_or_frozen_disk_delays_no_server)
 {
     static const uint32_t times[] = {3, 5, 45, SECOND + 5, 8 * SECOND, FROZEN};
 
     for (unsigned i = 0; i < 6 * 3; i++) {
-        unsigned leader = start(3, i), slow = 1 + i % 3;
-
-        set_sync_time(slow, times[i / 3]);
-        run(7 * SECOND, 10);
-        expect_fast_write();
-        run(30 * SECOND, 10);
-        expect_fast_write();
-        cr_expect_eq(net.reigns_count, slow == leader ? 2 : 1);
+        start(3, i);
+        set_sync_time(1 + i % 3, times[i / 3]);
+        for (unsigned second = 0; second < 70; second++) {
+            run(SECOND, 25);
+            expect_fast_write_everywhere();
+        }
+        cr_expect_eq(net.reigns_count, 1);
         finish();
     }
 }
 
-Test(zab_health, a_leader_with_a_frozen_disk_hands_over_after_a_single_write)
+Test(zab_health, a_voter_with_a_frozen_disk_is_not_counted_as_up)
+{
+    for (unsigned id = 1; id <= 3; id++) {
+        start(3, 1);
+        set_sync_time(id, FROZEN);
+        run(4 * SECOND, 4 * SECOND);
+        cr_expect_eq(count_voters_up(), 2);
+        cr_expect(zab_disk_hangs(net.servers[id].zab));
+        set_sync_time(id, 0);
+        run(1, 0);
+        cr_expect_eq(count_voters_up(), 3);
+        finish();
+    }
+}
+
+Test(zab_health, a_leader_that_cannot_run_ahead_hands_over_at_once)
+{
+    unsigned old = start(3, 1);
+
+    limit_running_ahead(old);
+    set_sync_time(old, FROZEN);
+    run(SECOND * 2 / 5, 1);
+    cr_assert_neq(net_leader(&net), old);
+    cr_expect_eq(net_marks(&net, ZAB_MARK_SUCCESSOR), 1);
+    expect_fast_write();
+    finish();
+}
+
+Test(zab_health, a_leader_that_cannot_run_ahead_hands_over_without_more_writes)
 {
     unsigned old = start(3, 1);
     zxid_t zxid;
 
-    set_sync_time(old, FROZEN);
+    limit_running_ahead(old);
+    set_sync_time(old, 2 * SECOND);
+    expect_fast_write();
     zxid = net_propose(&net, old);
-    run(4 * SECOND, 0);
+    run(SECOND * 18 / 10, 0);
     cr_assert_neq(net_leader(&net), old);
     cr_expect(net_has_delivered(&net, net_leader(&net), zxid));
-    cr_expect_eq(net_marks(&net, ZAB_MARK_SUCCESSOR), 1);
+    finish();
+}
+
+Test(zab_health, a_slow_leader_that_cannot_run_ahead_hands_over)
+{
+    unsigned old = start(3, 1);
+
+    limit_running_ahead(old);
+    set_sync_time(old, SECOND / 4);
+    run(SECOND * 15 / 10, 2);
+    cr_assert_neq(net_leader(&net), old);
+    expect_fast_write();
     finish();
 }
 
@@ -172,30 +237,6 @@ Test(zab_health, occasional_slow_syncs_do_not_move_the_leader)
         run(SECOND, SECOND);
     }
     cr_expect_eq(net.reigns_count, 1);
-    finish();
-}
-
-Test(zab_health, a_leader_hands_over_during_a_stall_of_two_seconds)
-{
-    unsigned old = start(3, 1);
-    zxid_t zxid;
-
-    set_sync_time(old, 2 * SECOND);
-    zxid = net_propose(&net, old);
-    run(SECOND * 18 / 10, 0);
-    cr_assert_neq(net_leader(&net), old);
-    cr_expect(net_has_delivered(&net, net_leader(&net), zxid));
-    finish();
-}
-
-Test(zab_health, a_leader_with_syncs_of_200_ms_hands_over_after_about_a_second)
-{
-    unsigned old = start(3, 1);
-
-    set_sync_time(old, SECOND / 5);
-    run(SECOND * 15 / 10, 2);
-    cr_assert_neq(net_leader(&net), old);
-    expect_fast_write();
     finish();
 }
 
@@ -221,7 +262,9 @@ Test(zab_health, the_leader_stays_if_all_disks_freeze_after_the_acks)
 {
     unsigned leader = start(3, 1);
 
+    limit_running_ahead(leader);
     set_sync_time(leader, FROZEN);
+    expect_fast_write();
     cr_assert_neq(net_propose(&net, leader), 0);
     net_settle(&net);
     set_all_sync_times(FROZEN);
@@ -249,37 +292,128 @@ Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_recover)
     finish();
 }
 
-Test(zab_health, the_leader_hands_over_if_only_the_other_disks_recover)
+Test(zab_health, the_leader_continues_if_only_the_other_disks_recover)
 {
-    unsigned old = start(3, 1);
+    unsigned leader = start(3, 1);
 
     set_all_sync_times(FROZEN);
-    cr_assert_neq(net_propose(&net, old), 0);
+    cr_assert_neq(net_propose(&net, leader), 0);
     run(30 * SECOND, 0);
     set_all_sync_times(0);
-    set_sync_time(old, FROZEN);
+    set_sync_time(leader, FROZEN);
     run(6 * SECOND, 0);
-    cr_assert_neq(net_leader(&net), old);
+    expect_fast_write_everywhere();
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+/* Runs the ensemble with a write per tick. One server gets the given tick. */
+static void run_with_tick(unsigned id, struct zab_input tick, unsigned ticks)
+{
+    tick.type = ZAB_IN_TICK;
+    for (; ticks > 0; ticks--) {
+        if (net_leader(&net) != 0) {
+            (void)net_propose(&net, net_leader(&net));
+        }
+        net_input(&net, id, &tick);
+        net.servers[id].paused = true;
+        net_tick(&net);
+        net.servers[id].paused = false;
+        net_settle(&net);
+    }
+}
+
+/* Returns the tick of a server that stops applying transactions now. */
+static struct zab_input stop_applying(unsigned id)
+{
+    expect_fast_write_everywhere();
+    return (struct zab_input){.applied = net.servers[id].zab->delivered};
+}
+
+Test(zab_health, a_blocked_checkpoint_causes_a_handover_only_if_writes_wait)
+{
+    unsigned old = start(3, 1);
+    struct zab_input tick = {.checkpoint_blocked = true};
+
+    run_with_tick(old, tick, 15 * SECOND);
+    cr_expect_eq(net.reigns_count, 1);
+    tick.applied = stop_applying(old).applied;
+    run_with_tick(old, tick, SECOND / 2);
+    cr_expect_neq(net_leader(&net), old);
     expect_fast_write();
     finish();
 }
 
-Test(zab_health, a_leader_with_a_blocked_checkpoint_thread_hands_over)
+Test(zab_health, a_leader_that_applies_slowly_hands_over_to_its_only_follower)
 {
-    unsigned old = start(3, 1);
+    unsigned old = start(3, 1), absent = old % 3 + 1;
+    struct zab_input tick = stop_applying(old);
 
-    /* Replace the ticks of the leader. */
-    for (unsigned tick = 0; tick < 5 * SECOND; tick++) {
-        net_input(&net, old,
-                  &(struct zab_input){.type = ZAB_IN_TICK,
-                                      .checkpoint_blocked = true});
-        net.servers[old].paused = true;
-        net_tick(&net);
-        net.servers[old].paused = false;
-        net_settle(&net);
-    }
+    net_crash(&net, absent);
+    run_with_tick(old, tick, 2 * SECOND);
+    cr_expect_eq(net.reigns_count, 1);
+    run_with_tick(old, tick, 20 * SECOND);
+    cr_expect_eq(net.reigns_count, 2);
     cr_expect_neq(net_leader(&net), old);
     expect_fast_write();
+    finish();
+}
+
+Test(zab_health, a_follower_that_applies_slowly_does_not_become_the_leader)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        unsigned old = start(3, 1), slow = (old + i % 2) % 3 + 1;
+        struct zab_input tick = stop_applying(slow);
+
+        run_with_tick(slow, tick, 2 * SECOND);
+        if (i < 2) {
+            net_input(&net, old, &(struct zab_input){.type = ZAB_IN_RESIGN});
+        } else {
+            net_crash(&net, old);
+        }
+        run_with_tick(slow, tick, SECOND);
+        cr_assert_eq(net.reigns_count, 2);
+        cr_expect_neq(net.reigns[1].leader, slow);
+        finish();
+    }
+}
+
+Test(zab_health, a_follower_that_applies_slowly_leaves_until_it_is_needed)
+{
+    unsigned leader = start(3, 1), slow = leader % 3 + 1;
+    struct zab_input tick = stop_applying(slow);
+
+    run_with_tick(slow, tick, 9 * SECOND);
+    cr_expect(net_serving(&net, slow));
+    cr_expect_eq(zab_client_advice(net.servers[slow].zab), ZAB_ADVICE_MOVE);
+    run_with_tick(slow, tick, 2 * SECOND);
+    for (unsigned i = 0; i < 30 * SECOND; i++) {
+        cr_assert_not(net_serving(&net, slow));
+        run_with_tick(slow, tick, 1);
+    }
+    net_crash(&net, slow % 3 + 1);
+    run_with_tick(slow, tick, SECOND);
+    cr_expect_eq(net.reigns_count, 1);
+    expect_fast_write();
+    finish();
+}
+
+Test(zab_health, a_pause_of_all_disks_disconnects_no_lagging_follower)
+{
+    unsigned follower = start(3, 1) % 3 + 1;
+
+    limit_running_ahead(follower);
+    set_sync_time(follower, FROZEN);
+    run(SECOND / 5, 1);
+    set_all_sync_times(FROZEN);
+    for (unsigned i = 0; i < 40; i++) {
+        run(SECOND, SECOND);
+        cr_assert(net_all_serve(&net));
+    }
+    set_all_sync_times(0);
+    set_sync_time(follower, FROZEN);
+    run(SECOND / 2, 1);
+    cr_assert(net_all_serve(&net));
     finish();
 }
 
@@ -313,9 +447,10 @@ Test(zab_health, leadership_transfers_back_off_if_every_leader_becomes_slow)
     start(3, 1);
     for (unsigned i = 0; i < 300; i++) {
         for (unsigned id = 1; id <= 3; id++) {
-            set_sync_time(id, net_role(&net, id) == ZAB_LEADING ? 10 : 0);
+            limit_running_ahead(id);
+            set_sync_time(id, net_role(&net, id) == ZAB_LEADING ? 15 : 0);
         }
-        run(SECOND, SECOND / 2);
+        run(SECOND, 5);
     }
     /* Without the backoff, there would be a transfer every few seconds. */
     cr_expect_gt(net.reigns_count, 3);
@@ -323,15 +458,16 @@ Test(zab_health, leadership_transfers_back_off_if_every_leader_becomes_slow)
     finish();
 }
 
-Test(zab_health, a_follower_with_a_frozen_disk_stops_serving)
+Test(zab_health, a_follower_stops_serving_once_it_cannot_run_ahead)
 {
     unsigned follower = start(3, 1) % 3 + 1;
 
     set_sync_time(follower, FROZEN);
-    run(9 * SECOND, 10);
+    run(20 * SECOND, 10);
     cr_expect(net_serving(&net, follower));
-    run(2 * SECOND, 10);
-    cr_expect_str_eq(zab_phase_name(net.servers[follower].zab), "election");
+    limit_running_ahead(follower);
+    run(SECOND / 2, 1);
+    cr_expect_not(net_serving(&net, follower));
     finish();
 }
 
@@ -585,19 +721,16 @@ Test(zab_advice, a_follower_with_a_frozen_disk_advises_a_move)
     finish_with_all_staying();
 }
 
-Test(zab_advice, a_leader_with_a_bad_disk_advises_a_move_after_the_handover)
+Test(zab_advice, a_leader_with_a_bad_disk_advises_a_move)
 {
     for (unsigned frozen = 0; frozen < 2; frozen++) {
-        unsigned old = start(3, 1);
+        unsigned leader = start(3, 1);
 
-        set_sync_time(old, frozen ? FROZEN : SECOND / 2);
-        for (unsigned tick = 0; net_role(&net, old) == ZAB_LEADING; tick++) {
-            cr_assert_lt(tick, 10 * SECOND);
-            cr_assert_eq(count_advice(ZAB_ADVICE_MOVE), 0);
-            run(1, 1);
-        }
-        run(SECOND / 5, 1);
-        expect_move_only_from(old);
+        set_sync_time(leader, frozen ? FROZEN : SECOND / 2);
+        run_without_moves(SECOND, 1);
+        run(SECOND + SECOND / 5, 1);
+        cr_assert_eq(net_leader(&net), leader);
+        expect_move_only_from(leader);
         finish_with_all_staying();
     }
 }

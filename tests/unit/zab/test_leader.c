@@ -13,7 +13,7 @@ static void lead(struct fixture *f, unsigned voters, unsigned observers,
     fixture_lead(f, learners);
 }
 
-Test(zab_leader, commit_requires_a_quorum_and_the_leaders_own_disk)
+Test(zab_leader, commit_requires_a_quorum_of_disks)
 {
     struct fixture f;
 
@@ -21,11 +21,10 @@ Test(zab_leader, commit_requires_a_quorum_and_the_leaders_own_disk)
     fixture_propose(&f, 10);
     peer_ack(&f, 2, Z(4, 1));
     peer_ack(&f, 3, Z(4, 1));
-    peer_ack(&f, 4, Z(4, 1));
-    /* The leader has not stored it yet. */
+    /* The leader does not count, because it has not stored the record yet. */
     cr_assert_eq(zab_committed(f.zab), Z(3, 5));
-    fixture_write_all(&f);
-    cr_assert_eq(zab_committed(f.zab), Z(4, 1));
+    peer_ack(&f, 4, Z(4, 1));
+    cr_assert_eq(f.delivered, Z(4, 1));
     fixture_propose(&f, 10);
     fixture_propose(&f, 10);
     fixture_write_all(&f);

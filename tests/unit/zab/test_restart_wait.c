@@ -5,6 +5,7 @@
 
 #include "base/array_size.h"
 #include "tests/unit/zab/restart_fixture.h"
+#include "zab/zab_internal.h"
 
 Test(zab_restart_wait, voter_with_a_stale_disk_waits_for_the_absent_voter)
 {
@@ -87,21 +88,27 @@ Test(zab_restart_wait, a_restart_with_one_voter_down_does_not_wait)
     }
 }
 
+/* The voter may still be serving, may be trying to rejoin, or may abstain. */
 Test(zab_restart_wait, voter_with_a_hung_disk_does_not_delay_a_restart)
 {
-    begin(3);
-    net.servers[third].disk_held = true;
-    for (unsigned ticks = 0; net_serving(&net, third); ticks++) {
-        cr_assert_lt(ticks, 10 * WAIT);
-        (void)net_propose(&net, leader);
-        net_run(&net, 10);
+    for (unsigned variant = 0; variant < 4; variant++) {
+        begin(3);
+        net.servers[third].disk_held = true;
+        if (variant >= 2) {
+            net.servers[third].zab->ahead_memory_max = 1;
+        }
+        for (unsigned i = 0; i < (variant % 2 == 0 ? 20 : WAIT); i++) {
+            (void)net_propose(&net, leader);
+            net_run(&net, 10);
+        }
+        cr_assert_eq(net_serving(&net, third), variant < 2);
+        stop(follower);
+        net_start(&net, follower);
+        net_run(&net, ELECTION);
+        cr_assert(net_serving(&net, follower), "variant %u", variant);
+        net.servers[third].disk_held = false;
+        finish();
     }
-    stop(follower);
-    net_start(&net, follower);
-    net_run(&net, ELECTION);
-    cr_assert(net_serving(&net, follower));
-    net.servers[third].disk_held = false;
-    finish();
 }
 
 Test(zab_restart_wait, running_voter_resyncs_a_voter_with_a_stale_disk)
