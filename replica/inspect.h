@@ -72,8 +72,10 @@ struct inspect_server {
     bool disk_low;
     bool disk_slow;  /* See zab_disk_is_slow(). */
     bool disk_hangs; /* See zab_disk_hangs(). */
+    bool log_behind; /* See zab_log_is_behind(). */
     enum zab_advice client_advice;
     uint32_t disk_sync_latency_ms; /* See zab_sync_latency_ms(). */
+    uint64_t unstored_bytes;       /* See zab_ahead_bytes(). */
     /* The memory of the tree, and this server's own limit on that memory. */
     uint64_t tree_memory, tree_memory_max;
     bool limits_open; /* True if quotas exist and any client may change them. */

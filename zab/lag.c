@@ -105,14 +105,14 @@ uint64_t lag_ticks(const struct zab *zab, const struct zab_peer *learner)
     return learner_age_after(zab, learner, applied);
 }
 
-bool lag_log_is_behind(const struct zab *zab)
+bool zab_log_is_behind(const struct zab *zab)
 {
     return age_after(zab, zab->stored) >= HUNG_TICKS;
 }
 
 uint64_t lag_servers_with_hung_disks(const struct zab *zab)
 {
-    uint64_t found = lag_log_is_behind(zab) ? zab_bit(zab->self) : 0;
+    uint64_t found = zab_log_is_behind(zab) ? zab_bit(zab->self) : 0;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *learner = &zab->peers[i];

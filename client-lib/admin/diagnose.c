@@ -204,6 +204,20 @@ static void report_dispute(struct server_state *state)
         "docs/operate/recovery.md, \"Repair servers that have different data\"";
 }
 
+/* Returns true if the leader counts fewer voters than a majority, or still
+ * counts itself, which means that no commit has overtaken its disk. */
+static bool writes_wait_for_hung_disk(const struct server_state *leader)
+{
+    const struct server_ids *up = &leader->synced_voters;
+
+    for (size_t i = 0; i < up->count; i++) {
+        if (up->items[i] == leader->number) {
+            return true;
+        }
+    }
+    return up->count == 0 || 2 * leader->voters_up <= leader->voters;
+}
+
 /* Records the server's most serious problem, unless it already has one. */
 static void diagnose_problem(struct server_state *state,
                              const struct server_state *leader,
@@ -215,7 +229,8 @@ static void diagnose_problem(struct server_state *state,
     if (state->disk_hangs) {
         /* This is also the reason why such a server does not serve. */
         set_problem(state,
-                    state == leader || state->role == SERVER_ROLE_STANDALONE
+                    (state == leader && writes_wait_for_hung_disk(leader)) ||
+                            state->role == SERVER_ROLE_STANDALONE
                         ? "the disk is not responding: writes are blocked"
                         : "the disk is not responding",
                     "check the disk's load and health (iostat -x, smartctl)");

@@ -190,6 +190,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="CorralArchiveGap", severity="warning"}', value: 1}
 
+  - name: a disk hangs
+    interval: 1m
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x20}
+      - {series: 'corral_disk_hangs{job="corral", instance="1"}', values: 0x10 1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="CorralDiskHangs", severity="critical"}', value: 1}
+
   - name: the disk becomes slow
     interval: 1m
     input_series:

@@ -97,6 +97,17 @@ groups:
           summary: >-
             A TLS certificate of {{ $labels.instance }} expires in {{ $value }}
             days
+      - alert: CorralDiskHangs
+        # Advice: A server's [disk is not
+        # responding](../operate/server.md#slow-disk). Repair the disk, and stop
+        # no other voter until then.
+        expr: corral_disk_hangs == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }} is not responding and stores no
+            new writes
       - alert: CorralDiskFull
         # Advice: A server is
         # [low on disk space](../operate/server.md#full-disk), so writes may be

@@ -81,6 +81,17 @@ static void check_disk(const struct admin_job *job,
     }
 }
 
+/* A server whose log is behind keeps serving, but an update of the ensemble
+ * must not count on its vote. */
+static void check_stored(const struct inspect_server *server,
+                         struct health_check *check)
+{
+    if (server->log_behind) {
+        (void)snprintf(check->problem, sizeof(check->problem),
+                       "the disk has not stored the recent commits");
+    }
+}
+
 static void check_import(const struct admin_job *job,
                          struct health_check *check)
 {
@@ -164,11 +175,9 @@ bool admin_livez(struct admin_job *job, struct buf *out)
 
 bool admin_readyz(struct admin_job *job, struct buf *out)
 {
-    struct health_check checks[] = {{.name = "quorum"},
-                                    {.name = "caught_up"},
-                                    {.name = "disk"},
-                                    {.name = "shutdown"},
-                                    {.name = "import"}};
+    struct health_check checks[] = {{.name = "quorum"}, {.name = "caught_up"},
+                                    {.name = "disk"},   {.name = "shutdown"},
+                                    {.name = "import"}, {.name = "stored"}};
     struct inspect_server server;
 
     admin_inspect_server(job, &server);
@@ -177,6 +186,7 @@ bool admin_readyz(struct admin_job *job, struct buf *out)
     check_disk(job, &server, &checks[2]);
     check_shutdown(&server, &checks[3]);
     check_import(job, &checks[4]);
+    check_stored(&server, &checks[5]);
     print_checks(job, "readyz", checks, ARRAY_SIZE(checks), out);
     return true;
 }

@@ -182,6 +182,8 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, METRIC_disk_free_bytes, job->view.disk_free_bytes);
     metric(to, METRIC_disk_low, server->disk_low ? 1 : 0);
     metric(to, METRIC_disk_slow, server->disk_slow ? 1 : 0);
+    metric(to, METRIC_corral_disk_hangs, server->disk_hangs ? 1 : 0);
+    metric(to, METRIC_corral_unstored_bytes, server->unstored_bytes);
     metric(to, METRIC_disk_sync_latency_ms, server->disk_sync_latency_ms);
     metric(to, METRIC_tree_memory_bytes, server->tree_memory);
     metric(to, METRIC_tree_memory_max_bytes, server->tree_memory_max);

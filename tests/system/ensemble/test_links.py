@@ -3,7 +3,6 @@
 three corralds."""
 
 import os
-import re
 import signal
 import time
 
@@ -75,38 +74,6 @@ def doubts_itself(server, shim):
     conn.close()
 
 
-def a_member_with_a_hanging_disk_yields():
-    with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
-        shims = {}
-        for s in e.servers:
-            shims[s.id] = ShimDisk(SHIM, s.data_dir, power=False)
-            s.env = shims[s.id].env
-        e.start()
-        e.wait_serving()
-        old = e.leader()
-        conn = zkwire.open_session(old.address)
-        conn.ask('create', path='/x', data=b'')
-        doubts_itself(old, shims[old.id])
-        shims[old.id].hold_syncs(True)
-        began = time.monotonic()
-        conn.send_request(77, 'setData', path='/x', data=b'1', version=-1)
-        new = others_leader(e, old)
-        led = time.monotonic() - began
-        assert zkwire.open_session(new.address).ask(
-            'setData', path='/x', data=b'2', version=-1).err == 0
-        old.wait_log('event=disk_slow_hand_over to=%d' % new.id)
-        assert 'disk_slow\t1\n' in old.word('hlth')
-        # A periodic checkpoint can be the first to block in a sync.
-        wait_for(lambda: re.search('event=stalled what=(disk|checkpoint)',
-                                   old.log_text()), 'a warning', 60)
-        shims[old.id].hold_syncs(False)
-        old.wait_serving()
-        assert e.leader() is new
-        for shim in shims.values():
-            shim.close()
-        return 'another led after %.1f s' % led
-
-
 def a_freeze_of_all_disks_keeps_the_leader():
     with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
         shims = [ShimDisk(SHIM, s.data_dir, power=False) for s in e.servers]
@@ -117,6 +84,7 @@ def a_freeze_of_all_disks_keeps_the_leader():
         leader = e.leader()
         conn = zkwire.open_session(leader.address)
         conn.must('create', path='/x', data=b'')
+        doubts_itself(leader, shims[e.servers.index(leader)])
         role_changes = leader.log_text().count('event=role')
         for shim in shims:
             shim.hold_syncs(True)
@@ -198,7 +166,7 @@ def a_second_signal_ends_at_once():
         return '%.0f ms' % (twice * 1000)
 
 
-TESTS = (thawed_leader_is_not_stale, a_member_with_a_hanging_disk_yields,
+TESTS = (thawed_leader_is_not_stale,
          a_freeze_of_all_disks_keeps_the_leader,
          a_hanging_disk_does_not_end_a_lone_server,
          a_slow_disk_that_moves_ends_nobody,

@@ -176,7 +176,7 @@ Test(server_admin_json, readyz_lists_the_failed_checks)
     ready.verbose = "";
     expect(&ready, 200,
            "[+]quorum ok\n[+]caught_up ok\n[+]disk ok\n[+]shutdown "
-           "ok\n[+]import ok\n"
+           "ok\n[+]import ok\n[+]stored ok\n"
            "readyz check passed\n");
     ready.verbose = NULL;
     fake.server.serving = false;
@@ -186,12 +186,12 @@ Test(server_admin_json, readyz_lists_the_failed_checks)
            "[-]quorum failed: no quorum: too few voters are reachable\n"
            "[-]caught_up failed: 20001 transactions behind\n"
            "[-]disk failed: low disk space, writes are rejected: 0 MB free\n"
-           "[+]shutdown ok\n[+]import ok\nreadyz check failed\n");
+           "[+]shutdown ok\n[+]import ok\n[+]stored ok\nreadyz check failed\n");
     ready.exclude = "caught_up";
     expect(&ready, 503,
            "[-]quorum failed: no quorum: too few voters are reachable\n"
            "[-]disk failed: low disk space, writes are rejected: 0 MB free\n"
-           "[+]shutdown ok\n[+]import ok\nreadyz check failed\n");
+           "[+]shutdown ok\n[+]import ok\n[+]stored ok\nreadyz check failed\n");
     fake.server.serving = true;
     fake.server.zxid_committed = fake.server.zxid;
     ready.exclude = "disk";
