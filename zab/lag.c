@@ -126,19 +126,37 @@ uint64_t lag_servers_with_hung_disks(const struct zab *zab)
     return found;
 }
 
-bool lag_learner_is_dispensable(const struct zab *zab,
-                                const struct zab_peer *learner)
-{
-    uint64_t others = (zab_synced_learners(zab) | zab_bit(zab->self)) &
-                      ~zab_bit((size_t)(learner - zab->peers)) &
-                      ~lag_servers_with_hung_disks(zab);
-
-    return !learner->voter || leader_has_quorum_contact(zab, ~others);
-}
-
 uint64_t zab_lag_limit_ticks(const struct zab *zab)
 {
     return max_size(zab->config.ticks_disk_max, LIMIT_MIN_TICKS);
+}
+
+/* Returns true if the learner stores proposals and applies commits in time. */
+static bool keeps_up(const struct zab *zab, const struct zab_peer *learner)
+{
+    bool stalled = learner->health.slow &&
+                   learner->sync.acked < learner->sync.sent &&
+                   zab->ticks - learner->sync.progressed >= HUNG_TICKS;
+
+    return !stalled && lag_ticks(zab, learner) <= zab_lag_limit_ticks(zab) / 2;
+}
+
+bool lag_learner_is_dispensable(const struct zab *zab,
+                                const struct zab_peer *learner)
+{
+    uint64_t synced = zab_synced_learners(zab), others = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if ((synced & zab_bit(i)) != 0 && &zab->peers[i] != learner &&
+            keeps_up(zab, &zab->peers[i])) {
+            others |= zab_bit(i);
+        }
+    }
+    if (zab->disk.log_ops.count == 0 ||
+        zab->ticks - zab->disk.moved < HUNG_TICKS) {
+        others |= zab_bit(zab->self);
+    }
+    return !learner->voter || leader_has_quorum_contact(zab, ~others);
 }
 
 static bool lag_is_limited(const struct zab *zab,

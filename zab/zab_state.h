@@ -318,6 +318,8 @@ struct zab_health {
     /* Number of ticks for which a quorum has been much faster than this
      * server. */
     uint64_t lagging_ticks;
+    /* Number of ticks for which some voter has had a much smaller lag. */
+    uint64_t outpaced_ticks;
     /* Tick before which this server does not give up leadership again, and the
      * length of that backoff period. */
     uint64_t backoff_until, backoff_ticks;

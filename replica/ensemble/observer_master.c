@@ -321,6 +321,10 @@ static void drop_added_and_removed_observers(struct replica *r)
 
 void observer_master_tick(struct replica *r)
 {
+    if (r->observer_master->zab != NULL && zab_log_is_behind(r->zab) &&
+        zab_reads_for_learner(r->observer_master->zab)) {
+        observer_master_stop(r, "the observer master's disk is not responding");
+    }
     if (r->observer_master->zab != NULL) {
         drop_added_and_removed_observers(r);
         step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_TICK});

@@ -32,8 +32,10 @@ void submit_zab_store_op(struct replica *r, struct store_op *op)
 {
     op->acl_records = op->type == STORE_READ_SNAP;
     /* A replay that outruns the checkpoints must wait for them, because the
-     * transactions would otherwise accumulate in memory. */
+     * transactions would otherwise accumulate in memory. An observer master's
+     * read must not overtake the append of the record that it needs. */
     op->urgent = op->type == STORE_READ_LOG &&
+                 op->zxid < zab_stored_zxid(r->zab) &&
                  (op->reader_id != r->self_id ||
                   r->route.queued_bytes <= r->config.backlog_max / 2);
     /* A copy of this server's data cannot confirm that data (dispute.c). */

@@ -222,11 +222,16 @@ static void run_query(struct history_thread *thread,
     } else if (answered) {
         mailbox_put(&thread->replies, &message->link);
     } else {
+        /* The zxid of a query can be applied before it is stored. */
+        bool waits_for_log = message->question.now > atomic_load(&thread->zxid);
+
         message->progress = history_last_progress(thread->history);
         mailbox_put(&thread->queries, &message->link);
         publish_status(thread);
         if (thread->status.state != HISTORY_ON) {
             (void)poll(NULL, 0, STORE_WAIT_MS);
+        } else if (waits_for_log) {
+            (void)poll(NULL, 0, 1);
         }
     }
 }

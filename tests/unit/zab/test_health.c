@@ -378,7 +378,7 @@ Test(zab_health, a_follower_that_applies_slowly_does_not_become_the_leader)
     }
 }
 
-Test(zab_health, a_follower_that_applies_slowly_leaves_until_it_is_needed)
+static void expect_slow_follower_to_return(bool crashes)
 {
     unsigned leader = start(3, 1), slow = leader % 3 + 1;
     struct zab_input tick = stop_applying(slow);
@@ -391,9 +391,58 @@ Test(zab_health, a_follower_that_applies_slowly_leaves_until_it_is_needed)
         cr_assert_not(net_serving(&net, slow));
         run_with_tick(slow, tick, 1);
     }
-    net_crash(&net, slow % 3 + 1);
-    run_with_tick(slow, tick, SECOND);
+    if (crashes) {
+        net_crash(&net, slow % 3 + 1);
+    } else {
+        set_sync_time(slow % 3 + 1, FROZEN);
+    }
+    run_with_tick(slow, tick, crashes ? SECOND : 4 * SECOND);
     cr_expect_eq(net.reigns_count, 1);
+    expect_fast_write();
+    finish();
+}
+
+Test(zab_health, a_follower_that_applies_slowly_leaves_until_it_is_needed)
+{
+    expect_slow_follower_to_return(true);
+    expect_slow_follower_to_return(false);
+}
+
+/* The followers finish a second before the leader. */
+Test(zab_health, a_transaction_that_takes_long_everywhere_changes_no_role)
+{
+    unsigned leader = start(3, 1);
+    struct zab_input tick = stop_applying(leader);
+
+    expect_fast_write_everywhere();
+    tick.type = ZAB_IN_TICK;
+    for (unsigned i = 0; i < 16 * SECOND; i++) {
+        for (unsigned id = 1; id <= 3; id++) {
+            net_input(&net, id,
+                      id == leader || i < 15 * SECOND
+                          ? &tick
+                          : &(struct zab_input){.type = ZAB_IN_TICK});
+            net_settle(&net);
+        }
+        cr_assert(net_all_serve(&net));
+    }
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, a_leader_with_a_frozen_disk_leaves_if_a_learner_needs_its_log)
+{
+    unsigned old = start(5, 1), late = old % 5 + 1;
+
+    net_crash(&net, late);
+    net.servers[old].zab->config.history_bytes_max = 1;
+    run(SECOND, 1);
+    set_sync_time(old, FROZEN);
+    run(20 * SECOND, 10);
+    cr_assert_eq(net_leader(&net), old);
+    net_start(&net, late);
+    run(3 * SECOND, 10);
+    cr_expect(net_serving(&net, late));
     expect_fast_write();
     finish();
 }
