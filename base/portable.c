@@ -100,6 +100,21 @@ int portable_thread_create(pthread_t *thread, void *(*run)(void *arg),
     return err;
 }
 
+void portable_use_small_stacks(void)
+{
+#ifdef __GLIBC__
+    pthread_attr_t attributes;
+
+    /* After an error, threads merely keep the default size. */
+    if (pthread_attr_init(&attributes) == 0) {
+        if (pthread_attr_setstacksize(&attributes, STACK_SIZE_MIN) == 0) {
+            (void)pthread_setattr_default_np(&attributes);
+        }
+        (void)pthread_attr_destroy(&attributes);
+    }
+#endif
+}
+
 int portable_cond_init_monotonic(pthread_cond_t *cond)
 {
     pthread_condattr_t attributes;

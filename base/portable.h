@@ -54,6 +54,10 @@ int portable_sem_wait_until(sem_t *semaphore, const struct timespec *deadline);
  * it. Returns the length, which is 0 if the C library has no backtraces. */
 size_t portable_backtrace(char *text, size_t size);
 
+/* Gives all future threads, including those of libraries, the smallest stack
+ * that portable_thread_create() allows. Only glibc needs this. */
+void portable_use_small_stacks(void);
+
 /* Sets the options of glibc's allocator, and does nothing with other
  * allocators. Call this function before starting any thread. */
 void portable_tune_heap(int arenas, int mmap_threshold, int trim_threshold);

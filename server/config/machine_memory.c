@@ -13,6 +13,10 @@
 
 #define PATH_SIZE 4096
 #define LIST_SIZE 16384
+/* Generous allowances for the mappings that hold no data: the threads' stacks,
+ * and the code of the program and its libraries. */
+#define STACK_BYTES (UINT64_C(16) << 20)
+#define CODE_BYTES (UINT64_C(32) << 20)
 
 static uint64_t min_limit(uint64_t a, uint64_t b)
 {
@@ -137,6 +141,26 @@ static void read_own_cgroups(void)
     (void)read_cgroup_list("", own_cgroups);
 }
 
+static uint64_t resource_limit(int resource)
+{
+    struct rlimit limit;
+
+    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY
+               ? limit.rlim_cur
+               : UINT64_MAX;
+}
+
+struct mapping_limits memory_mapping_limits(void)
+{
+    return (struct mapping_limits){.all = resource_limit(RLIMIT_AS),
+                                   .data = resource_limit(RLIMIT_DATA)};
+}
+
+static uint64_t usable_part(uint64_t limit, uint64_t overhead)
+{
+    return limit - min_limit(overhead, limit / 2);
+}
+
 uint64_t memory_usable(void)
 {
     static atomic_uint_least64_t last_cgroup_max = UINT64_MAX;
@@ -144,15 +168,10 @@ uint64_t memory_usable(void)
     uint64_t cgroup_max;
     uint64_t max =
         (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    struct rlimit limit;
+    struct mapping_limits mapping = memory_mapping_limits();
 
-    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        max = min_limit(max, limit.rlim_cur);
-    }
-    if (getrlimit(RLIMIT_DATA, &limit) == 0 &&
-        limit.rlim_cur != RLIM_INFINITY) {
-        max = min_limit(max, limit.rlim_cur);
-    }
+    max = min_limit(max, usable_part(mapping.all, STACK_BYTES + CODE_BYTES));
+    max = min_limit(max, usable_part(mapping.data, STACK_BYTES));
     (void)pthread_once(&once, read_own_cgroups);
     cgroup_max = cgroup_list_limit("", own_cgroups);
     if (cgroup_max != 0) {

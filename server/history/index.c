@@ -7,9 +7,11 @@
  * lost, two such keys remain. The first batch also writes the format version
  * and the chapter's identity. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -27,6 +29,10 @@
  * stop_compressing(). */
 #define COMPRESSED_KEY_MAX ((size_t)2048)
 #define UNCOMPRESSED_TABLE_BYTES ((size_t)16 << 20)
+/* The address space that an index leaves free, as a multiple of its batch size.
+ * The result is about the server's memory margin. */
+#define RESERVE_BATCHES 48
+#define CALLS_PER_CHECK 4
 
 static atomic_uint disk_faults;
 
@@ -35,6 +41,35 @@ static void record_failure(struct index *index, int err, const char *why)
     if (index->err == 0) {
         index->err = err;
         (void)snprintf(index->failure, sizeof(index->failure), "%s", why);
+    }
+}
+
+static void watch_address_space(struct index *index)
+{
+    uint64_t reserve = (uint64_t)index->batch_max * RESERVE_BATCHES;
+    struct rlimit limit;
+
+    index->statm_fd = -1;
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+        index->statm_fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+        index->mapped_max =
+            limit.rlim_cur > reserve ? limit.rlim_cur - reserve : 0;
+    }
+}
+
+/* Makes the index fail before it exhausts the address space, which would abort
+ * the server. LevelDB maps every open table, and offers no limit for that. */
+static void check_address_space(struct index *index)
+{
+    char text[32] = "";
+
+    if (index->statm_fd >= 0 && index->calls++ % CALLS_PER_CHECK == 0 &&
+        pread(index->statm_fd, text, sizeof(text) - 1, 0) > 0 &&
+        strtoull(text, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE) >
+            index->mapped_max) {
+        record_failure(index, ERR_IO,
+                       "the index does not fit into the address space; raise "
+                       "RLIMIT_AS (ulimit -v or LimitAS)");
     }
 }
 
@@ -48,6 +83,7 @@ static void check_leveldb_error(struct index *index, char *error)
             error);
         leveldb_free(error);
     }
+    check_address_space(index);
 }
 
 /* Returns the number of a table that LevelDB lists but whose file is missing,
@@ -437,6 +473,7 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed,
     index->tail.bytes_max = 2 * index->batch_max;
     index->compressed = true;
     index->disk_faults = atomic_load(&disk_faults);
+    watch_address_space(index);
     caches_init(index);
     index->blocks = leveldb_cache_create_lru(index->batch_max / 4);
     index->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);
@@ -476,6 +513,9 @@ void index_close(struct index *index)
     for (size_t i = 0; i < SEARCHES; i++) {
         buf_deinit(&index->searches[i].key);
         buf_deinit(&index->searches[i].name);
+    }
+    if (index->statm_fd >= 0) {
+        (void)close(index->statm_fd); /* The file was only read. */
     }
     tail_deinit(&index->tail);
     buf_deinit(&index->key);

@@ -113,6 +113,11 @@ struct index {
     /* The process-wide count of SIGBUS faults when this index was opened. */
     unsigned disk_faults;
     char failure[256];
+    /* Under RLIMIT_AS, /proc/self/statm, the number of LevelDB calls, and the
+     * most that the process may map. Otherwise, statm_fd is -1. */
+    int statm_fd;
+    unsigned calls;
+    uint64_t mapped_max;
 
     /* The znode and ACL caches, which include everything in the unflushed
      * batch. */

@@ -35,25 +35,33 @@ static uintptr_t heap_end(void)
 /* Configures malloc with two arenas, one for the event loop and one for the
  * disk threads. Blocks of up to 1 MB stay on the heap after they are freed,
  * because frames and replies of that size recur. A very small server cannot
- * afford the resulting fragmentation. */
+ * afford the resulting fragmentation.
+ *
+ * A limit on mapped memory also counts what is reserved but unused, which is
+ * 64 MB for a second arena and typically 8 MB for each thread's stack. */
 void heap_init(void)
 {
+    struct mapping_limits limits = memory_mapping_limits();
+    int arenas = 2;
+
+    if (limits.all != UINT64_MAX || limits.data != UINT64_MAX) {
+        arenas = 1;
+        portable_use_small_stacks();
+    }
     heap_start = heap_end();
     if (memory_usable() < (uint64_t)200 * 1024 * 1024) {
-        portable_tune_heap(2, 512 * 1024, 2 * 1024 * 1024);
+        portable_tune_heap(arenas, 512 * 1024, 2 * 1024 * 1024);
     } else {
-        portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
+        portable_tune_heap(arenas, 1024 * 1024, 8 * 1024 * 1024);
     }
 }
 
 /* Collects one free block of the given size. Returns false if there is none,
  * which is the case if the allocator resorts to new memory. */
-static bool collect_block(struct heap_trim *trim, size_t size, size_t page)
+static bool collect_block(struct heap_trim *trim, size_t size)
 {
     void **block = malloc(size);
     uintptr_t at = (uintptr_t)block;
-    uintptr_t first = (at + sizeof(*block) + page - 1) / page * page;
-    uintptr_t last = (at + size) / page * page;
 
     if (block == NULL || at < heap_start || at + size > trim->end) {
         free(block);
@@ -61,11 +69,19 @@ static bool collect_block(struct heap_trim *trim, size_t size, size_t page)
     }
     *block = trim->blocks;
     trim->blocks = block;
+    return true;
+}
+
+static void discard_pages(void **block, size_t size, size_t page)
+{
+    uintptr_t at = (uintptr_t)block;
+    uintptr_t first = (at + sizeof(*block) + page - 1) / page * page;
+    uintptr_t last = (at + size) / page * page;
+
     if (first < last) {
         /* After an error, the pages merely stay resident. */
         (void)madvise((void *)first, last - first, MADV_DONTNEED);
     }
-    return true;
 }
 
 /* Returns true if no free block is left. Always starts with the largest size,
@@ -80,7 +96,8 @@ static bool collect_blocks(struct heap_trim *trim, int64_t until_us)
     }
     for (size_t size = BLOCK_MAX; size > page - page / SIZE_STEP;
          size -= size / SIZE_STEP) {
-        while (collect_block(trim, size, page)) {
+        while (collect_block(trim, size)) {
+            discard_pages(trim->blocks, size, page);
             if (clock_monotonic_us() >= until_us) {
                 return false;
             }
@@ -123,4 +140,16 @@ bool heap_trim_step(struct heap_trim *trim)
 void heap_trim_cancel(struct heap_trim *trim)
 {
     (void)free_blocks(trim, INT64_MAX);
+}
+
+uint64_t heap_reusable_bytes(uint64_t max)
+{
+    struct heap_trim found = {.end = heap_end()};
+    uint64_t bytes = 0;
+
+    while (bytes < max && collect_block(&found, BLOCK_MAX)) {
+        bytes += BLOCK_MAX;
+    }
+    heap_trim_cancel(&found);
+    return bytes;
 }

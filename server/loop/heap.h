@@ -18,5 +18,8 @@ void heap_init(void);
 /* Begins or continues a trim, and returns true when the trim is complete. */
 bool heap_trim_step(struct heap_trim *trim);
 void heap_trim_cancel(struct heap_trim *trim);
+/* Returns the size of the heap's large free blocks, which stay mapped but can
+ * serve almost any allocation. Stops counting once the size reaches max. */
+uint64_t heap_reusable_bytes(uint64_t max);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "server/config/machine_memory.h"
 
 /* The kernel's memory for an idle socket, which a cgroup also counts. */
 #define SOCKET_BYTES 4096
@@ -100,23 +101,45 @@ bool memory_monitor_follow_limit(struct memory_monitor *monitor,
     return true;
 }
 
-/* Returns the memory that the kernel cannot reclaim, or 0 if it is unknown. */
+/* Returns the part of memoryMax that is unavailable because of a limit on
+ * mapped memory. Whatever the limit allows beyond memoryMax is used first. */
+static uint64_t mapped_usage(const struct memory_budget *budget,
+                             uint64_t mapped, uint64_t limit)
+{
+    return subtract_or_zero(mapped, subtract_or_zero(limit, budget->total));
+}
+
+/* Returns the memory that the kernel cannot reclaim, or the mapped memory if
+ * that is closer to its limit. Returns 0 if the usage is unknown. */
 static uint64_t measure(const struct memory_monitor *monitor,
                         const struct memory_counts *counts)
 {
-    enum { VIRTUAL, RESIDENT, FILE_BACKED, FIELDS };
-    uint64_t pages[FIELDS];
+    enum { VIRTUAL, RESIDENT, FILE_BACKED, CODE, UNUSED, DATA, FIELDS };
+    const struct memory_budget *budget = &monitor->budget;
+    struct mapping_limits limits = memory_mapping_limits();
+    uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    uint64_t bytes[FIELDS], resident, mapped;
     char text[128] = "", *at = text;
 
     if (pread(monitor->fd, text, sizeof(text) - 1, 0) <= 0) {
         return 0;
     }
     for (int i = VIRTUAL; i < FIELDS; i++) {
-        pages[i] = strtoull(at, &at, 10);
+        bytes[i] = strtoull(at, &at, 10) * page;
     }
-    return subtract_or_zero(pages[RESIDENT], pages[FILE_BACKED]) *
-               (uint64_t)sysconf(_SC_PAGESIZE) +
-           (uint64_t)counts->sockets * SOCKET_BYTES + counts->kernel_bytes;
+    resident = subtract_or_zero(bytes[RESIDENT], bytes[FILE_BACKED]) +
+               (uint64_t)counts->sockets * SOCKET_BYTES + counts->kernel_bytes;
+    mapped = greater(mapped_usage(budget, bytes[VIRTUAL], limits.all),
+                     mapped_usage(budget, bytes[DATA], limits.data));
+    if (mapped > resident) {
+        /* A trim cannot unmap the free blocks in the middle of the heap. Look
+         * only for as many as it takes to lift every restriction. */
+        mapped = subtract_or_zero(
+            mapped,
+            heap_reusable_bytes(subtract_or_zero(
+                mapped + budget->margin + budget->clients, budget->total)));
+    }
+    return greater(resident, mapped);
 }
 
 static bool must_trim(const struct memory_monitor *monitor, uint64_t tree_bytes,
