@@ -37,8 +37,11 @@ static void send_report(struct replica *r, zxid_t zxid, bool poll)
 
 void digest_tick(struct replica *r)
 {
-    if (r->digests.check == SELF_CHECK_FAILED && !r->role.leading &&
-        zab_role(r->zab) == ZAB_FOLLOWING && !dispute_is_open(&r->dispute)) {
+    enum zab_role role = zab_role(r->zab);
+
+    if (tree_is_corrupt(r) && !r->role.leading &&
+        (role == ZAB_FOLLOWING || role == ZAB_OBSERVING) &&
+        !dispute_is_open(&r->dispute)) {
         send_report(r, r->zxid_delivered, false);
     }
 }
@@ -78,6 +81,7 @@ static void give_up_data(struct replica *r, const struct inspect_digest *ours,
 static void compare_with_leader(struct replica *r)
 {
     const struct inspect_digest theirs = r->digests.leader, *ours;
+    const struct inspect_digest unknown = {0};
     bool differs;
 
     if (theirs.zxid == 0 || theirs.zxid > r->zxid_delivered) {
@@ -85,6 +89,9 @@ static void compare_with_leader(struct replica *r)
     }
     r->digests.leader.zxid = 0;
     ours = digest_at(r, theirs.zxid);
+    if (ours == NULL && tree_is_corrupt(r) && r->digests.confirmed) {
+        ours = &unknown; /* No comparison is needed. */
+    }
     if (ours == NULL || r->load.tree_outdated) {
         return; /* A received snapshot is about to replace an outdated tree. */
     }

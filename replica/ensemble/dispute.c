@@ -185,6 +185,13 @@ static void begin_poll(struct replica *r)
     struct dispute *dispute = &r->dispute;
     const struct inspect_digest *own;
 
+    /* A leader that is a quorum alone has no witness but its self-check. */
+    if (!dispute->awaits_check &&
+        zab_is_quorum(r->zab, UINT64_C(1)
+                                  << zab_member_index(r->zab, r->self_id))) {
+        dispute->awaits_check = true;
+        digest_check_request(r);
+    }
     if (r->digests.count == 0 || digest_was_unknown(r)) {
         (void)digest_record_latest(r); /* Otherwise, the next poll retries. */
     }
@@ -199,7 +206,7 @@ static void begin_poll(struct replica *r)
                    r->digests.check == SELF_CHECK_FAILED);
     dispute->zxid = own->zxid;
     dispute->began_ms = dispute->asked_ms = r->now_ms;
-    dispute->concluded = false;
+    dispute->concluded = dispute->awaits_check = false;
     announce(r, present_voters(r), true, false);
 }
 
@@ -293,12 +300,6 @@ static bool may_decide(const struct replica *r)
     return r->role.leading && r->route.ends_queued == 0;
 }
 
-bool dispute_can_hand_over(const struct replica *r)
-{
-    return may_decide(r) && (present_voters(r) & zab_synced_learners(r->zab) &
-                             ~voters_in(r, &r->dispute.servers.corrupt)) != 0;
-}
-
 static bool poll_may_begin(const struct replica *r)
 {
     return r->dispute.zxid == 0 ||
@@ -354,12 +355,14 @@ void dispute_tick(struct replica *r)
 
     if (!may_decide(r)) {
         dispute->zxid = 0;
+        dispute->awaits_check = false;
         return;
     }
     if (r->digests.check == SELF_CHECK_FAILED) {
         add_party(r, r->self_id);
     }
-    if (poll_may_begin(r) && dispute_is_open(&r->dispute)) {
+    if (poll_may_begin(r) &&
+        (dispute_is_open(dispute) || dispute->awaits_check)) {
         begin_poll(r);
     }
     if (dispute_is_open(&r->dispute)) {

@@ -114,6 +114,7 @@ struct dispute {
     zxid_t zxid; /* 0 if there is no poll */
     int64_t began_ms, asked_ms;
     bool concluded;
+    bool awaits_check; /* True if the next poll waits for the self-check. */
     struct poll_answer answers[SERVER_ID_MAX + 1];
 };
 
@@ -160,6 +161,8 @@ void observer_master_deinit(struct replica *r);
 bool observer_master_handle_input(struct replica *r,
                                   const struct replica_input *input);
 void observer_master_tick(struct replica *r);
+/* Disconnects one observer. */
+void observer_master_drop(struct replica *r, uint64_t id, const char *why);
 /* Passes a ZAB_IN_RESULT, ZAB_IN_PURGED or ZAB_IN_CHECKPOINT input to the
  * observer master. */
 void observer_master_on_disk_event(struct replica *r,
@@ -242,8 +245,6 @@ void digest_check_continue(struct replica *r);
 /* ---- snapshot_check.c */
 void snapshot_check_init(struct replica *r);
 void snapshot_check_deinit(struct replica *r);
-/* Starts the self-check if this read for a learner begins a snapshot. */
-void snapshot_check_start(struct replica *r, const struct store_result *read);
 /* Passes a chunk of a learner's snapshot to zab, now or after the check. */
 void snapshot_check_on_chunk(struct replica *r,
                              const struct store_result *read);
@@ -260,8 +261,6 @@ void dispute_on_leader_digest(struct replica *r, const struct peer_msg *msg);
 void dispute_on_report(struct replica *r, uint64_t server_id,
                        const struct peer_msg *msg);
 void dispute_tick(struct replica *r);
-/* Returns true if this server leads, and would hand over if it were corrupt. */
-bool dispute_can_hand_over(const struct replica *r);
 
 /* ---- from_leader.c */
 void from_leader_handle_message(struct replica *r, const struct peer_msg *msg);

@@ -169,6 +169,16 @@ static void on_observer_link_down(struct replica *r, size_t index)
     }
 }
 
+void observer_master_drop(struct replica *r, uint64_t id, const char *why)
+{
+    size_t index = zab_member_index(r->zab, id);
+
+    if (index != SIZE_MAX) {
+        on_observer_link_down(r, index);
+        peer_drop_link(r, PEER_LINK_LEARNER, id, why);
+    }
+}
+
 static uint64_t own_member_bitmask(const struct replica *r)
 {
     return UINT64_C(1) << zab_member_index(r->zab, r->self_id);
@@ -312,9 +322,8 @@ static void drop_added_and_removed_observers(struct replica *r)
 
         if (is_excluded(r, i) != was_excluded &&
             (was_excluded || removal_is_applied(r, zab_member_id(r->zab, i)))) {
-            on_observer_link_down(r, i);
-            peer_drop_link(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
-                           "the observer has been added or removed");
+            observer_master_drop(r, zab_member_id(r->zab, i),
+                                 "the observer has been added or removed");
         }
     }
 }

@@ -1,7 +1,8 @@
 /* Runs the self-check while this server sends a snapshot. A memory error that
  * has reached the checkpoint makes the snapshot fail the digest check, which
  * the receiver would notice only after it has replaced its own data. The leader
- * therefore delays the last chunk until the check is complete. */
+ * or observer master therefore delays the last chunk until the check is
+ * complete, and sends nothing once the check has failed. */
 #include "replica/replica_internal.h"
 
 /* A chunk after a pause of this length is taken to begin a new transfer. */
@@ -27,23 +28,33 @@ void snapshot_check_deinit(struct replica *r)
     ring_deinit(delayed);
 }
 
-/* If no other server can lead, even a corrupt server sends its snapshot,
- * because the checkpoint may be older than the memory error. */
 static void send_chunk(struct replica *r, const struct store_result *read)
 {
-    if (r->digests.check == SELF_CHECK_FAILED && dispute_can_hand_over(r)) {
-        peer_drop_link(r, PEER_LINK_LEARNER, read->reader_id,
-                       "this server's data is corrupt");
+    const struct zab_input input = {.type = ZAB_IN_RESULT, .result = read};
+    const char *why = "this server's data is corrupt";
+    bool for_master = read->owner == STORE_FOR_OBSERVER_MASTER;
+
+    if (tree_is_corrupt(r) && for_master) {
+        observer_master_drop(r, read->reader_id, why);
+    } else if (tree_is_corrupt(r)) {
+        peer_drop_link(r, PEER_LINK_LEARNER, read->reader_id, why);
+    } else if (for_master) {
+        observer_master_on_disk_event(r, &input);
     } else {
-        replica_step_zab(
-            r, &(struct zab_input){.type = ZAB_IN_RESULT, .result = read});
+        replica_step_zab(r, &input);
     }
 }
 
-void snapshot_check_start(struct replica *r, const struct store_result *read)
+/* Returns false for the synchronization that ends an outage, which the check
+ * must not slow down. */
+static bool may_check(const struct replica *r)
 {
-    /* Do not slow down the synchronization that ends an outage. */
-    if (read->type != STORE_READ_SNAP || !r->service.serving) {
+    return r->service.serving && r->route.ends_queued == 0;
+}
+
+static void start_check(struct replica *r, const struct store_result *read)
+{
+    if (!may_check(r)) {
         return;
     }
     if (r->now_ms >= r->snapshot_check.transfer_until_ms) {
@@ -57,9 +68,9 @@ void snapshot_check_on_chunk(struct replica *r, const struct store_result *read)
 {
     struct delayed_chunk *chunk;
 
-    snapshot_check_start(r, read);
+    start_check(r, read);
     if (!read->last || read->payload == NULL ||
-        r->digests.check != SELF_CHECK_DUE || !dispute_can_hand_over(r)) {
+        r->digests.check != SELF_CHECK_DUE || !may_check(r)) {
         send_chunk(r, read);
         return;
     }
@@ -78,7 +89,7 @@ void snapshot_check_release(struct replica *r)
 
     while ((chunk = ring_first(delayed)) != NULL &&
            (r->digests.check != SELF_CHECK_DUE || r->now_ms >= chunk->due_ms ||
-            !dispute_can_hand_over(r))) {
+            !may_check(r))) {
         send_chunk(r, &chunk->read);
         blob_unref(chunk->read.payload);
         ring_pop(delayed);

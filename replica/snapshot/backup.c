@@ -100,6 +100,9 @@ find_or_start_backup(struct replica *r, struct conn *conn,
         return ZK_THROTTLED_OP;
     }
     **backup = (struct backup){.conn_id = conn_id(conn), .time_ms = r->wall_ms};
+    /* The client rejects a corrupt backup. The self-check lets this server find
+     * the corruption too, so that it is repaired before the next backup. */
+    digest_check_request(r);
     replica_log(r, REPLICA_INFO, "backup", "session=0x%llx",
                 (unsigned long long)conn->session_id);
     return ZK_OK;
@@ -177,7 +180,8 @@ void backup_on_store_result(struct replica *r,
         encode_backup_part(r, backup, result, &bytes);
         reply.backup.last = result->last;
         reply.backup.bytes = buf_bytes(&bytes);
-        if (result->last && backup->time_ms > r->backup_time_ms) {
+        if (result->last && !tree_is_corrupt(r) &&
+            backup->time_ms > r->backup_time_ms) {
             r->backup_time_ms = backup->time_ms;
         }
     } else {
