@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "znode/acl.h"
 #include "znode/acl_index.h"
-#include "znode/digest.h"
 
 #define DIGEST_SEED UINT64_C(0x452821e638d01377)
 /* An ACL of at most this size gets no ACL record. Repeating such an ACL costs
@@ -126,6 +125,22 @@ static void encode_acl_key(struct buf *key, const struct zk_acl *acl,
     }
 }
 
+static uint64_t digest_of_key(struct slice key, size_t count)
+{
+    return hash_bytes(DIGEST_SEED ^ count, key);
+}
+
+uint64_t acl_list_digest(const struct zk_acl *acl, size_t count)
+{
+    struct buf key = {0};
+    uint64_t digest;
+
+    encode_acl_key(&key, acl, count);
+    digest = digest_of_key(buf_bytes(&key), count);
+    buf_deinit(&key);
+    return digest;
+}
+
 static uint32_t allocate_id(struct acl_table *table)
 {
     if (table->free_count > 0) {
@@ -148,7 +163,7 @@ static struct acl_entry *entry_create(struct acl_table *table,
 
     memset(entry, 0, sizeof(*entry));
     memcpy(at, key.ptr, key.len);
-    entry->digest = hash_bytes(DIGEST_SEED ^ count, key);
+    entry->digest = digest_of_key(key, count);
     entry->count = count;
     entry->id = allocate_id(table);
     table->entries[entry->id] = entry;

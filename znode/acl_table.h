@@ -58,6 +58,8 @@ void acl_table_flush_unrefs(struct acl_table *table);
 const struct zk_acl *acl_table_get(const struct acl_table *table, uint32_t id,
                                    size_t *count);
 uint64_t acl_table_digest(const struct acl_table *table, uint32_t id);
+/* Returns the same digest for an ACL that is not in a table. */
+uint64_t acl_list_digest(const struct zk_acl *acl, size_t count);
 size_t acl_table_stored_bytes(const struct acl_table *table, uint32_t id);
 /* Returns the most that the ACL can add to a checkpoint for each changed znode,
  * which is 0 if the ACL already has a record. */

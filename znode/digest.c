@@ -2,7 +2,10 @@
 #include "znode/digest.h"
 
 #include "base/hash.h"
+#include "proto/record.h"
+#include "znode/acl_table.h"
 #include "znode/node.h"
+#include "znode/quota.h"
 
 #define SEED_PATH UINT64_C(0x243f6a8885a308d3)
 #define SEED_DATA UINT64_C(0x13198a2e03707344)
@@ -15,11 +18,9 @@ uint64_t digest_path(struct slice path)
     return hash_bytes(SEED_PATH, path);
 }
 
-uint64_t digest_of_data(uint64_t path, const struct znode *node)
+static uint64_t hash_data(uint64_t path, uint16_t flags, struct slice data)
 {
-    struct slice data = znode_data(node);
-
-    if ((node->flags & ZNODE_USAGE) != 0) {
+    if ((flags & ZNODE_USAGE) != 0) {
         /* Exclude quota usage, because each server computes it locally instead
          * of replicating it. */
         return 0;
@@ -28,6 +29,11 @@ uint64_t digest_of_data(uint64_t path, const struct znode *node)
         return hash_mix(path ^ K2, SEED_NULL);
     }
     return hash_mix(path ^ K2, hash_bytes(SEED_DATA, data) ^ K1);
+}
+
+uint64_t digest_of_data(uint64_t path, const struct znode *node)
+{
+    return hash_data(path, node->flags, znode_data(node));
 }
 
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
@@ -46,4 +52,22 @@ uint64_t digest_of_stat(uint64_t path, const struct znode *node,
     };
 
     return hash_bytes(path, slice_make(words, sizeof(words)));
+}
+
+uint64_t digest_of_record(const struct znode_record *record)
+{
+    uint64_t path = digest_path(record->path);
+    const struct znode node = {.sequence = record->sequence,
+                               .czxid = record->czxid,
+                               .mzxid = record->mzxid,
+                               .pzxid = record->pzxid,
+                               .ctime_ms = record->ctime_ms,
+                               .mtime_ms = record->mtime_ms,
+                               .owner = record->ephemeral_owner,
+                               .version = record->version,
+                               .aversion = record->aversion};
+
+    return hash_data(path, quota_flags_for_path(record->path), record->data) +
+           digest_of_stat(path, &node,
+                          acl_list_digest(record->acl, record->acl_count));
 }

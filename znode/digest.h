@@ -11,6 +11,7 @@
 #include "base/slice.h"
 
 struct znode;
+struct znode_record;
 
 uint64_t digest_path(struct slice path);
 /* These functions return the hashes of a znode's data and of its other fields,
@@ -19,5 +20,8 @@ uint64_t digest_path(struct slice path);
 uint64_t digest_of_data(uint64_t path, const struct znode *node);
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
                         uint64_t acl_digest);
+/* Returns what the znode of a record adds to the tree's digest, so that a tree
+ * can be verified without being loaded. The record must contain its ACL. */
+uint64_t digest_of_record(const struct znode_record *record);
 
 #endif

@@ -281,6 +281,7 @@ enum {
     CLI_OPTION_DELAY,
     CLI_OPTION_USERS,
     CLI_OPTION_AT,
+    CLI_OPTION_IGNORE_DIGEST,
     CLI_OPTION_LAST, /* First id for options that are private to one file. */
     CLI_OPTION_GLOBAL = 512, /* First id for global options. */
     /* Base id to which an enum security_option is added. */

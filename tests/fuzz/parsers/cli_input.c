@@ -21,8 +21,14 @@
 #include "tools/corral/output.h"
 #include "tools/corral/settings.h"
 #include "tools/corral/text.h"
+#include "znode/digest.h"
 
 static unsigned errors_reported;
+
+void cli_warn(const struct cli *cli, const char *text)
+{
+    (void)cli_error(cli, CLI_OK, "%s", text);
+}
 
 int cli_error(const struct cli *cli, int status, const char *format, ...)
 {
@@ -285,13 +291,16 @@ static void seed_backup(fuzz_seed_fn *give, void *arg)
 {
     struct buf records = {0}, txn = {0};
     size_t count;
+    const struct znode_record *znode = sample_znodes(&count);
 
-    record_put_marker(&records, &(struct marker_record){.zxid = 5,
-                                                        .znode_count = 1,
-                                                        .session_count = 1});
+    record_put_marker(&records, &(struct marker_record){
+                                    .zxid = 5,
+                                    .tree_digest = digest_of_record(znode),
+                                    .znode_count = 1,
+                                    .session_count = 1});
     record_put_session(&records,
                        &(struct session_record){.id = 7, .timeout_ms = 4000});
-    record_put_znode(&records, sample_znodes(&count));
+    record_put_znode(&records, znode);
     give_backup(BACKUP_TREE, &records, give, arg);
     txn_encode(sample_txns(&count), &txn);
     record_put_log(&records, 6, buf_bytes(&txn));

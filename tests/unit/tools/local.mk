@@ -20,5 +20,6 @@ tests_unit_tools_SOURCES = \
 	tools/bench/histogram.c tools/bench/bench.h \
 	$(corral_parse_sources)
 tests_unit_tools_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) $(CJSON_CFLAGS)
-tests_unit_tools_LDADD = $(gateway_libs) $(proto_libs) $(unit_libs)
+tests_unit_tools_LDADD = $(gateway_libs) znode/libznode.a $(proto_libs) \
+	$(unit_libs)
 endif

@@ -6,20 +6,33 @@
 #include "base/arena.h"
 #include "proto/record.h"
 #include "tools/corral/backup/backup_file.h"
+#include "tools/corral/output.h"
+#include "znode/digest.h"
 
-static void put_znode(struct buf *records, const char *path, uint64_t owner)
+static unsigned warnings;
+
+void cli_warn(const struct cli *cli, const char *text)
+{
+    (void)cli;
+    (void)text;
+    warnings++;
+}
+
+/* Returns the znode's part of the digest. */
+static uint64_t put_znode(struct buf *records, const char *path, uint64_t owner)
 {
     static const struct zk_acl open = {
         31, {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}};
+    const struct znode_record record = {.path = slice_from_text(path),
+                                        .czxid = 1,
+                                        .mzxid = 1,
+                                        .pzxid = 1,
+                                        .ephemeral_owner = owner,
+                                        .acl = &open,
+                                        .acl_count = 1};
 
-    record_put_znode(records,
-                     &(struct znode_record){.path = slice_from_text(path),
-                                            .czxid = 1,
-                                            .mzxid = 1,
-                                            .pzxid = 1,
-                                            .ephemeral_owner = owner,
-                                            .acl = &open,
-                                            .acl_count = 1});
+    record_put_znode(records, &record);
+    return digest_of_record(&record);
 }
 
 /* Reads a backup as of zxid 5 that contains the marker and then the records. */
@@ -61,9 +74,9 @@ Test(cli_backup,
     struct backup_contents contents;
     struct buf records = {0};
 
-    put_znode(&records, "/", 0);
-    put_znode(&records, "/a", 0);
-    put_znode(&records, "/a/mine", 7);
+    marker.tree_digest = put_znode(&records, "/", 0);
+    marker.tree_digest += put_znode(&records, "/a", 0);
+    marker.tree_digest += put_znode(&records, "/a/mine", 7);
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_OK);
     cr_expect_eq(contents.znodes, 3);
     cr_expect_eq(contents.ephemerals, 1);
@@ -77,6 +90,10 @@ Test(cli_backup,
     marker.zxid = 4; /* The marker's zxid differs from the header's. */
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     marker.zxid = 5;
+    marker.tree_digest++;
+    cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
+    cr_expect_eq(warnings, 0);
+    marker.tree_digest--;
     records.data[records.len - 1] ^= 1; /* Corrupt a single record. */
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     buf_deinit(&records);

@@ -27,13 +27,17 @@ struct backup {
     int64_t rate; /* Rate limit in bytes per second, or 0 for none. */
     FILE *file;
     uint64_t bytes;
+    bool ignore_digest;
 };
 
 const struct cli_option cli_backup_options[] = {
     {OPTION_RATE, "rate", "MB", CLI_INT,
      .help = "limit the transfer to this many megabytes per second;\n"
              "0 means no limit (default: 20 MB/s)"},
+    IGNORE_DIGEST_OPTION,
     {0}};
+const struct cli_option cli_backup_verify_options[] = {IGNORE_DIGEST_OPTION,
+                                                       {0}};
 
 static void throttle_backup(const struct backup *backup, int64_t began_ms)
 {
@@ -55,6 +59,8 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
                               struct corral_result *part, int *code)
 {
     int64_t began_ms = clock_monotonic_ms();
+    struct backup_file received = {.name = "backup",
+                                   .ignore_digest = backup->ignore_digest};
     struct cli_progress progress;
     int32_t number = 1;
     int status = CLI_OK;
@@ -63,6 +69,13 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
     while (*code == CORRAL_OK) {
         bool last = part->number == 1;
 
+        /* Validate before writing, so that a pipe never receives the end of a
+         * corrupt backup. */
+        status = backup_file_feed(cli, &received,
+                                  slice_make(part->data, part->data_len));
+        if (status != CLI_OK) {
+            break;
+        }
         if (fwrite(part->data, 1, part->data_len, backup->file) <
                 part->data_len ||
             (last && fflush(backup->file) != 0)) {
@@ -86,6 +99,7 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
         *code = client_backup_wait(backup->client, ++number, &part);
     }
     corral_result_free(part);
+    backup_file_close(&received);
     cli_progress_end(&progress);
     if (status == CLI_OK && *code == CORRAL_OK) {
         cli_notice(cli, "backup: wrote %" PRIu64 " bytes", backup->bytes);
@@ -223,6 +237,7 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
 {
     struct backup backup = {
         .client = cli->client,
+        .ignore_digest = cli_has_opt(args, CLI_OPTION_IGNORE_DIGEST),
         .rate = cli_opt_number(args, OPTION_RATE, RATE_DEFAULT) * MEGABYTE};
     struct atomic_file file;
     int status;
@@ -299,6 +314,7 @@ int cli_backup_verify(struct cli *cli, const struct cli_args *args)
     struct slice records;
     int status = backup_file_open(cli, args->words[0], &file);
 
+    file.ignore_digest = cli_has_opt(args, CLI_OPTION_IGNORE_DIGEST);
     do {
         status =
             status == CLI_OK ? backup_file_next(cli, &file, &records) : status;

@@ -5,7 +5,16 @@
 
 #include "tools/corral/cli.h"
 
+#define IGNORE_DIGEST_OPTION                                                 \
+    {                                                                        \
+        CLI_OPTION_IGNORE_DIGEST, "ignore-digest",                           \
+            .help =                                                          \
+                "accept a backup whose znodes do not match its digest and\n" \
+                "may therefore be corrupt"                                   \
+    }
+
 extern const struct cli_option cli_backup_options[];
+extern const struct cli_option cli_backup_verify_options[];
 extern const struct cli_option cli_restore_options[];
 
 int cli_backup(struct cli *cli, const struct cli_args *args);

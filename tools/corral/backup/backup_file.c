@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "proto/txn.h"
 #include "tools/corral/output.h"
+#include "znode/digest.h"
 
 /* Maximum bytes per read. Reading in chunks prevents a corrupt length field
  * from causing a huge allocation. */
@@ -26,6 +27,14 @@ int backup_file_report_corruption(const struct cli *cli,
 static int read_bytes(const struct cli *cli, struct backup_file *file,
                       size_t count)
 {
+    if (file->file == NULL) {
+        if (count > file->fed.len) {
+            return backup_file_report_corruption(cli, file, "incomplete block");
+        }
+        buf_append(&file->block, slice_make(file->fed.ptr, count));
+        file->fed = slice_after(file->fed, count);
+        return CLI_OK;
+    }
     while (count > 0) {
         size_t piece = min_size(count, READ_CHUNK_SIZE);
         uint8_t *to = buf_extend(&file->block, piece);
@@ -49,14 +58,12 @@ static int read_bytes(const struct cli *cli, struct backup_file *file,
     return CLI_OK;
 }
 
-int backup_file_open_stream(const struct cli *cli, const char *name,
-                            FILE *stream, struct backup_file *file)
+static int read_head(const struct cli *cli, struct backup_file *file)
 {
-    int status;
+    const char *name = file->name;
+    int status = read_bytes(cli, file, BACKUP_HEAD_SIZE);
     int err;
 
-    *file = (struct backup_file){.name = name, .file = stream};
-    status = read_bytes(cli, file, BACKUP_HEAD_SIZE);
     if (status != CLI_OK) {
         return status;
     }
@@ -75,6 +82,13 @@ int backup_file_open_stream(const struct cli *cli, const char *name,
     }
     return err != 0 ? backup_file_report_corruption(cli, file, "invalid header")
                     : CLI_OK;
+}
+
+int backup_file_open_stream(const struct cli *cli, const char *name,
+                            FILE *stream, struct backup_file *file)
+{
+    *file = (struct backup_file){.name = name, .file = stream};
+    return read_head(cli, file);
 }
 
 int backup_file_open(const struct cli *cli, const char *name,
@@ -96,7 +110,10 @@ int backup_file_rewind(const struct cli *cli, struct backup_file *file)
                          strerror(errno));
     }
     buf_deinit(&file->block);
-    return backup_file_open_stream(cli, file->name, file->file, file);
+    *file = (struct backup_file){.name = file->name,
+                                 .file = file->file,
+                                 .ignore_digest = file->ignore_digest};
+    return read_head(cli, file);
 }
 
 static int count_tree_record(const struct record_entry *entry,
@@ -119,11 +136,14 @@ static int count_tree_record(const struct record_entry *entry,
             return record_get_marker(entry, &contents->marker);
         case 'n':
             err = record_get_znode(entry, arena, &znode);
+            if (err != 0) {
+                return err;
+            }
             contents->znodes++;
             contents->ephemerals +=
-                err == 0 &&
                 zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL;
-            return err;
+            contents->digest += digest_of_record(&znode);
+            return 0;
         case 's':
             contents->sessions++;
             return record_get_session(entry, &session);
@@ -186,6 +206,28 @@ static bool has_all_records(const struct backup_file *file)
             contents->marker.session_count == contents->sessions);
 }
 
+/* Compares the znodes with the digest that the server maintained as it applied
+ * the writes. The checksums cannot reveal a memory error on that server,
+ * because they were computed afterward. The sessions are never restored, so
+ * their digest does not matter. */
+static int check_digest(const struct cli *cli, const struct backup_file *file)
+{
+    if (file->contents.digest == file->contents.marker.tree_digest) {
+        return CLI_OK;
+    }
+    if (file->ignore_digest) {
+        cli_warn(cli, "The znodes in the backup do not match its digest, so "
+                      "some of them may be corrupt.");
+        return CLI_OK;
+    }
+    return cli_error(
+        cli, CLI_FAILED,
+        "%.512s: digest mismatch: the data was corrupt on the server that sent "
+        "the backup (%s, or accept possibly wrong znodes with --ignore-digest)",
+        file->name,
+        file->file == NULL ? "back up another server" : "use another backup");
+}
+
 int backup_file_next(const struct cli *cli, struct backup_file *file,
                      struct slice *records)
 {
@@ -216,13 +258,27 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
     if (len > 0) {
         return count_records(cli, file, *records);
     }
-    if (fgetc(file->file) != EOF) {
+    if (file->file == NULL ? file->fed.len > 0 : fgetc(file->file) != EOF) {
         return backup_file_report_corruption(
             cli, file, "unexpected data after the end of the backup");
     }
-    return has_all_records(file) ? CLI_OK
+    return has_all_records(file) ? check_digest(cli, file)
                                  : backup_file_report_corruption(
                                        cli, file, "records are missing");
+}
+
+int backup_file_feed(const struct cli *cli, struct backup_file *file,
+                     struct slice part)
+{
+    struct slice records;
+    int status;
+
+    file->fed = part;
+    status = file->block.len == 0 ? read_head(cli, file) : CLI_OK;
+    while (status == CLI_OK && file->fed.len > 0) {
+        status = backup_file_next(cli, file, &records);
+    }
+    return status;
 }
 
 void backup_file_close(struct backup_file *file)

@@ -53,7 +53,8 @@ static const struct cli_option export_options[] = {
     CLI_ROW(OPTION_FORCE, "force",
             .help = "export even if the server is ClickHouse Keeper"),
     {0}};
-static const struct cli_option backup_export_options[] = {NO_ACL_OPTION, {0}};
+static const struct cli_option backup_export_options[] = {
+    NO_ACL_OPTION, IGNORE_DIGEST_OPTION, {0}};
 
 static void write_line(struct export *export, struct export_node node)
 {
@@ -508,6 +509,7 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
         return CLI_USAGE;
     }
     status = backup_file_open_stream(cli, args->words[0], input, &backup);
+    backup.ignore_digest = cli_has_opt(args, CLI_OPTION_IGNORE_DIGEST);
     if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
         status = cli_error(
             cli, CLI_USAGE,
@@ -557,8 +559,8 @@ const struct cli_command cli_copy_commands[] = {
               "To resume an interrupted import, repeat the command, adding "
               "--skip-existing unless you used --overwrite. The ACLs that the "
               "first run imported can deny access to the second run.\n"},
-    {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
-     1, 1, cli_backup_verify, CLI_LOCAL,
+    {"backup verify", "FILE", "Verify a backup file and print a summary.",
+     cli_backup_verify_options, 1, 1, cli_backup_verify, CLI_LOCAL,
      .example = "backup verify corral.backup"},
     {"backup export", "[--no-acl] BACKUP PATH [FILE]",
      "Export a subtree from a backup file as JSON lines.",
@@ -570,7 +572,8 @@ const struct cli_command cli_copy_commands[] = {
      1, 1, cli_backup, CLI_CLIENT | CLI_ADMIN | CLI_INSPECTS,
      .example = "backup corral.backup",
      .notes = "If FILE is '-', the backup is written to standard output. "
-              "Otherwise, the file appears only when the backup is complete. "
+              "Otherwise, the file appears only when the backup is complete "
+              "and matches its digest. "
               "If FILE is a backup with another cluster ID, it is kept as "
               "FILE.ID. Only administrators can create a backup.\n"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",

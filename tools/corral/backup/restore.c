@@ -84,6 +84,7 @@ const struct cli_option cli_restore_options[] = {
     {OPTION_NO_LOCK_WAIT, "no-lock-wait",
      .help = "do not delay new locks; use this option only if all former lock "
              "holders have stopped"},
+    IGNORE_DIGEST_OPTION,
     {0}};
 
 static int select_lock_wait(const struct cli *cli, const struct cli_args *args,
@@ -616,6 +617,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
     int status = backup_file_open(cli, args->words[0], &file);
     int code;
 
+    file.ignore_digest = cli_has_opt(args, CLI_OPTION_IGNORE_DIGEST);
     if (status == CLI_OK && file.head.kind != BACKUP_TREE) {
         status = cli_error(
             cli, CLI_USAGE,
