@@ -2,10 +2,7 @@
 #include "znode/digest.h"
 
 #include "base/hash.h"
-#include "proto/record.h"
-#include "znode/acl_table.h"
 #include "znode/node.h"
-#include "znode/quota.h"
 
 #define SEED_PATH UINT64_C(0x243f6a8885a308d3)
 #define SEED_DATA UINT64_C(0x13198a2e03707344)
@@ -18,7 +15,7 @@ uint64_t digest_path(struct slice path)
     return hash_bytes(SEED_PATH, path);
 }
 
-static uint64_t hash_data(uint64_t path, uint16_t flags, struct slice data)
+uint64_t digest_of_bytes(uint64_t path, uint16_t flags, struct slice data)
 {
     if ((flags & ZNODE_USAGE) != 0) {
         /* Exclude quota usage, because each server computes it locally instead
@@ -33,7 +30,7 @@ static uint64_t hash_data(uint64_t path, uint16_t flags, struct slice data)
 
 uint64_t digest_of_data(uint64_t path, const struct znode *node)
 {
-    return hash_data(path, node->flags, znode_data(node));
+    return digest_of_bytes(path, node->flags, znode_data(node));
 }
 
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
@@ -52,22 +49,4 @@ uint64_t digest_of_stat(uint64_t path, const struct znode *node,
     };
 
     return hash_bytes(path, slice_make(words, sizeof(words)));
-}
-
-uint64_t digest_of_record(const struct znode_record *record)
-{
-    uint64_t path = digest_path(record->path);
-    const struct znode node = {.sequence = record->sequence,
-                               .czxid = record->czxid,
-                               .mzxid = record->mzxid,
-                               .pzxid = record->pzxid,
-                               .ctime_ms = record->ctime_ms,
-                               .mtime_ms = record->mtime_ms,
-                               .owner = record->ephemeral_owner,
-                               .version = record->version,
-                               .aversion = record->aversion};
-
-    return hash_data(path, quota_flags_for_path(record->path), record->data) +
-           digest_of_stat(path, &node,
-                          acl_list_digest(record->acl, record->acl_count));
 }

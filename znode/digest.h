@@ -20,6 +20,8 @@ uint64_t digest_path(struct slice path);
 uint64_t digest_of_data(uint64_t path, const struct znode *node);
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
                         uint64_t acl_digest);
+/* Like digest_of_data(), for a znode with these flags and this data. */
+uint64_t digest_of_bytes(uint64_t path, uint16_t flags, struct slice data);
 /* Returns what the znode of a record adds to the tree's digest, so that a tree
  * can be verified without being loaded. The record must contain its ACL. */
 uint64_t digest_of_record(const struct znode_record *record);

@@ -8,7 +8,7 @@ znode_libznode_a_SOURCES = \
 	znode/child_list.c znode/child_list.h \
 	znode/first_children.c znode/first_children.h \
 	znode/cursor.c znode/cursor.h \
-	znode/digest.c znode/digest.h \
+	znode/digest.c znode/digest.h znode/digest_record.c \
 	znode/verify.c znode/verify.h \
 	znode/dirty.c znode/dirty.h \
 	znode/ephemeral.c znode/ephemeral.h \
