@@ -141,19 +141,19 @@ static void read_own_cgroups(void)
     (void)read_cgroup_list("", own_cgroups);
 }
 
-static uint64_t resource_limit(int resource)
+static uint64_t soft_limit(int err, const struct rlimit *limit)
 {
-    struct rlimit limit;
-
-    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY
-               ? limit.rlim_cur
-               : UINT64_MAX;
+    return err == 0 && limit->rlim_cur != RLIM_INFINITY ? limit->rlim_cur
+                                                        : UINT64_MAX;
 }
 
 struct mapping_limits memory_mapping_limits(void)
 {
-    return (struct mapping_limits){.all = resource_limit(RLIMIT_AS),
-                                   .data = resource_limit(RLIMIT_DATA)};
+    struct rlimit all, data;
+
+    return (struct mapping_limits){
+        .all = soft_limit(getrlimit(RLIMIT_AS, &all), &all),
+        .data = soft_limit(getrlimit(RLIMIT_DATA, &data), &data)};
 }
 
 static uint64_t usable_part(uint64_t limit, uint64_t overhead)

@@ -134,7 +134,7 @@ def test_an_intact_sole_voter_repairs_its_observer() -> None:
 
 
 def test_a_corrupt_observer_master_sends_no_snapshot() -> None:
-    """With two voters, the corrupt follower must keep its data and its vote."""
+    """With two voters, the corrupt follower keeps its data and its vote."""
     with Ensemble(2, observers=1) as servers:
         port = servers.ports.take()
         for member in servers.servers:  # The port is shared.

@@ -121,7 +121,8 @@ def test_the_history_index_leaves_address_space_free() -> None:
 
 def test_every_limit_and_value_size() -> None:
     named_tests.require_long()
-    for resource, size in itertools.product(('as', 'data'), (100, 5000, LARGE)):
+    sizes = 100, 5000, LARGE
+    for resource, size in itertools.product(('as', 'data'), sizes):
         for count, size_mb in (1, 128), (3, 256), (1, 512):
             check_limit(count, resource, size_mb, size)
 
