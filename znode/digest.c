@@ -15,11 +15,9 @@ uint64_t digest_path(struct slice path)
     return hash_bytes(SEED_PATH, path);
 }
 
-uint64_t digest_of_data(uint64_t path, const struct znode *node)
+uint64_t digest_of_bytes(uint64_t path, uint16_t flags, struct slice data)
 {
-    struct slice data = znode_data(node);
-
-    if ((node->flags & ZNODE_USAGE) != 0) {
+    if ((flags & ZNODE_USAGE) != 0) {
         /* Exclude quota usage, because each server computes it locally instead
          * of replicating it. */
         return 0;
@@ -28,6 +26,11 @@ uint64_t digest_of_data(uint64_t path, const struct znode *node)
         return hash_mix(path ^ K2, SEED_NULL);
     }
     return hash_mix(path ^ K2, hash_bytes(SEED_DATA, data) ^ K1);
+}
+
+uint64_t digest_of_data(uint64_t path, const struct znode *node)
+{
+    return digest_of_bytes(path, node->flags, znode_data(node));
 }
 
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
