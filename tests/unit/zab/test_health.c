@@ -350,7 +350,7 @@ Test(zab_health, a_leader_that_applies_slowly_hands_over_to_its_only_follower)
     struct zab_input tick = stop_applying(old);
 
     net_crash(&net, absent);
-    run_with_tick(old, tick, 2 * SECOND);
+    run_with_tick(old, tick, 9 * SECOND);
     cr_expect_eq(net.reigns_count, 1);
     run_with_tick(old, tick, 20 * SECOND);
     cr_expect_eq(net.reigns_count, 2);
@@ -376,6 +376,21 @@ Test(zab_health, a_follower_that_applies_slowly_does_not_become_the_leader)
         cr_expect_neq(net.reigns[1].leader, slow);
         finish();
     }
+}
+
+Test(zab_health, a_server_that_is_elected_with_a_backlog_hands_over)
+{
+    unsigned old = start(3, 1), slow = old % 3 + 1;
+    struct zab_input tick = stop_applying(slow);
+
+    run_with_tick(slow, tick, SECOND);
+    net_input(&net, old,
+              &(struct zab_input){.type = ZAB_IN_RESIGN, .peer_id = slow});
+    run_with_tick(slow, tick, SECOND);
+    cr_assert_eq(net_leader(&net), slow);
+    run_with_tick(slow, tick, 2 * SECOND);
+    cr_expect_neq(net_leader(&net), slow);
+    finish();
 }
 
 static void expect_slow_follower_to_return(bool crashes)
