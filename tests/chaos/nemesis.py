@@ -82,7 +82,7 @@ KINDS = collections.OrderedDict([
     ('demoted', (4, ('members',))),   # an observer for a while
     ('leads', (4, ('members',))),     # is made the leader
 ])
-# A server stops serving after its disk has hung for about 5 seconds.
+# These faults may last long enough for the slower timeouts to expire.
 LONG = {'pause': 12, 'isolated': 12, 'halves': 12, 'bridge': 12,
         'disk-hangs': 12}
 
