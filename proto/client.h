@@ -54,8 +54,16 @@ struct zk_auth {
 /* The maximum number of znodes that the removeRecursive operations of one
  * request delete. */
 #define ZK_REMOVE_RECURSIVE_MAX 10000
-/* The maximum number of names that firstChildren may request. */
+/* The maximum number of names that firstChildren or unlockedEntries may
+ * request. */
 #define ZK_FIRST_CHILDREN_MAX 1024
+/* The maximum length of the path in unlockedEntries, which the server hashes
+ * for each entry that it examines. */
+#define ZK_ENTRIES_PATH_MAX 1024
+/* The maximum count of childrenSample, and the maximum total length of the
+ * names in its reply. */
+#define ZK_SAMPLE_COUNT_MAX 128
+#define ZK_SAMPLE_BYTES_MAX 16384
 /* The maximum number of results in a multi reply that a client accepts, unless
  * its request had more operations. Without a limit, decoding a reply could take
  * 50 times the frame's size in memory. */
@@ -80,6 +88,7 @@ struct client_request {
         struct zk_list_request list;
         struct zk_page_request page;
         struct zk_first_children_request first_children;
+        struct zk_sample_request sample;
         struct zk_backup_request backup;
         struct zk_restore_request restore;
         struct zk_restore_znode_request restore_znode;

@@ -17,7 +17,7 @@ struct child_list {
     const struct znode *parent;
     size_t bytes;
     bool is_long;
-    struct first_children first;
+    struct first_children first, unlocked;
     struct list cached;
     uint8_t *names; /* the `bytes` bytes of the encoded names, or NULL */
 };
@@ -55,6 +55,7 @@ static void destroy_child_list(struct child_lists *child_lists,
     child_lists->last = NULL;
     discard_names(child_lists, child_list);
     first_children_reset(&child_list->first, 0);
+    first_children_reset(&child_list->unlocked, 0);
     mem_free(child_list);
 }
 
@@ -173,6 +174,14 @@ struct first_children *child_lists_first(struct child_lists *child_lists,
 {
     return (parent->flags & ZNODE_LIST_COUNTED) != 0
                ? &find_child_list(child_lists, parent)->first
+               : NULL;
+}
+
+struct first_children *child_lists_unlocked(struct child_lists *child_lists,
+                                            const struct znode *parent)
+{
+    return (parent->flags & ZNODE_LIST_COUNTED) != 0
+               ? &find_child_list(child_lists, parent)->unlocked
                : NULL;
 }
 

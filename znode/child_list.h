@@ -46,6 +46,9 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
 /* Returns the parent's cache, or NULL if the parent's list is not tracked. */
 struct first_children *child_lists_first(struct child_lists *child_lists,
                                          const struct znode *parent);
+/* Does the same for the cache of unlocked_entries.h. */
+struct first_children *child_lists_unlocked(struct child_lists *child_lists,
+                                            const struct znode *parent);
 /* These functions implement the functions of tree.h for cached names. */
 struct slice child_lists_cached_names(struct child_lists *child_lists,
                                       const struct znode *parent);

@@ -16,6 +16,20 @@ void first_children_reset(struct first_children *cache, size_t count)
     mem_free(cache->items);
     cache->items = count == 0 ? NULL : MEM_ARRAY(const struct znode *, count);
     cache->count = cache->capacity = count;
+    cache->complete = false;
+}
+
+/* Gives a complete cache space for twice its children, within the limit. */
+static void resize(struct first_children *cache)
+{
+    const struct znode **old = cache->items;
+
+    cache->capacity = min_size(2 * cache->count + 1, FIRST_CHILDREN_CACHED);
+    cache->items = MEM_ARRAY(const struct znode *, cache->capacity);
+    for (size_t i = 0; i < cache->count; i++) {
+        cache->items[i] = old[i];
+    }
+    mem_free(old);
 }
 
 /* Returns the number of cached children that sort before child. */
@@ -46,8 +60,13 @@ void first_children_add(struct first_children *cache, const struct znode *child)
 {
     size_t at = count_before(cache, child);
 
-    /* Do not append the child, because an uncached child may sort before it. */
-    if (at == cache->count) {
+    if (cache->count == FIRST_CHILDREN_CACHED) {
+        cache->complete = false;
+    } else if (cache->complete && cache->count == cache->capacity) {
+        resize(cache);
+    }
+    /* Do not append the child if an uncached child may sort before it. */
+    if (at == cache->count && !cache->complete) {
         return;
     }
     cache->count += cache->count < cache->capacity;
@@ -61,13 +80,18 @@ void first_children_remove(struct first_children *cache,
 {
     size_t at = count_before(cache, child);
 
-    if (at == cache->count) {
+    if (at == cache->count || cache->items[at] != child) {
         return;
     }
     cache->count--;
     memmove(cache->items + at, cache->items + at + 1,
             (cache->count - at) * sizeof(const struct znode *));
-    if (cache->count * USED_FRACTION_MIN < cache->capacity) {
+    if (cache->count * USED_FRACTION_MIN >= cache->capacity) {
+        return;
+    }
+    if (cache->complete) {
+        resize(cache);
+    } else {
         first_children_reset(cache, 0);
     }
 }

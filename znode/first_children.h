@@ -8,6 +8,7 @@
 #ifndef CORRAL_ZNODE_FIRST_CHILDREN_H
 #define CORRAL_ZNODE_FIRST_CHILDREN_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct znode;
@@ -21,13 +22,15 @@ struct first_children {
      * children that are. */
     const struct znode **items;
     size_t count, capacity;
+    bool complete; /* No child is missing from the array. */
 };
 
 /* Replaces the contents with `count` uninitialized items, which the caller must
- * fill in. A count of 0 frees the cache's memory. */
+ * fill in. A count of 0 frees the cache's memory. Clears `complete`. */
 void first_children_reset(struct first_children *cache, size_t count);
 
-/* These functions must be called for each child that is created or deleted. */
+/* These functions must be called for each child that is created or deleted.
+ * Removing a child that is not in the cache does nothing. */
 void first_children_add(struct first_children *cache,
                         const struct znode *child);
 void first_children_remove(struct first_children *cache,

@@ -306,6 +306,11 @@ const struct znode *znode_child_last(const struct znode *node)
     return node->children_count == 0 ? NULL : node->first_child->prev;
 }
 
+const struct znode *znode_child_previous(const struct znode *child)
+{
+    return child == child->parent->first_child ? NULL : child->prev;
+}
+
 const struct znode *znode_walk_skip_subtree(const struct znode *root,
                                             const struct znode *at)
 {

@@ -7,6 +7,7 @@
 #include "base/prefetch.h"
 #include "proto/path.h"
 #include "znode/tree_internal.h"
+#include "znode/unlocked_entries.h"
 
 /* Approximate size of a node with small data. */
 #define EXPECTED_SIZE ((size_t)256)
@@ -96,6 +97,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
     if (parent != NULL) {
         node_link_child(parent, node);
         child_lists_add(&tree->child_lists, parent, node);
+        unlocked_entries_update(tree, node, path, true);
         fences_node_added(tree, node, path);
     }
     node->flags |= tree->verification.parity;
@@ -359,6 +361,12 @@ struct first_children *tree_first_children(struct tree *tree,
     return child_lists_first(&tree->child_lists, node);
 }
 
+struct first_children *tree_unlocked_entries(struct tree *tree,
+                                             const struct znode *node)
+{
+    return child_lists_unlocked(&tree->child_lists, node);
+}
+
 void tree_set_long_list_threshold(struct tree *tree, size_t bytes)
 {
     tree->child_lists.long_bytes = bytes;
@@ -447,6 +455,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     tree->data_size -= path.len + node->data_len;
     tree->nodes_memory -= node_memory(node);
     hash_table_remove(&tree->nodes, &node->link);
+    unlocked_entries_update(tree, node, path, false);
     child_lists_remove(&tree->child_lists, node->parent, node);
     cursors_skip_deleted_znode(tree, node);
     if ((node->parent->flags & ZNODE_FENCES) != 0) {

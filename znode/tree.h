@@ -90,6 +90,8 @@ const struct znode *znode_child_next(const struct znode *node,
 /* Returns the last child in iteration order, or NULL if there are no
  * children. */
 const struct znode *znode_child_last(const struct znode *node);
+/* Returns the sibling that precedes child in iteration order, or NULL. */
+const struct znode *znode_child_previous(const struct znode *child);
 /* Returns the znode that follows `at` in a preorder walk of root's subtree, or
  * NULL at the end. Start with at = root. The walk may be spread over several
  * steps, provided that the tree does not change. */
@@ -127,6 +129,9 @@ void tree_trim_cached_names(struct tree *tree, uint64_t memory_max);
  * the znode has too few children to need a cache. */
 struct first_children *tree_first_children(struct tree *tree,
                                            const struct znode *node);
+/* Does the same for the cache of unlocked_entries.h. */
+struct first_children *tree_unlocked_entries(struct tree *tree,
+                                             const struct znode *node);
 /* Sets the encoded size at which a list of children is reported as long. May be
  * called at most once. */
 void tree_set_long_list_threshold(struct tree *tree, size_t bytes);

@@ -89,7 +89,8 @@ static struct list_version list_version_of(const struct replica *r,
 /* Returns true if the job reads only what a struct list_version covers. */
 static bool job_lists_only_names(const struct job *job)
 {
-    return job->type == JOB_PAGE ||
+    return (job->type == JOB_PAGE &&
+            job->request.op != ZK_OP_UNLOCKED_ENTRIES) ||
            (job->type == JOB_NAMES && !child_list_reads_children(&job->list));
 }
 
@@ -254,7 +255,10 @@ static void send_collected_reply(struct replica *r, struct job *job)
         znode_stat(job->root, &stat);
         writer.at = buf_extend(&job->bytes, ZK_STAT_SIZE + 4);
         client_write_stat(&writer, &stat);
-        jute_write_int(&writer, (int32_t)(job->page.after_count - job->count));
+        jute_write_int(&writer,
+                       job->request.op == ZK_OP_UNLOCKED_ENTRIES
+                           ? job->page.after_count > job->count
+                           : (int32_t)(job->page.after_count - job->count));
     }
     writer.at = job->bytes.data;
     jute_write_int(&writer, (int32_t)(job->bytes.len - 4));

@@ -16,7 +16,7 @@ enum job_type {
     JOB_NONE,
     JOB_CHECKPOINT,
     JOB_NAMES,      /* a list of children (child_list.c) */
-    JOB_PAGE,       /* childrenPage and firstChildren */
+    JOB_PAGE,       /* childrenPage, firstChildren and unlockedEntries */
     JOB_EPHEMERALS, /* getEphemerals with a long list */
     JOB_COUNT,      /* getAllChildrenNumber of a large subtree */
     JOB_MULTI_READ,
@@ -252,6 +252,9 @@ enum read_status read_children(struct replica *r, struct conn *conn,
 enum read_status read_first_children(struct replica *r, struct conn *conn,
                                      const struct client_request *request,
                                      struct client_reply *reply);
+enum read_status read_unlocked_entries(struct replica *r, struct conn *conn,
+                                       const struct client_request *request,
+                                       struct client_reply *reply);
 enum read_status read_children_page(struct replica *r, struct conn *conn,
                                     const struct client_request *request,
                                     struct client_reply *reply);
@@ -268,6 +271,9 @@ enum read_status
 handle_set_watches_request(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply);
+enum zk_code handle_children_sample(struct replica *r, struct conn *conn,
+                                    const struct client_request *request,
+                                    struct client_reply *reply);
 enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
                                       const struct client_request *request,
                                       struct client_reply *reply);

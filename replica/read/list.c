@@ -66,6 +66,87 @@ enum read_status read_children(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
+/* Returns the named child of the znode at path, or NULL. */
+static const struct znode *find_child(struct replica *r, struct slice path,
+                                      const struct znode *parent,
+                                      struct slice name)
+{
+    struct buf whole = {0};
+    const struct znode *child;
+
+    buf_append(&whole, path);
+    buf_append_text(&whole, path.len > 1 ? "/" : "");
+    buf_append(&whole, name);
+    budget_charge(&r->budget, whole.len / BUDGET_PATH_BYTES_PER_UNIT);
+    child = tree_find(r->tree, buf_bytes(&whole));
+    buf_deinit(&whole);
+    return child != NULL && znode_parent(child) == parent ? child : NULL;
+}
+
+/* Appends a child unless it is NULL or is already in the sample. */
+static void add_to_sample(const struct znode **sample, size_t *count,
+                          const struct znode *child)
+{
+    for (size_t i = 0; i < *count; i++) {
+        if (sample[i] == child) {
+            return;
+        }
+    }
+    if (child != NULL) {
+        sample[(*count)++] = child;
+    }
+}
+
+enum zk_code handle_children_sample(struct replica *r, struct conn *conn,
+                                    const struct client_request *request,
+                                    struct client_reply *reply)
+{
+    const struct zk_sample_request *asked = &request->sample;
+    const struct znode *sample[2 * ZK_SAMPLE_COUNT_MAX + 2];
+    const struct znode *node, *child = NULL;
+    enum zk_code code = read_lookup_with_acl_check(r, conn, asked->path, &node);
+    size_t count = 0, bytes = 0, children;
+    struct slice *names;
+
+    if (code != ZK_OK) {
+        return code;
+    }
+    if (asked->count < 0 || asked->count > ZK_SAMPLE_COUNT_MAX) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    children = znode_children_count(node);
+    while (count < min_size(children, (size_t)asked->count)) {
+        sample[count++] = child = znode_child_next(node, child);
+    }
+    for (child = znode_child_last(node);
+         count < min_size(children, 2 * (size_t)asked->count);
+         child = znode_child_previous(child)) {
+        sample[count++] = child;
+    }
+    if (count < children && asked->name.len > 0 &&
+        (child = find_child(r, asked->path, node, asked->name)) != NULL) {
+        add_to_sample(sample, &count, child);
+        add_to_sample(sample, &count, znode_child_previous(child));
+    }
+    budget_charge(&r->budget, count / NAMES_PER_UNIT);
+    names = ARENA_NEW(r->arena, struct slice, count + 1);
+    for (size_t i = 0; i < count; i++) {
+        names[i] = znode_name(sample[i]);
+        bytes += names[i].len;
+    }
+    if (bytes > ZK_SAMPLE_BYTES_MAX) {
+        return read_limit_error(conn);
+    }
+    if (asked->watch) {
+        watch_add(r->watches, WATCH_CHILD, asked->path, conn_id(conn));
+    }
+    reply->page.names = names;
+    reply->page.names_count = count;
+    reply->page.left = (int32_t)(children - count);
+    znode_stat(node, &reply->page.stat);
+    return ZK_OK;
+}
+
 enum read_status read_filtered_list(struct replica *r, struct conn *conn,
                                     const struct client_request *request,
                                     struct client_reply *reply)

@@ -6,12 +6,15 @@
  *
  * firstChildren returns a short first page. Its scan keeps more names than the
  * request needs, and caches them for later requests (znode/first_children.h).
- */
+ * unlockedEntries does the same, but omits the locked items of a queue
+ * (znode/unlocked_entries.h). */
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/jute.h"
+#include "proto/path.h"
 #include "replica/replica_internal.h"
 #include "znode/first_children.h"
+#include "znode/unlocked_entries.h"
 
 /* Pages are large because every page scans all children. */
 #define PAGE_SIZE_MAX ((size_t)4 * 1024 * 1024)
@@ -20,6 +23,7 @@
 /* The cost of a heap operation relative to scanning one child. It is high
  * because the operation makes many comparisons. */
 #define COST_HEAP 20
+#define COST_LOCK_LOOKUP 2
 #define SCANNED_PER_UNIT 2
 /* The number of children that are sampled to estimate the common prefix of all
  * names. */
@@ -49,9 +53,46 @@ enum read_status read_first_children(struct replica *r, struct conn *conn,
     return reply->code == ZK_OK ? READ_INCREMENTAL : READ_ANSWER;
 }
 
+enum read_status read_unlocked_entries(struct replica *r, struct conn *conn,
+                                       const struct client_request *request,
+                                       struct client_reply *reply)
+{
+    struct slice path = request->first_children.path;
+    struct buf taken = {0};
+    const struct znode *node;
+
+    if (read_first_children(r, conn, request, reply) == READ_ANSWER) {
+        return READ_ANSWER;
+    }
+    if (path.len > ZK_ENTRIES_PATH_MAX ||
+        !slice_equal(path_name(path), QUEUE_ENTRIES)) {
+        reply->code = ZK_BAD_ARGUMENTS;
+        return READ_ANSWER;
+    }
+    queue_sibling_path(path, QUEUE_TAKEN, &taken);
+    reply->code =
+        fence_authorize_read(r, conn, buf_bytes(&taken))
+            ? read_lookup_with_acl_check(r, conn, buf_bytes(&taken), &node)
+            : ZK_NO_AUTH;
+    buf_deinit(&taken);
+    return reply->code == ZK_OK ? READ_INCREMENTAL : READ_ANSWER;
+}
+
+static bool omits_locked(const struct job *job)
+{
+    return job->request.op == ZK_OP_UNLOCKED_ENTRIES;
+}
+
 static bool is_first_children(const struct job *job)
 {
-    return job->request.op == ZK_OP_FIRST_CHILDREN;
+    return job->request.op == ZK_OP_FIRST_CHILDREN || omits_locked(job);
+}
+
+static struct first_children *find_cache(struct replica *r,
+                                         const struct job *job)
+{
+    return omits_locked(job) ? tree_unlocked_entries(r->tree, job->root)
+                             : tree_first_children(r->tree, job->root);
 }
 
 /* Returns the limit on the encoded size of the names in a reply. */
@@ -64,14 +105,17 @@ static size_t names_size_max(const struct replica *r)
  * enough children. Returns false otherwise. */
 static bool read_from_cache(struct replica *r, struct job *job)
 {
-    const struct first_children *cache =
-        tree_first_children(r->tree, job->root);
+    const struct first_children *cache = find_cache(r, job);
     struct job_page *page = &job->page;
-    size_t children = znode_children_count(job->root);
+    size_t children = cache != NULL && cache->complete
+                          ? cache->count
+                          : znode_children_count(job->root);
     size_t count =
         min_size((size_t)job->request.first_children.count, children);
 
-    if (cache == NULL || cache->count < count) {
+    /* Only a further cached entry proves that more entries are unlocked. */
+    if (cache == NULL ||
+        cache->count < count + (omits_locked(job) && !cache->complete)) {
         return false;
     }
     page->items = MEM_ARRAY(struct page_child, count);
@@ -88,11 +132,12 @@ static bool read_from_cache(struct replica *r, struct job *job)
  * to the requested length. */
 static void store_in_cache(struct replica *r, struct job *job)
 {
-    struct first_children *cache = tree_first_children(r->tree, job->root);
+    struct first_children *cache = find_cache(r, job);
     struct job_page *page = &job->page;
 
     if (cache != NULL) {
         first_children_reset(cache, page->count);
+        cache->complete = omits_locked(job) && !page->full;
         for (size_t i = 0; i < page->count; i++) {
             cache->items[i] = page->items[i].node;
         }
@@ -227,6 +272,16 @@ static size_t scan_next_child(struct replica *r, struct job *job)
     child = (struct page_child){make_sort_key(page, name), job->at};
     if (page->full && child_sorts_before(&page->items[0], &child)) {
         return 1;
+    }
+    if (omits_locked(job)) {
+        struct slice path = job->request.first_children.path;
+
+        budget_charge_bytes(&r->budget,
+                            COST_LOCK_LOOKUP * (path.len + name.len));
+        if (queue_entry_is_locked(r->tree, path, name)) {
+            page->after_count--;
+            return COST_LOCK_LOOKUP;
+        }
     }
     heap_push(page, &child);
     /* Always keep at least one name, however long it is, so that the next

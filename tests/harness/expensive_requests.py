@@ -387,6 +387,13 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'childrenPage': lambda: [page('/wide'), page('/names'), page('')],
     'firstChildren': lambda: [raw('firstChildren', blob(path) + i32(1024))
                               for path in ('/wide', '/names', '')],
+    'unlockedEntries': lambda: [
+        raw('unlockedEntries', blob(path) + i32(1024))
+        for path in ('/wide', '/' + 'x' * (FRAME // 2) + '/entries')],
+    'childrenSample': lambda: [
+        raw('childrenSample',
+            blob(path) + b'\0' + i32(128) + blob(b'x' * (FRAME // 2)))
+        for path in ('/wide', '/names', '')],
     'restoreZnode': restores,
     'getZnode': lambda: reads('getZnode'),
     'replay': lambda: [raw('replay')],

@@ -431,7 +431,8 @@ static void add_one_shot(struct watches *watches, bool standalone_keeper,
     struct slice path = request->path_watch.path;
     enum zk_op op = request->op;
     bool child = op == ZK_OP_GET_CHILDREN || op == ZK_OP_GET_CHILDREN2 ||
-                 op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA;
+                 op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA ||
+                 op == ZK_OP_CHILDREN_SAMPLE;
     enum watch_bit kind = child ? WATCH_BIT_CHILD : WATCH_BIT_DATA;
 
     if ((!child && op != ZK_OP_GET_DATA && op != ZK_OP_EXISTS) ||

@@ -144,6 +144,7 @@ static void adapt(const struct clients *clients, struct client *client,
         case ZK_OP_GET_CHILDREN2:
         case ZK_OP_FILTERED_LIST:
         case ZK_OP_LIST_WITH_DATA:
+        case ZK_OP_CHILDREN_SAMPLE:
             request->path_watch.watch &=
                 client->watches.count < WATCHED_PATHS_MAX;
             break;

@@ -509,6 +509,51 @@ check_first_children(struct read *read,
     return model_read_code(read->view, request->path);
 }
 
+/* The order of the children is unspecified, so the model checks only that the
+ * sample consists of enough distinct children. */
+static enum zk_code check_sample(struct read *read,
+                                 const struct zk_sample_request *request,
+                                 const struct client_reply *reply)
+{
+    enum zk_code code = model_read_code(read->view, request->path);
+    const struct model_path *child = NULL;
+    size_t children = 0, found = 0;
+
+    if (code != ZK_OK || request->count < 0) {
+        return code != ZK_OK ? code : ZK_BAD_ARGUMENTS;
+    }
+    if (reply == NULL) {
+        return ZK_OK;
+    }
+    while ((child = model_next_child(model_lookup(read->view, request->path),
+                                     child, read->view->zxid)) != NULL) {
+        for (size_t i = 0; i < reply->page.names_count; i++) {
+            if (slice_equal(reply->page.names[i], child->name)) {
+                found++;
+                break;
+            }
+        }
+        children++;
+    }
+    read->differs = found != reply->page.names_count ||
+                    found < min_size(children, 2 * (size_t)request->count) ||
+                    found > 2 * (size_t)request->count + 2 ||
+                    (size_t)reply->page.left != children - found ||
+                    !model_stat_matches(state_of(read->view, request->path),
+                                        &reply->page.stat);
+    return ZK_OK;
+}
+
+/* The workload creates no queues, so every such request must fail. */
+static enum zk_code
+check_unlocked_entries(struct read *read,
+                       const struct zk_first_children_request *request)
+{
+    enum zk_code code = check_first_children(read, request, NULL);
+
+    return code == ZK_OK ? ZK_BAD_ARGUMENTS : code;
+}
+
 static enum zk_code check_operation(struct read *read,
                                     const struct client_request *request,
                                     const struct client_reply *reply)
@@ -531,6 +576,10 @@ static enum zk_code check_operation(struct read *read,
             return model_read_code(view, path);
         case ZK_OP_FIRST_CHILDREN:
             return check_first_children(read, &request->first_children, reply);
+        case ZK_OP_UNLOCKED_ENTRIES:
+            return check_unlocked_entries(read, &request->first_children);
+        case ZK_OP_CHILDREN_SAMPLE:
+            return check_sample(read, &request->sample, reply);
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
             read->differs =
                 reply != NULL &&

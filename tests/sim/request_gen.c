@@ -432,6 +432,16 @@ static void draw_first_children(struct request_gen *gen,
     request->first_children.count = GEN_PICK(gen, counts);
 }
 
+static void draw_sample(struct request_gen *gen, struct client_request *request)
+{
+    static const int32_t counts[] = {-1, 0, 1, 2, ZK_SAMPLE_COUNT_MAX};
+
+    request->sample.path = gen_read_path(gen);
+    request->sample.count = GEN_PICK(gen, counts);
+    request->sample.watch = request->sample.count == 0;
+    request->sample.name = SLICE_LITERAL("b");
+}
+
 static void draw_add_watch(struct request_gen *gen,
                            struct client_request *request)
 {
@@ -692,6 +702,8 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_RESTORE_ZNODE 50, gen_restore_znode
 #define GENERATE_GET_ZNODE 20, draw_path
 #define GENERATE_REPLAY 1, draw_nothing
+#define GENERATE_UNLOCKED_ENTRIES 1, draw_first_children
+#define GENERATE_CHILDREN_SAMPLE 10, draw_sample
 
 static const struct generator {
     int32_t weight;

@@ -125,7 +125,8 @@ bool watch_mirror_needs_reply(int32_t op)
     return op == ZK_OP_EXISTS || op == ZK_OP_GET_DATA ||
            op == ZK_OP_GET_CHILDREN || op == ZK_OP_GET_CHILDREN2 ||
            op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA ||
-           op == ZK_OP_ADD_WATCH || op == ZK_OP_REMOVE_WATCHES;
+           op == ZK_OP_CHILDREN_SAMPLE || op == ZK_OP_ADD_WATCH ||
+           op == ZK_OP_REMOVE_WATCHES;
 }
 
 void watch_mirror_on_reply(struct watch_mirror *mirror,
@@ -149,7 +150,8 @@ void watch_mirror_on_reply(struct watch_mirror *mirror,
                        lists_of_watcher_type(request->path_type.type));
     } else if (op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA
                    ? request->list.watch
-                   : request->path_watch.watch) {
+               : op == ZK_OP_CHILDREN_SAMPLE ? request->sample.watch
+                                             : request->path_watch.watch) {
         add_watch(mirror, path,
                   op == ZK_OP_EXISTS || op == ZK_OP_GET_DATA ? DATA : CHILD);
     }

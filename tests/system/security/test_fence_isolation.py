@@ -237,6 +237,9 @@ PROTOCOL = {
     'getChildren2': Row(op('getChildren2', *WATCH, paths=PATHS + ROOTS)),
     'childrenPage': Row(children_pages('childrenPage', zkwire.blob(None))),
     'firstChildren': Row(children_pages('firstChildren', zkwire.i32(9))),
+    'unlockedEntries': Row(children_pages('unlockedEntries', zkwire.i32(9))),
+    'childrenSample': Row(children_pages(
+        'childrenSample', b'\0' + zkwire.i32(9) + zkwire.blob('secret'))),
     'getAllChildrenNumber': Row(op('getAllChildrenNumber',
                                    paths=PATHS + ROOTS + ('/', ''))),
     'getEphemerals': Row(on_wire(own_ephemerals)),

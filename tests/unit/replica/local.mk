@@ -30,6 +30,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_fences.c \
 	tests/unit/replica/test_find.c \
 	tests/unit/replica/test_first_children.c \
+	tests/unit/replica/test_queue_reads.c \
 	tests/unit/replica/test_forward.c \
 	tests/unit/replica/test_learner_sessions.c \
 	tests/unit/replica/test_handshake.c \
