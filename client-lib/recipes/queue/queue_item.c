@@ -670,6 +670,7 @@ static void handle_item_return(void *arg)
     struct corral_item *item = arg;
     int delay_ms = queue_backoff_count_return(item);
 
+    recipe_timer_stop(&item->timer);
     recipe_unwatch(&item->entry_watch);
     queue_backoff_dismiss(item);
     if (item->disposal == DISPOSE_FAIL && !item->locked) {

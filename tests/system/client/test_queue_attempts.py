@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Tests that a failure or a crash costs only the job that caused it."""
 
+import contextlib
 import signal
 from typing import Any
 
@@ -12,10 +13,12 @@ from harness.claim_servers import each_server, servers
 from harness.corral_cli import Cli, Follower
 from harness.libcorral import LOST, OK, TIMEOUT, Client, Handle, call, check
 from harness.libcorral_queues import Queue, start
+from harness.queue_consumers import CountingProxy
 from harness.recipe_servers import children
 
 HOUR_MS = 3600000
 FIRST = '/entries/entry-007-0000000000'
+EXISTS, GET_ACL = 3, 6
 
 
 def crash(s: Any, path: str, *items: Handle) -> None:
@@ -192,6 +195,24 @@ def test_a_deleted_item_is_lost(s: Any) -> None:
             wait_for(lambda: not call('item_held', item), 'the loss')
             equal(call(dispose, item), code)
             s.wait_children(path + '/taken', 0)
+
+
+def test_an_oversized_move_is_not_repeated() -> None:
+    """The second item watches its entry later than the first item would."""
+    s = servers('corral')
+    path = s.path()
+    with Client(s.hosts) as producer:
+        Queue(producer, path, 'x' * 5000, 'b')
+    with contextlib.closing(CountingProxy(s.address)) as proxy, \
+            Client(proxy.hosts, request_size_max=4096) as client:
+        queue = Queue(client, path)
+        call('item_fail_wait', queue.take('x' * 5000))
+        equal(queue.failures, [libcorral.BAD_ARGUMENTS])
+        before = proxy.requests.copy()
+        item = queue.take('b')
+        wait_for(lambda: proxy.requests[EXISTS] > before[EXISTS], 'a watch')
+        check('item_finish_wait', item)
+        equal(proxy.requests[GET_ACL], before[GET_ACL], 'getACL requests')
 
 
 if __name__ == '__main__':
