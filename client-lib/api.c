@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/find_nodes.h"
-#include "client-lib/first_children.h"
+#include "client-lib/queue_reads.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipe_support.h"
 #include "client-lib/report.h"
@@ -271,10 +271,10 @@ int corral_children_page(struct corral *client, const char *path,
                                done, arg);
 }
 
-int client_first_children(struct corral *client, const char *path, int count,
-                          corral_done_fn *done, void *arg)
+int client_unlocked_entries(struct corral *client, const char *path, int count,
+                            corral_done_fn *done, void *arg)
 {
-    struct client_request request = {.op = ZK_OP_FIRST_CHILDREN,
+    struct client_request request = {.op = ZK_OP_UNLOCKED_ENTRIES,
                                      .first_children.count = count};
 
     return submit_path_request(client, &request, &request.first_children.path,
@@ -436,6 +436,21 @@ int corral_children(struct corral *client, const char *path,
 {
     return submit_read_request(client, ZK_OP_GET_CHILDREN2, path, WATCH_CHILD,
                                watch, done, arg);
+}
+
+int client_children_sample(struct corral *client, const char *path, int count,
+                           const char *name, const struct corral_watch *watch,
+                           corral_done_fn *done, void *arg)
+{
+    struct client_request request = {.op = ZK_OP_CHILDREN_SAMPLE,
+                                     .sample = {.watch = watch != NULL,
+                                                .count = count,
+                                                .name = text_or_null(name)}};
+    struct watch_args watching = {
+        .kind = WATCH_ACTION_SET, .what = WATCH_CHILD, .watch = watch};
+
+    return submit_path_request(client, &request, &request.sample.path, path,
+                               &watching, done, arg);
 }
 
 int corral_add_watch(struct corral *client, const char *path,

@@ -31,7 +31,7 @@ client_sources = \
 	client-lib/history/feed.c client-lib/history/feed.h \
 	client-lib/net/find_server.c client-lib/net/find_server.h \
 	client-lib/find_nodes.h \
-	client-lib/first_children.h \
+	client-lib/queue_reads.h \
 	client-lib/guard/guarded.c client-lib/guard/guarded.h \
 	client-lib/session/handshake.c \
 	client-lib/session/liveness.c client-lib/session/liveness.h \

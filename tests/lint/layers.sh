@@ -217,13 +217,13 @@ if grep -rn --include='*.[ch]' '#include "client-lib/' client-lib/recipes |
         -e '"client-lib/history/history.h"' -e '"client-lib/history/feed.h"' \
         -e '"client-lib/make_path.h"' -e '"client-lib/wait.h"' \
         -e '"client-lib/walk.h"' -e '"client-lib/keeper_ops.h"' \
-        -e '"client-lib/first_children.h"' -e '"client-lib/lock_wait.h"' \
+        -e '"client-lib/queue_reads.h"' -e '"client-lib/lock_wait.h"' \
         -e '"client-lib/timer.h"' -e '"client-lib/pinned.h"' \
         -e '"client-lib/lost_locks.h"' \
         -e '"client-lib/caller.h"' -e '"client-lib/recipe_support.h"'; then
     echo 'client-lib/recipes/: only its own headers, reason.h, result.h, sized.h,'
     echo 'history.h, feed.h, make_path.h, wait.h, walk.h, caller.h, recipe_support.h,'
-    echo 'keeper_ops.h, first_children.h, lock_wait.h, lost_locks.h, pinned.h,'
+    echo 'keeper_ops.h, queue_reads.h, lock_wait.h, lost_locks.h, pinned.h,'
     echo 'timer.h'
     failed=1
 fi

@@ -298,7 +298,9 @@ void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
 enum recipe_watch_kind {
     RECIPE_GET, /* read the data, and watch for changes and deletion */
     RECIPE_EXISTS,
-    RECIPE_CHILDREN
+    RECIPE_CHILDREN,
+    /* Watch the children, but read only the stat. Requires a Corral server. */
+    RECIPE_CHILDREN_STAT
 };
 
 /* Sends a single get, exists or children request, depending on kind. */

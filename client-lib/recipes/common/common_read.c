@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/queue_reads.h"
 #include "client-lib/recipe_support.h"
 #include "client-lib/recipes/common/context.h"
 #include "client-lib/recipes/common/retry.h"
@@ -61,6 +62,12 @@ static void read_again(const struct recipe_watch *watch)
     (*slot)->skips_audit = skips_audit;
 }
 
+static bool watches_children(const struct recipe_watch *watch)
+{
+    return watch->kind == RECIPE_CHILDREN ||
+           watch->kind == RECIPE_CHILDREN_STAT;
+}
+
 /* Returns the zxid of the last change that fires this kind of watch, or -1 if
  * the znode does not exist. */
 static int64_t last_change_zxid(const struct recipe_watch *watch,
@@ -69,8 +76,7 @@ static int64_t last_change_zxid(const struct recipe_watch *watch,
     if (result->stat == NULL) {
         return -1;
     }
-    return watch->kind == RECIPE_CHILDREN ? result->stat->pzxid
-                                          : result->stat->mzxid;
+    return watches_children(watch) ? result->stat->pzxid : result->stat->mzxid;
 }
 
 /* Handles the reply to a periodic check. A watch event always arrives before
@@ -196,8 +202,8 @@ static void on_watch_released(void *arg)
 static void remove_watch(struct recipe_watch *watch)
 {
     struct corral_watch set = {.fn = on_watch_event, .arg = watch};
-    int kind = watch->kind == RECIPE_CHILDREN ? CORRAL_WATCHES_CHILD
-                                              : CORRAL_WATCHES_DATA;
+    int kind =
+        watches_children(watch) ? CORRAL_WATCHES_CHILD : CORRAL_WATCHES_DATA;
 
     /* Ignore errors, because closing the client also releases the watch. */
     (void)corral_remove_watches(watch->client, watch->path,
@@ -234,6 +240,9 @@ int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
             return corral_exists(client, path, watch, done, arg);
         case RECIPE_CHILDREN:
             return corral_children(client, path, watch, done, arg);
+        case RECIPE_CHILDREN_STAT:
+            return client_children_sample(client, path, 0, NULL, watch, done,
+                                          arg);
     }
     return CORRAL_BAD_ARGUMENTS;
 }

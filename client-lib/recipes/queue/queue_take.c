@@ -154,6 +154,10 @@ static void assign_entries(struct corral_queue *queue, const char **names,
                 return;
             }
             ahead = ticket->ahead;
+            if (ticket->approximate && index + ahead < free_count) {
+                queue->stale = queue->tickets.needs_all = true;
+                return;
+            }
         }
         if (index + ahead >= free_count) {
             queue->saw_reserved_entry = index < free_count;
@@ -189,6 +193,9 @@ static void use_refreshed_view(struct corral_queue *queue)
         if (!queue_set_contains(&queue->unreadable, name)) {
             names[count++] = name;
         }
+    }
+    if (count < QUEUE_SAMPLE_TICKETS) {
+        queue->tickets.needs_all = false;
     }
     assign_entries(queue, names, count,
                    queue_tickets_evict_stalled(&queue->tickets, names, count) ||
@@ -237,11 +244,11 @@ static void on_synced(void *arg, const struct corral_result *result)
     (void)result;
 }
 
-static void list_tickets(void *recipe)
+static bool list_tickets(void *recipe, bool sample)
 {
     struct corral_queue *queue = recipe;
 
-    queue_tickets_list(&queue->tickets);
+    return queue_tickets_list(&queue->tickets, sample);
 }
 
 /* Reads the locks, the tickets and the entries in one round trip. */

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/make_path.h"
+#include "client-lib/queue_reads.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/common/retry.h"
 
@@ -176,7 +177,7 @@ void queue_tickets_shrink(struct queue_tickets *set, size_t count)
         }
     }
     if (count == 0) {
-        recipe_unwatch(&set->listing);
+        retry_stop(&set->listing);
         recipe_unwatch(&set->predecessor);
     }
     if (list_empty(&set->own)) {
@@ -357,7 +358,8 @@ static bool is_abandoned(const struct queue_tickets *set,
 
 /* Marks this handle's tickets in the sorted listing, and forgets the tickets
  * that another client has deleted. */
-static void find_own_tickets(struct queue_tickets *set, uint32_t origin)
+static void find_own_tickets(struct queue_tickets *set, uint32_t origin,
+                             bool partial)
 {
     LIST_EACH (&set->own, at, after) {
         struct queue_ticket *ticket = LIST_ENTRY(at, struct queue_ticket, link);
@@ -371,15 +373,16 @@ static void find_own_tickets(struct queue_tickets *set, uint32_t origin)
                         compare_tickets);
         if (found != NULL) {
             found->own = ticket;
-        } else if (!ticket->in_use) {
+        } else if (!ticket->in_use && (!partial || ticket->named)) {
             queue_ticket_forget(ticket);
         }
     }
 }
 
-/* Ranks this handle's tickets, moves them to the front of set->own in order,
- * and removes them from set->others. */
-static void rank_own_tickets(struct queue_tickets *set)
+/* Ranks this handle's tickets and removes them from set->others. Moves those
+ * with an exact rank to the front of set->own in order. The others must not
+ * pass the tickets that a sample has omitted. */
+static void rank_own_tickets(struct queue_tickets *set, bool partial)
 {
     struct list *previous = &set->own;
     size_t others = 0;
@@ -395,19 +398,38 @@ static void rank_own_tickets(struct queue_tickets *set)
             continue;
         }
         ticket->ranked = true;
+        ticket->approximate = partial && i >= set->sample_count;
         ticket->ahead = others;
-        list_remove(&ticket->link);
-        list_push_front(previous, &ticket->link);
-        previous = &ticket->link;
+        if (!ticket->approximate) {
+            list_remove(&ticket->link);
+            list_push_front(previous, &ticket->link);
+            previous = &ticket->link;
+        }
     }
     set->other_count = others;
+}
+
+/* Ranks the tickets that a sample has omitted behind its oldest tickets. The
+ * first ticket stays without a rank, so that the owner reads another sample,
+ * which names that ticket. */
+static void rank_omitted_tickets(struct queue_tickets *set)
+{
+    struct queue_ticket *ticket = queue_tickets_next(set, NULL);
+
+    while (ticket != NULL &&
+           (ticket = queue_tickets_next(set, ticket)) != NULL) {
+        if (!ticket->ranked && ticket->path != NULL) {
+            ticket->ranked = ticket->approximate = true;
+            ticket->ahead = min_size(set->other_count, QUEUE_SAMPLE_TICKETS);
+        }
+    }
 }
 
 static void on_listed(void *arg, const struct corral_result *result)
 {
     struct queue_tickets *set = arg;
+    bool partial = set->sample_count > 0 && result->number > 0;
 
-    recipe_unwatch(&set->listing);
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         disable_tickets(set);
         return;
@@ -418,27 +440,59 @@ static void on_listed(void *arg, const struct corral_result *result)
     }
     clear_listing(set);
     set->names = result_copy(result);
-    find_own_tickets(set, sort_listing(set));
-    rank_own_tickets(set);
+    find_own_tickets(set, sort_listing(set), partial);
+    rank_own_tickets(set, partial);
+    if (partial) {
+        rank_omitted_tickets(set);
+    }
     set->fresh = true;
     set->latency_ms = clock_boot_ms() - set->listing_ms;
 }
 
-void queue_tickets_list(struct queue_tickets *set)
+static int send_listing(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct queue_tickets *set = arg;
+    const struct queue_ticket *first = queue_tickets_next(set, NULL);
+    const char *name = NULL;
+
+    if (set->sample_count == 0) {
+        return corral_children(set->recipe->client, set->parent, NULL, done,
+                               done_arg);
+    }
+    LIST_EACH (&set->own, at, after) {
+        struct queue_ticket *ticket = LIST_ENTRY(at, struct queue_ticket, link);
+
+        ticket->named = ticket == first && ticket->path != NULL;
+        name = ticket->named ? recipe_basename(ticket->path) : name;
+    }
+    return client_children_sample(set->recipe->client, set->parent,
+                                  (int)set->sample_count, name, NULL, done,
+                                  done_arg);
+}
+
+bool queue_tickets_list(struct queue_tickets *set, bool sample)
 {
     const struct queue_ticket *first = queue_tickets_next(set, NULL);
+    size_t count = QUEUE_SAMPLE_TICKETS;
+    int64_t now_ms;
 
     set->fresh = false;
     recipe_unwatch(&set->predecessor);
-    if (first != NULL) {
-        int64_t now_ms = clock_boot_ms();
-
-        set->pause_ms =
-            first->ranked ? 0 : now_ms - set->listing_ms - set->latency_ms;
-        set->listing_ms = now_ms;
-        recipe_read(&set->listing, set->recipe->client, RECIPE_CHILDREN,
-                    set->parent, on_listed, set);
+    retry_stop(&set->listing);
+    if (first == NULL) {
+        return false;
     }
+    LIST_EACH (&set->own, at, after) {
+        count++;
+    }
+    now_ms = clock_boot_ms();
+    set->sample_count =
+        sample && !set->needs_all && count <= ZK_SAMPLE_COUNT_MAX ? count : 0;
+    set->pause_ms =
+        first->ranked ? 0 : now_ms - set->listing_ms - set->latency_ms;
+    set->listing_ms = now_ms;
+    retry_start(&set->listing, set->recipe, send_listing, on_listed, set);
+    return true;
 }
 
 /* ---- waiting for other consumers ----------------------------------------- */

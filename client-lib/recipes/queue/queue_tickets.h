@@ -7,6 +7,11 @@
  * lock, so a consumer that has no ticket, or whose ticket has been deleted, can
  * still take any item.
  *
+ * A handle normally reads only a *sample* of the tickets: the oldest and the
+ * newest ones, and its own first ticket with its predecessor. That is enough to
+ * take one of the first free items, or to wait. The handle lists all tickets
+ * only while it competes for more free items than the sample can assign.
+ *
  * A queue handle has one set of tickets. The tickets that are not in use belong
  * to its waiting takes in order. These functions must be called on the client's
  * thread. */
@@ -18,6 +23,9 @@
 /* Consumers are considered stalled if they leave their entries unlocked for
  * this long. */
 enum { QUEUE_STALL_MS = 200 };
+
+/* The number of other handles' tickets at each end of a sample. */
+enum { QUEUE_SAMPLE_TICKETS = 16 };
 
 /* The state of the queue when free entries were reserved for other consumers.
  * The names may be truncated, and are empty if there is no such observation. */
@@ -41,6 +49,10 @@ struct queue_ticket {
 
     bool in_use; /* a take is locking an item with this ticket */
     bool ranked; /* a listing has included this ticket, so `ahead` is valid */
+    bool named;  /* the latest request for a sample has named this ticket */
+    /* The latest sample may have omitted tickets that precede this ticket, so
+     * `ahead` is only a lower bound. */
+    bool approximate;
     /* The number of other handles' tickets that preceded this ticket in the
      * latest listing. The actual number can only have decreased since then. */
     size_t ahead;
@@ -55,7 +67,11 @@ struct queue_tickets {
     struct list own;           /* struct queue_ticket, in the order of rank */
     int64_t disabled_until_ms; /* no tickets are created before this time */
     uint32_t serial;           /* the number in the ID of the latest ticket */
-    struct recipe_watch *listing, *predecessor;
+    struct retry *listing;
+    struct recipe_watch *predecessor;
+    size_t
+        sample_count; /* the count of the latest sample, or 0 for a listing */
+    bool needs_all;   /* a sample is not sufficient */
     /* True after a listing. The owner clears it after using the ranks. */
     bool fresh;
     /* The time at which the latest listing was requested, the time that its
@@ -87,8 +103,9 @@ void queue_tickets_shrink(struct queue_tickets *set, size_t count);
 struct queue_ticket *queue_tickets_next(const struct queue_tickets *set,
                                         const struct queue_ticket *after);
 
-/* Starts a listing that updates the ranks, unless the set is empty. */
-void queue_tickets_list(struct queue_tickets *set);
+/* Starts a listing that updates the ranks, or returns false if the set is
+ * empty. If `sample` is true, the listing may be a sample. */
+bool queue_tickets_list(struct queue_tickets *set, bool sample);
 
 /* Watches the other handle's ticket that directly precedes `ticket`, and
  * reports its deletion as a change. The next listing removes the watch. */

@@ -6,11 +6,13 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "client-lib/first_children.h"
+#include "client-lib/queue_reads.h"
 #include "client-lib/recipes/queue/queue_order.h"
 
 enum {
     FRONT_MARGIN = 8, /* see front_length() */
+    /* Listing fewer entries than this is the cheapest way to watch them. */
+    SHORT_QUEUE = 32,
     /* The number of unlocked entries from which a subscription is cheaper than
      * a listing for every take. */
     SUBSCRIBE_MIN = 64,
@@ -194,7 +196,7 @@ static void fail_refresh(struct queue_view *view, int code)
 
 static void complete_refresh(struct queue_view *view)
 {
-    size_t entries = view->entries.count + view->omitted;
+    size_t entries = view->entries.count;
     size_t locks = view->locks.count;
 
     view->changes =
@@ -216,11 +218,10 @@ static void list_children(struct queue_view *view, struct recipe_watch **slot,
 }
 
 static void on_locks_listed(void *arg, const struct corral_result *result);
-static void list_entries(struct queue_view *view);
-static void read_entries(struct queue_view *view);
+static void read_queue(struct queue_view *view, bool allow_front);
 
-/* Returns the number of children to request, with a margin for the locks and
- * tickets that other consumers may have added since the last refresh. */
+/* Returns the number of children to request, with a margin for the tickets
+ * that other consumers may have added since the last refresh. */
 static size_t front_length(const struct queue_view *view)
 {
     return view->front_needed + view->front_needed / 4 + FRONT_MARGIN;
@@ -229,32 +230,37 @@ static size_t front_length(const struct queue_view *view)
 /* Completes the refresh, unless the view holds too few of the entries. */
 static void complete_or_read_more(struct queue_view *view)
 {
-    size_t needed = view->locks.count + view->count_wanted(view->recipe);
+    size_t needed = view->count_wanted(view->recipe);
 
     view->front_needed = view->ignored + needed;
-    if (view->omitted == 0 || view->entries.count >= needed) {
+    if (!view->has_more || view->entries.count >= needed) {
         complete_refresh(view);
     } else if (front_length(view) <= view->front_requested) {
         /* The size of the reply has limited the front. */
-        list_entries(view);
+        read_queue(view, false);
     } else {
         /* Double the length if the front contains no entries, and stop trying
          * once that length exceeds the limit. */
         view->front_needed *= view->entries.count == 0 ? 2 : 1;
         view->front_unusable = view->entries.count == 0 &&
                                front_length(view) > ZK_FIRST_CHILDREN_MAX;
-        read_entries(view);
+        read_queue(view, true);
     }
 }
 
 /* Completes the refresh once the entries and the locks are known. The locks are
- * not needed if there are no entries. */
+ * not needed if there are no entries, or if the server has omitted the locked
+ * entries. */
 static void continue_refresh(struct queue_view *view)
 {
-    bool needs_locks = view->entries.count > 0;
+    bool needs_locks = view->entries.count > 0 && !view->reads_front;
+    /* Do not wait for a watch to be renewed, which a busy queue would require
+     * again and again. */
+    bool needs_read = view->entries_read != NULL &&
+                      !(view->reads_front && view->mode == QUEUE_REFRESH_WATCH);
 
-    if (view->page != NULL || (view->entries_read != NULL &&
-                               !recipe_watch_has_result(view->entries_read))) {
+    if (view->page != NULL ||
+        (needs_read && !recipe_watch_has_result(view->entries_read))) {
         return;
     }
     if (needs_locks && view->locks_code != CORRAL_OK) {
@@ -283,7 +289,9 @@ static void replace_entries(struct queue_view *view,
 {
     view->czxid = result->stat->czxid;
     view->cversion = (uint32_t)result->stat->cversion;
-    view->ignored = view->omitted = 0;
+    view->children = (size_t)result->stat->children_count;
+    view->ignored = 0;
+    view->has_more = false;
     queue_set_clear(&view->entries);
     queue_set_add_all(&view->entries, result->names, result->names_count);
 }
@@ -355,8 +363,8 @@ static int send_front_request(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct queue_view *view = arg;
 
-    return client_first_children(view->recipe->client, view->entries_path,
-                                 (int)view->front_requested, done, done_arg);
+    return client_unlocked_entries(view->recipe->client, view->entries_path,
+                                   (int)view->front_requested, done, done_arg);
 }
 
 /* Returns true if the server's order of the names is the order of the queue. */
@@ -371,36 +379,83 @@ static bool is_in_queue_order(const struct corral_result *result)
     return true;
 }
 
+/* Falls back to a listing after any error, because the listing may not need
+ * the locks, and otherwise reports the same error. */
+static void handle_front_error(struct queue_view *view, int code)
+{
+    view->front_unusable =
+        code == CORRAL_UNIMPLEMENTED || code == CORRAL_BAD_ARGUMENTS;
+    read_queue(view, false);
+}
+
 static void on_front_read(void *arg, const struct corral_result *result)
 {
     struct queue_view *view = arg;
 
-    if (result->code == CORRAL_UNIMPLEMENTED || !is_in_queue_order(result)) {
-        view->front_unusable = true;
-        list_entries(view);
-    } else if (result->code != CORRAL_OK) {
-        fail_refresh(view, result->code);
+    if (result->code != CORRAL_OK) {
+        handle_front_error(view, result->code);
+    } else if (!is_in_queue_order(result)) {
+        handle_front_error(view, CORRAL_UNIMPLEMENTED);
     } else {
         replace_entries(view, result);
         view->ignored = result->names_count - view->entries.count;
-        view->omitted = (size_t)result->number;
+        view->has_more = result->number > 0;
         continue_refresh(view);
     }
 }
 
-/* Reads the front of the entries if possible, and otherwise lists them all.
- * Only a listing can set a watch. */
-static void read_entries(struct queue_view *view)
+static void request_front(struct queue_view *view)
 {
-    if (view->mode == QUEUE_REFRESH_WATCH || view->front_unusable ||
-        front_length(view) > ZK_FIRST_CHILDREN_MAX) {
-        list_entries(view);
-        return;
-    }
-    queue_view_unsubscribe(view);
     view->front_requested = front_length(view);
     retry_start(&view->page, view->recipe, send_front_request, on_front_read,
                 view);
+}
+
+/* Reads the front again after a watch has been set or renewed. A request for
+ * the front that is still pending was sent after the watch. */
+static void on_children_watched(void *arg, const struct corral_result *result)
+{
+    struct queue_view *view = arg;
+
+    if (result->code != CORRAL_OK) {
+        handle_front_error(view, result->code);
+    } else if (front_length(view) > ZK_FIRST_CHILDREN_MAX) {
+        read_queue(view, false);
+    } else if (view->page == NULL) {
+        request_front(view);
+    }
+}
+
+static void on_tickets_passed(void *arg, const struct corral_result *result)
+{
+    struct queue_view *view = arg;
+
+    if (result->code != CORRAL_OK) {
+        fail_refresh(view, result->code);
+    } else {
+        continue_refresh(view);
+    }
+}
+
+static void read_front(struct queue_view *view)
+{
+    struct corral *client = view->recipe->client;
+
+    queue_view_unsubscribe(view);
+    queue_set_clear(&view->locks);
+    if (view->mode == QUEUE_REFRESH_WATCH) {
+        recipe_watch(&view->entries_read, client, RECIPE_CHILDREN_STAT,
+                     view->entries_path, on_children_watched, view);
+        recipe_watch(&view->locks_read, client, RECIPE_CHILDREN_STAT,
+                     view->taken_path, on_children_watched, view);
+    }
+    request_front(view);
+    if (view->mode == QUEUE_REFRESH_TAKE &&
+        view->list_tickets(view->recipe, true)) {
+        /* Replies arrive in order, so this one follows that of the tickets. */
+        recipe_read(&view->entries_read, client, RECIPE_EXISTS,
+                    view->entries_path, on_tickets_passed, view);
+    }
 }
 
 static void on_entries_stat(void *arg, const struct corral_result *result)
@@ -418,29 +473,51 @@ static void on_entries_stat(void *arg, const struct corral_result *result)
     }
 }
 
-void queue_view_refresh(struct queue_view *view, enum queue_refresh mode)
+static void list_queue(struct queue_view *view)
 {
-    CHECK(!view->refreshing);
-    cancel_refresh(view);
-    view->mode = mode;
-    view->refreshing = true;
-    if (mode == QUEUE_REFRESH_TAKE) {
-        /* Another consumer can replace its ticket with a lock between the two
-         * listings. In the opposite order, both would appear, and the take
-         * would skip an entry that no consumer wants. In this order, neither
-         * appears, and the take at worst loses a race and tries again. */
+    if (view->mode == QUEUE_REFRESH_TAKE) {
         list_children(view, &view->locks_read, view->taken_path,
                       on_locks_listed);
-        view->list_tickets(view->recipe);
+        (void)view->list_tickets(view->recipe, false);
     }
-    if (mode == QUEUE_REFRESH_TAKE && view->subscription != NULL) {
+    if (view->mode == QUEUE_REFRESH_TAKE && view->subscription != NULL) {
         /* Use get, which requires the same permission as a listing. In some
          * versions of ZooKeeper, exists requires none. */
         recipe_read(&view->entries_read, view->recipe->client, RECIPE_GET,
                     view->entries_path, on_entries_stat, view);
     } else {
-        read_entries(view);
+        list_entries(view);
     }
+}
+
+/* Starts or restarts a refresh. Reads the front if possible, and otherwise
+ * lists the queue.
+ *
+ * Both ways read the locks before the tickets, because another consumer can
+ * replace its ticket with a lock between the two reads. In the opposite order,
+ * both would appear, and the take would skip an entry that no consumer wants.
+ * In this order, neither appears, and the take at worst loses a race and tries
+ * again. */
+static void read_queue(struct queue_view *view, bool allow_front)
+{
+    cancel_refresh(view);
+    view->refreshing = true;
+    view->reads_front =
+        allow_front && !view->front_unusable &&
+        front_length(view) <= ZK_FIRST_CHILDREN_MAX &&
+        (view->mode != QUEUE_REFRESH_WATCH || view->children >= SHORT_QUEUE);
+    if (view->reads_front) {
+        read_front(view);
+    } else {
+        list_queue(view);
+    }
+}
+
+void queue_view_refresh(struct queue_view *view, enum queue_refresh mode)
+{
+    CHECK(!view->refreshing);
+    view->mode = mode;
+    read_queue(view, true);
 }
 
 const char *queue_view_next(const struct queue_view *view, const char *after)

@@ -2,15 +2,15 @@
  * locks. A consumer refreshes the view for every take, which normally needs one
  * round trip.
  *
- * A refresh always lists the locks, whose number does not depend on the length
- * of the queue. It reads only the front of the entries, with firstChildren: the
- * entries that may be locked or reserved for other consumers, and a few more.
+ * A refresh normally reads only the *front* of the queue, with unlockedEntries:
+ * the unlocked entries that the takes want or that may be reserved for other
+ * consumers, and a few more. The view then contains no locks.
  *
- * If the server lacks firstChildren, or the front is too long for that request,
- * the refresh lists all entries. If a handle refreshes the view of a long queue
- * in this way repeatedly, the view *subscribes*: it adds a persistent recursive
- * watch on `entries`, lists the entries one more time, and from then on applies
- * the watch events to the names.
+ * If the server lacks that request, or the front is too long for it, the
+ * refresh lists all locks and all entries. If a handle refreshes the view of a
+ * long queue in this way repeatedly, the view *subscribes*: it adds a
+ * persistent recursive watch on `entries`, lists the entries one more time, and
+ * from then on applies the watch events to the names.
  *
  * The refresh of a subscribed view reads only the stat of `entries`. The server
  * sends the events of earlier changes before the reply, so the view is then as
@@ -48,12 +48,16 @@ struct queue_view {
     /* Returns the number of unlocked entries that a refresh must find, if the
      * queue has that many. */
     size_t (*count_wanted)(const void *recipe);
-    /* Requests the listing of the tickets for QUEUE_REFRESH_TAKE. */
-    void (*list_tickets)(void *recipe);
+    /* Requests the listing of the tickets for QUEUE_REFRESH_TAKE, and returns
+     * false if none is needed. `sample` allows the use of childrenSample. */
+    bool (*list_tickets)(void *recipe, bool sample);
 
     enum queue_refresh mode; /* the mode of the latest refresh */
     bool refreshing;         /* queue_view_refresh() has not completed yet */
+    bool reads_front;        /* the latest refresh has not listed the queue */
     struct queue_set entries, locks;
+    /* While reads_front is true, these reads return no names. They either watch
+     * for changes, or mark the end of the listing of the tickets. */
     struct recipe_watch *entries_read, *locks_read;
     int locks_code; /* the error of locks_read, or OK */
     /* The request for the front or for a page of a listing that does not fit
@@ -63,10 +67,10 @@ struct queue_view {
     /* The number of children that the latest refresh needed at the front, and
      * the number that it has requested. */
     size_t front_needed, front_requested;
-    /* The number of children at the front that are not entries, and the number
-     * of children after the front. Both are 0 if all entries are known. */
-    size_t ignored, omitted;
-    bool front_unusable; /* firstChildren is of no use on this connection */
+    size_t ignored;      /* the number of non-entries in the front */
+    size_t children;     /* the number of children of `entries` */
+    bool has_more;       /* more unlocked children follow the front */
+    bool front_unusable; /* unlockedEntries is of no use on this connection */
 
     struct entries_watch *subscription; /* NULL unless subscribed */
     /* The czxid and the cversion that the `entries` znode has if the view has

@@ -2,7 +2,7 @@
 """Tests of long queues in the C client: the requests, notifications and bytes
 that a take costs, and the order of the items when the consumer's sorted view
 of the queue misses events. A consumer keeps such a view only if the server
-lacks firstChildren, so the proxy hides that operation in most cases.
+lacks unlockedEntries, so the proxy hides that operation in most cases.
 
 A "take" is a call that waits for the next item and locks that item."""
 
@@ -14,8 +14,10 @@ from kazoo.security import make_acl, make_digest_acl
 from harness import claim_servers, named_tests
 from harness.checks import equal, wait_for
 from harness.kazoo_client import Kazoo
-from harness.queue_consumers import (ADD_WATCH, CHILDREN_PAGE, FIRST_CHILDREN,
-                                     REMOVE_WATCHES, Consumer, consumer, fill)
+from harness.queue_consumers import (ADD_WATCH, CHILDREN_PAGE,
+                                     CHILDREN_SAMPLE, REMOVE_WATCHES,
+                                     UNLOCKED_ENTRIES, Consumer, consumer,
+                                     fill)
 from harness.recipe_servers import (OK, TIMEOUT, Address, check, children,
                                     on_each)
 
@@ -307,7 +309,7 @@ def test_queue_works_without_persistent_watches(
 
 @contextlib.contextmanager
 def front_consumer(length: int) -> Iterator[Tuple[Consumer, Kazoo, str]]:
-    """Yields a consumer that can use firstChildren, and the queue's path."""
+    """Yields a consumer that can use unlockedEntries, and the queue's path."""
     server = claim_servers.servers('corral')
     path = server.path()
     fill(server.address, path, length)
@@ -325,26 +327,115 @@ def test_a_take_reads_only_the_front_of_the_queue() -> None:
             equal(c.consume(), ['item%d' % (number // 2)]
                   if number % 2 else ['new'])
         cost = c.traffic() - before
-        equal(c.proxy.requests[FIRST_CHILDREN], cycles, 'firstChildren')
+        equal(c.proxy.requests[UNLOCKED_ENTRIES], cycles, 'unlockedEntries')
     check(cost['notifications'] <= cycles, str(cost))
     check(cost['bytes'] <= 1200 * cycles, str(cost))
 
 
 def test_a_take_looks_past_locked_items_and_other_znodes() -> None:
-    """The last step needs more names than firstChildren can return."""
     with front_consumer(1500) as (c, zk, path):
         names = children(zk, path + '/entries')
         for number in range(40):
             zk.create('%s/entries/another-%d' % (path, number))
         for first, end in (0, 100), (101, 1400):
-            with zk.transaction() as transaction:
-                for name in names[first:end]:
-                    transaction.create(path + '/taken/' + name, ephemeral=True)
+            lock_all(zk, path, names[first:end])
             call = c.client.start('take', c.queue, 0)
             equal(call.result()[1][0].partition('=')[2], 'item%d' % end)
             c.client.ok('finish', call.name)
         zk.delete(path + '/taken/' + names[7])
         equal(c.consume(), ['item7'])
+
+
+def lock_all(zk: Kazoo, path: str, names: List[str]) -> None:
+    with zk.transaction() as transaction:
+        for name in names:
+            transaction.create(path + '/taken/' + name, ephemeral=True)
+
+
+def test_take_cost_is_independent_of_running_jobs() -> None:
+    """More items are locked than the server's cache could hold."""
+    running, cycles = 5000, 20
+    with front_consumer(running + cycles) as (c, zk, path):
+        names = children(zk, path + '/entries')
+        lock_all(zk, path, names[:running])
+        before = c.traffic()
+        equal(c.consume(cycles), items(running, running + cycles))
+        zk.delete(path + '/taken/' + names[2500])
+        zk.LockingQueue(path).put(b'urgent', 1)
+        equal(c.consume(2), ['urgent', 'item2500'])
+        cost = c.traffic() - before
+    check(cost['requests'] <= 6 * cycles, str(cost))
+    check(cost['bytes'] <= 1200 * cycles, str(cost))
+
+
+def test_waiting_cost_is_independent_of_running_jobs() -> None:
+    """The waiting consumer also notices the death of a lock's owner."""
+    running = 2000
+    with front_consumer(running) as (c, zk, path):
+        names = children(zk, path + '/entries')
+        lock_all(zk, path, names)
+        before = c.traffic()
+        for data, change in (
+                ('new', lambda: zk.LockingQueue(path).put(b'new')),
+                ('item7', lambda: zk.delete(path + '/taken/' + names[7]))):
+            samples = c.proxy.requests[CHILDREN_SAMPLE]
+            call = c.client.start('take', c.queue, -1)
+            # One request reads the tickets, and two set the watches.
+            wait_for(lambda: c.proxy.requests[CHILDREN_SAMPLE] >= samples + 3,
+                     'the consumer to wait')
+            change()
+            equal(call.result()[1][0].partition('=')[2], data)
+            c.client.ok('finish', call.name)
+        cost = c.traffic() - before
+    check(cost['bytes'] <= 8000, str(cost))
+
+
+def add_tickets(zk: Kazoo, path: str, count: int) -> List[str]:
+    """Imitates idle consumers, and returns the paths of their tickets."""
+    zk.ensure_path(path + '/waiting')
+    transaction = zk.transaction()
+    for number in range(count):
+        transaction.create('%s/waiting/take-%016x-' % (path, number),
+                           ephemeral=True, sequence=True)
+    return list(transaction.commit())
+
+
+def test_take_cost_is_independent_of_idle_consumers() -> None:
+    """The consumer's ticket is in the middle of a long line, and moves up."""
+    with front_consumer(1) as (c, zk, path):
+        c.consume()
+        ahead = add_tickets(zk, path, 1000)
+        before = c.traffic()
+        call = c.client.start('take', c.queue, -1)
+        wait_for(lambda: zk.exists(path + '/waiting').numChildren == 1001,
+                 'a ticket')
+        add_tickets(zk, path, 1000)
+        for leaving in ahead[-1:], ahead[:-1]:
+            samples = c.proxy.requests[CHILDREN_SAMPLE]
+            with zk.transaction() as transaction:
+                for ticket in leaving:
+                    transaction.delete(ticket)
+            wait_for(lambda: c.proxy.requests[CHILDREN_SAMPLE] > samples,
+                     'the consumer to read the tickets')
+        zk.LockingQueue(path).put(b'new')
+        equal(call.result()[1][0].partition('=')[2], 'new')
+        cost = c.traffic() - before
+    check(cost['bytes'] <= 15000, str(cost))
+
+
+def test_a_backlog_is_divided_among_many_waiting_consumers() -> None:
+    """The first 100 items are reserved for the owners of the tickets."""
+    with front_consumer(1) as (c, zk, path):
+        c.consume()
+        add_tickets(zk, path, 100)
+        call = c.client.start('take', c.queue, -1)
+        wait_for(lambda: zk.exists(path + '/waiting').numChildren == 101,
+                 'a ticket')
+        with zk.transaction() as transaction:
+            for data in items(0, 200):
+                transaction.create(path + '/entries/entry-100-',
+                                   data.encode(), sequence=True)
+        equal(call.result()[1][0].partition('=')[2], 'item100')
 
 
 def test_a_sequence_number_with_eleven_digits_comes_last() -> None:
