@@ -173,8 +173,10 @@ class InterleavingProxy(Proxy):
             self.withheld += data
             return True
         elif self.actions and b'/waiting\0' in data:
-            head, path_end, self.withheld = data.partition(b'/waiting\0')
-            data = head + path_end
+            end = 0
+            while end <= data.index(b'/waiting\0'):
+                end += 4 + int.from_bytes(data[end:end + 4], 'big')
+            data, self.withheld = data[:end], data[end:]
         return super()._pass(data, sink, way)
 
 
