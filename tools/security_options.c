@@ -230,22 +230,28 @@ void security_prompt_for_password(struct security_options *access)
     if (typed != NULL) {
         replace_password(&access->sasl_password, typed);
         access->options.sasl_password = access->sasl_password;
+        access->has_typed_password = true;
         explicit_bzero(typed, strlen(typed));
     }
 }
 
 /* ---- environment variables ---- */
 
+static const char *const modes[] = {
+    [CORRAL_TLS_OFF] = "off",
+    [CORRAL_TLS_ON] = "on",
+    [CORRAL_TLS_ANY_NAME] = "any-name",
+    [CORRAL_TLS_INSECURE] = "insecure",
+};
+
+const char *security_tls_mode_name(enum corral_tls mode)
+{
+    return modes[mode];
+}
+
 bool security_set_tls_mode(struct security_options *access, const char *name,
                            const char *text)
 {
-    static const char *const modes[] = {
-        [CORRAL_TLS_OFF] = "off",
-        [CORRAL_TLS_ON] = "on",
-        [CORRAL_TLS_ANY_NAME] = "any-name",
-        [CORRAL_TLS_INSECURE] = "insecure",
-    };
-
     for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
         if (strcmp(text, modes[i]) == 0) {
             set_tls(access, (enum corral_tls)i);

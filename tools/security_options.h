@@ -77,7 +77,8 @@ struct security_options {
     /* True for the files that were named individually, which --tls-dir does not
      * replace. */
     bool is_explicit[ACCESS_OPTIONS];
-    bool has_directory_key; /* True if the key comes from --tls-dir. */
+    bool has_directory_key;  /* True if the key comes from --tls-dir. */
+    bool has_typed_password; /* True if the user was prompted for SASL. */
     char why[256];
 };
 
@@ -90,6 +91,8 @@ bool security_set_option(struct security_options *access,
  * name. */
 bool security_set_tls_mode(struct security_options *access, const char *name,
                            const char *text);
+/* Returns the name of a mode, which security_set_tls_mode() accepts. */
+const char *security_tls_mode_name(enum corral_tls mode);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
 bool security_read_environment(struct security_options *access);

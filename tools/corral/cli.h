@@ -100,7 +100,7 @@ struct cli {
     /* True if an option, and not the environment or the configuration file,
      * specifies servers, or credentials or TLS settings. */
     bool servers_option_given, credential_option_given;
-    bool tls_option_given;
+    bool tls_option_given, sasl_option_given, auth_option_given;
     bool operator_requested; /* True after --operator or --socket. */
     /* True if connections are unencrypted although the configuration file asks
      * for TLS. See cli_check_password(). */
@@ -262,6 +262,7 @@ enum {
     CLI_OPTION_LAYOUT,
     CLI_OPTION_DATA,
     CLI_OPTION_PRIORITY,
+    CLI_OPTION_EACH_LINE,
     CLI_OPTION_REPEAT,
     CLI_OPTION_ATTEMPTS,
     CLI_OPTION_RETRY_DELAY,

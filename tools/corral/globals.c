@@ -278,8 +278,9 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     int64_t ms;
     int status;
 
+    cli->auth_option_given |= id == GLOBAL_AUTH || id == GLOBAL_AUTH_FILE;
     cli->credential_option_given |=
-        id >= CLI_OPTION_ACCESS || id == GLOBAL_AUTH || id == GLOBAL_AUTH_FILE;
+        id >= CLI_OPTION_ACCESS || cli->auth_option_given;
     /* The operator's connections keep using the settings of their start. */
     if (id >= CLI_OPTION_ACCESS && cli->operator_link != NULL) {
         return cli_error(
@@ -289,6 +290,7 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     }
     if (id >= CLI_OPTION_ACCESS) {
         cli->tls_option_given |= id < CLI_OPTION_ACCESS + ACCESS_SASL;
+        cli->sasl_option_given |= id >= CLI_OPTION_ACCESS + ACCESS_SASL;
         return security_set_option(
                    &cli->access, (enum security_option)(id - CLI_OPTION_ACCESS),
                    value)

@@ -93,6 +93,7 @@ corral_SOURCES = \
 	tools/corral/ensemble/reports.c tools/corral/ensemble/reports.h \
 	tools/corral/backup/restore.c \
 	tools/corral/history/revert.c \
+	tools/corral/recipes/environment.c tools/corral/recipes/environment.h \
 	tools/corral/recipes/run.c tools/corral/recipes/run.h \
 	tools/corral/nodes/search.c tools/corral/nodes/search.h \
 	tools/corral/ensemble/service.c \

@@ -480,7 +480,7 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     }
     code = corral_add_auth_wait(client, scheme, cert, strlen(cert));
     if (code == CORRAL_OK) {
-        cli->credential_option_given = true;
+        cli->credential_option_given = cli->auth_option_given = true;
         cli_add_auth(cli, scheme, cert);
     }
     explicit_bzero(typed, sizeof(typed));

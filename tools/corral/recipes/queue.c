@@ -1,5 +1,7 @@
 /* Implements the commands that add, count and process queue items. */
+#include <inttypes.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -11,11 +13,35 @@
 #include "client-lib/recipes/queue/queue.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
+#include "tools/corral/pipeline.h"
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
+#include "tools/corral/text_file.h"
+
+/* A longer line is sent alone, so that no later line is added if the servers
+ * reject it as too large. */
+#define PIPELINED_LINE_MAX 16384
+#define LISTED_LINES_MAX 50
 
 static const struct corral_queue_options default_options;
+
+/* The state of "corral queue put --lines". Only the callbacks of the puts
+ * modify the fields after `pipe`. */
+struct line_loader {
+    struct cli_pipeline pipe;
+    const char *path;
+    _Atomic uint64_t failed_line; /* the first line whose put failed, or 0 */
+    uint64_t uncertain;           /* the failed puts that may have been added */
+    uint64_t later_count;         /* the lines added after failed_line */
+    struct buf later_lines;       /* the numbers of the first of those lines */
+};
+
+struct line_put {
+    struct line_loader *loader;
+    uint64_t line;
+    size_t weight; /* the share of the pipeline's window */
+};
 
 /* The state of "corral queue take". */
 struct worker {
@@ -50,6 +76,144 @@ static int open_queue(struct cli *cli, const char *path,
     return cli_fail(cli, code, "queue", path);
 }
 
+static void on_line_put(void *arg, int code)
+{
+    struct line_put *put = arg;
+    struct line_loader *loader = put->loader;
+
+    loader->uncertain += code == CORRAL_CONNECTION_LOSS;
+    if (code != CORRAL_OK && loader->failed_line == 0) {
+        loader->failed_line = put->line;
+    } else if (code == CORRAL_OK && loader->failed_line != 0 &&
+               loader->later_count++ < LISTED_LINES_MAX) {
+        buf_printf(&loader->later_lines, " %" PRIu64, put->line);
+    }
+    cli_pipeline_complete_request(&loader->pipe, code_without_item(code),
+                                  loader->path, put->weight);
+    mem_free(put);
+}
+
+/* Starts the put of one line. Returns false if the caller must stop. */
+static bool put_line(struct line_loader *loader, struct corral_queue *queue,
+                     struct slice line, uint64_t number, int priority)
+{
+    size_t weight = line.len > PIPELINED_LINE_MAX ? SIZE_MAX / 4 : line.len;
+    struct line_put *put;
+    int code;
+
+    /* The signal may also have cut off the line by ending its writer. */
+    if (cli_is_interrupted(loader->pipe.cli) ||
+        !cli_pipeline_reserve(&loader->pipe, weight)) {
+        return false;
+    }
+    if (loader->failed_line != 0) {
+        cli_pipeline_release(&loader->pipe, weight);
+        return false;
+    }
+    put = MEM_NEW(struct line_put);
+    *put = (struct line_put){loader, number, weight};
+    code =
+        corral_queue_put(queue, line.ptr, line.len, priority, on_line_put, put);
+    if (code != CORRAL_OK) {
+        cli_pipeline_complete_request(&loader->pipe, code_without_item(code),
+                                      loader->path, weight);
+        mem_free(put);
+    }
+    return code == CORRAL_OK;
+}
+
+/* Tells the user where to resume. next_line is the first line that was not
+ * sent. */
+static void report_partial_load(struct line_loader *loader, int status,
+                                uint64_t next_line)
+{
+    struct cli *cli = loader->pipe.cli;
+
+    (void)cli_error(cli, status,
+                    "queue put: added %" PRIu64
+                    " item%s, and stopped at line %" PRIu64,
+                    loader->pipe.done, loader->pipe.done == 1 ? "" : "s",
+                    loader->failed_line != 0 ? loader->failed_line : next_line);
+    if (loader->later_lines.len > 0) {
+        (void)cli_error(cli, status,
+                        "queue put: %" PRIu64
+                        " of the added items came from later lines:%s%s",
+                        loader->later_count, buf_text(&loader->later_lines),
+                        loader->later_count > LISTED_LINES_MAX ? " ..." : "");
+    }
+    if (loader->uncertain > 0) {
+        (void)cli_error(cli, status,
+                        "queue put: up to %" PRIu64
+                        " more items may have been added without a reply",
+                        loader->uncertain);
+    }
+}
+
+static int put_lines(struct cli *cli, const char *path,
+                     struct corral_queue *queue, FILE *file, const char *name,
+                     int priority)
+{
+    struct line_loader loader = {.path = path};
+    struct cli_lines lines;
+    const char *line;
+    uint64_t next_line;
+    size_t len;
+    int status, read_status;
+
+    cli_lines_init(&lines, file);
+    cli_pipeline_init(&loader.pipe, cli, "queue put");
+    loader.pipe.ignores_lost = true;
+    do {
+        line = cli_lines_next(&lines, &len);
+    } while (line != NULL && (line[strspn(line, " \t")] == '\0' ||
+                              put_line(&loader, queue, slice_make(line, len),
+                                       lines.number, priority)));
+    next_line = lines.number + (line == NULL);
+    (void)cli_is_interrupted(cli);
+    status = cli_pipeline_wait_and_deinit(&loader.pipe);
+    read_status = cli_lines_close_and_report(cli, name, &lines);
+    status = status == CLI_OK ? read_status : status;
+    if (status != CLI_OK) {
+        report_partial_load(&loader, status, next_line);
+    } else if (cli->json) {
+        cli_print_number(cli, path, "added", (int64_t)loader.pipe.done);
+    }
+    buf_deinit(&loader.later_lines);
+    return status;
+}
+
+static int run_put_lines(struct cli *cli, const struct cli_args *args,
+                         int priority)
+{
+    const char *name = cli_has_opt(args, 'f') ? cli_opt_value(args, 'f') : "-";
+    struct corral_queue *queue = NULL;
+    FILE *file;
+    int status;
+
+    if (args->count > 1) {
+        return cli_error(cli, CLI_USAGE,
+                         "queue put: --lines reads standard input or --file, "
+                         "and cannot be used with a DATA argument");
+    }
+    if (cli->shell && strcmp(name, "-") == 0) {
+        return cli_error(cli, CLI_USAGE,
+                         "queue put: --lines needs --file in the corral shell, "
+                         "which reads its commands from standard input");
+    }
+    file = cli_open_input(cli, name);
+    if (file == NULL) {
+        return CLI_USAGE;
+    }
+    status = open_queue(cli, args->words[0], &default_options, true, &queue);
+    if (status == CLI_OK) {
+        status = put_lines(cli, args->words[0], queue, file,
+                           file == stdin ? "standard input" : name, priority);
+        corral_queue_destroy(queue);
+    }
+    cli_close_input(file);
+    return status;
+}
+
 int cli_queue_put(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
@@ -58,6 +222,9 @@ int cli_queue_put(struct cli *cli, const struct cli_args *args)
     int64_t priority = cli_opt_number(args, CLI_OPTION_PRIORITY, 100);
     int status;
 
+    if (cli_has_opt(args, CLI_OPTION_EACH_LINE)) {
+        return run_put_lines(cli, args, (int)priority);
+    }
     if (args->count < 2 && !cli_has_opt(args, 'f')) {
         return cli_error(cli, CLI_USAGE,
                          "queue put: missing DATA argument (or use --file)");

@@ -9,6 +9,9 @@ static const struct cli_option put_options[] = {
     {CLI_OPTION_PRIORITY, "priority", "N", CLI_INT,
      .help = "priority from 0 to 999; lower numbers are taken first\n"
              "(default: 100)"},
+    {CLI_OPTION_EACH_LINE, "lines",
+     .excludes = {CLI_OPTION_HEX, CLI_OPTION_BASE64},
+     .help = "add one item for each line of standard input or of --file"},
     CLI_DATA_OPTIONS,
     {0}};
 static const struct cli_option take_options[] = {
@@ -75,9 +78,14 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_recipe_commands[] = {
-    {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
-     "Add an item to a queue.", put_options, 1, 2, cli_queue_put,
-     .example = "queue put /jobs 'resize 17.png'"},
+    {"queue put", "[--priority 0-999] PATH DATA | -f FILE | --lines",
+     "Add items to a queue.", put_options, 1, 2, cli_queue_put,
+     .example = "queue put /jobs 'resize 17.png'",
+     .notes =
+         "With --lines, the input must be text. A line ends with LF, CR LF "
+         "or CR, which is not part of the item, and blank lines are "
+         "skipped. After a failure, corral stops, and reports how many "
+         "items it has added and at which line it stopped.\n"},
     {"queue take",
      "[--wait DURATION] [--repeat] [--attempts N]\n"
      "       [--retry-delay DURATION] [--fail-status N]\n"

@@ -16,6 +16,7 @@
 #include "base/portable.h"
 #include "client-lib/client.h"
 #include "tools/corral/output.h"
+#include "tools/corral/recipes/environment.h"
 #include "tools/guard/service_manager.h"
 
 enum {
@@ -571,45 +572,6 @@ bool supervisor_owns_process(const struct supervisor *supervisor, pid_t pid)
 
 /* ---- the start and the end of a job -------------------------------------- */
 
-static bool has_same_env_name(const char *a, const char *b)
-{
-    size_t len = strcspn(a, "=");
-
-    return strncmp(a, b, len) == 0 && b[len] == '=';
-}
-
-/* Returns the job's environment. The caller must free the array, but not the
- * strings. */
-static char **make_environment(const struct job_options *options)
-{
-    char *const *extra = options->extra_env;
-    size_t count = 0, extras = 0;
-    char **env;
-
-    while (environ[count] != NULL) {
-        count++;
-    }
-    while (extra != NULL && extra[extras] != NULL) {
-        extras++;
-    }
-    env = MEM_ARRAY(char *, count + extras + 1);
-    for (count = 0; count < extras; count++) {
-        env[count] = extra[count];
-    }
-    for (char **old = environ; *old != NULL; old++) {
-        bool keep =
-            options->hides_variable == NULL || !options->hides_variable(*old);
-
-        for (size_t i = 0; keep && i < extras; i++) {
-            keep = !has_same_env_name(extra[i], *old);
-        }
-        if (keep) {
-            env[count++] = *old;
-        }
-    }
-    return env;
-}
-
 /* Makes this process adopt the children of a reaper process that is killed.
  * Adoption is disabled if a shell has executed corral in its place, because the
  * adopted processes could be confused with that shell's jobs. Does nothing for
@@ -667,7 +629,9 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
 {
     struct cli *cli = supervisor->cli;
     bool bound = jobs_die_with_parent(supervisor);
-    char **env = make_environment(options);
+    /* The guard's command connects through the proxy, as its own identity. */
+    char **env = job_environment_create(
+        supervisor->mode == SUPERVISE_GUARD ? NULL : cli, options);
     const struct reaper_options keeper = {
         .command = options->command,
         .env = env,
@@ -690,7 +654,7 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
     adopt_orphans(supervisor, true);
     (void)fflush(stdout);
     err = reaper_start(&keeper, &job->keeper);
-    mem_free(env);
+    job_environment_free(env);
     if (err == 0) {
         return CLI_OK;
     }
