@@ -7,7 +7,7 @@ znode_libznode_a_SOURCES = \
 	znode/container.c znode/container.h \
 	znode/child_list.c znode/child_list.h \
 	znode/first_children.c znode/first_children.h \
-	znode/unlocked_entries.c znode/unlocked_entries.h \
+	znode/unlocked_entries.h \
 	znode/cursor.c znode/cursor.h \
 	znode/digest.c znode/digest.h \
 	znode/verify.c znode/verify.h \

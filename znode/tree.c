@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/prefetch.h"
 #include "proto/path.h"
+#include "znode/first_children.h"
 #include "znode/tree_internal.h"
 #include "znode/unlocked_entries.h"
 
@@ -87,6 +88,66 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           acl_table_digest(&tree->acls, node->acl_id));
 }
 
+void queue_sibling_path(struct slice path, struct slice sibling,
+                        struct buf *out)
+{
+    buf_clear(out);
+    buf_append(out, slice_make(path.ptr, path.len - path_name(path).len));
+    buf_append(out, sibling);
+}
+
+/* Returns the named child of a sibling of the znode at path, or NULL. */
+static const struct znode *find_below_sibling(const struct tree *tree,
+                                              struct slice path,
+                                              struct slice sibling,
+                                              struct slice name)
+{
+    struct buf whole = {0};
+    const struct znode *node;
+
+    queue_sibling_path(path, sibling, &whole);
+    buf_append_text(&whole, "/");
+    buf_append(&whole, name);
+    node = tree_find(tree, buf_bytes(&whole));
+    buf_deinit(&whole);
+    return node;
+}
+
+bool queue_entry_is_locked(const struct tree *tree, struct slice entries_path,
+                           struct slice name)
+{
+    return find_below_sibling(tree, entries_path, QUEUE_TAKEN, name) != NULL;
+}
+
+/* Updates the cache of unlocked entries if the znode is an entry or a lock. The
+ * znode must be linked to its parent. */
+static void update_unlocked_entries(struct tree *tree, const struct znode *node,
+                                    struct slice path, bool created)
+{
+    struct slice parent = znode_name(znode_parent(node));
+    bool is_lock = slice_equal(parent, QUEUE_TAKEN);
+    const struct znode *entry = node;
+    struct first_children *cache;
+
+    if (is_lock) {
+        entry = find_below_sibling(tree, path_parent(path), QUEUE_ENTRIES,
+                                   znode_name(node));
+    } else if (!slice_equal(parent, QUEUE_ENTRIES)) {
+        return;
+    }
+    cache =
+        entry == NULL ? NULL : tree_unlocked_entries(tree, znode_parent(entry));
+    if (cache == NULL || (cache->count == 0 && !cache->complete)) {
+        return;
+    }
+    if (created == is_lock) {
+        first_children_remove(cache, entry);
+    } else if (is_lock || !queue_entry_is_locked(tree, path_parent(path),
+                                                 znode_name(node))) {
+        first_children_add(cache, entry);
+    }
+}
+
 void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path)
 {
@@ -97,7 +158,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
     if (parent != NULL) {
         node_link_child(parent, node);
         child_lists_add(&tree->child_lists, parent, node);
-        unlocked_entries_update(tree, node, path, true);
+        update_unlocked_entries(tree, node, path, true);
         fences_node_added(tree, node, path);
     }
     node->flags |= tree->verification.parity;
@@ -455,7 +516,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     tree->data_size -= path.len + node->data_len;
     tree->nodes_memory -= node_memory(node);
     hash_table_remove(&tree->nodes, &node->link);
-    unlocked_entries_update(tree, node, path, false);
+    update_unlocked_entries(tree, node, path, false);
     child_lists_remove(&tree->child_lists, node->parent, node);
     cursors_skip_deleted_znode(tree, node);
     if ((node->parent->flags & ZNODE_FENCES) != 0) {

@@ -2,7 +2,7 @@
  * QUEUE/entries/NAME is locked while QUEUE/taken/NAME exists (queue_lock.h).
  *
  * A long list of entries has a cache of its first unlocked entries, which works
- * like that of first_children.h. The tree updates the cache when an entry or a
+ * like that of first_children.h. tree.c updates the cache when an entry or a
  * lock is created or deleted, so a consumer's request does not have to skip the
  * locked entries. */
 #ifndef CORRAL_ZNODE_UNLOCKED_ENTRIES_H
@@ -21,10 +21,5 @@ void queue_sibling_path(struct slice path, struct slice sibling,
 /* Returns true if the named child of the znode at entries_path is locked. */
 bool queue_entry_is_locked(const struct tree *tree, struct slice entries_path,
                            struct slice name);
-
-/* Updates the caches. Must be called for each znode except the root, after the
- * znode is linked to its parent and before it is unlinked. */
-void unlocked_entries_update(struct tree *tree, const struct znode *node,
-                             struct slice path, bool created);
 
 #endif
