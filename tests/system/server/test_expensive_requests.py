@@ -17,7 +17,7 @@ from harness.zkwire import MARSHALLING_ERROR
 # The replies to these operations can exceed replySizeMax, or their
 # transactions can exceed the frame limit.
 MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi',
-                    'restoreZnode'}
+                    'restoreZnode', 'childrenSample'}
 
 
 def start_writer(address: table.Address) -> Background:
