@@ -24,8 +24,9 @@ PUT = 'queue', 'put', '--lines', '/q'
 def case_fixture() -> Iterator[None]:
     global server, cli
     before = os.getcwd()
-    with CorralServer({'enforceQuota': 'true', 'java.security.auth.login.config':
-                       jaas_file()}) as server, \
+    config = {'enforceQuota': 'true',
+              'java.security.auth.login.config': jaas_file()}
+    with CorralServer(config) as server, \
             tempfile.TemporaryDirectory() as directory:
         cli = Cli(server.hosts)
         os.chdir(directory)
@@ -36,8 +37,8 @@ def case_fixture() -> Iterator[None]:
 
 
 def drain() -> List[str]:
-    out = cli('--json', 'queue', 'take', '--wait', '0s', '--repeat', '/q', '--',
-              'sh', '-c', 'cat; echo', status=121)
+    out = cli('--json', 'queue', 'take', '--wait', '0s', '--repeat', '/q',
+              '--', 'sh', '-c', 'cat; echo', status=121)
     return out.split('\n')[:-1]
 
 
@@ -124,8 +125,9 @@ def test_commands_inherit_tls_files_with_relative_names() -> None:
     cli('cert', 'server', 'alpha')
     with CorralServer({'tlsDir': os.path.abspath(
             'corral-certs/servers/alpha')}) as secure:
-        out = cli('-s', secure.hosts, '--tls-dir', 'corral-certs/clients/admin',
-                  'lock', '/lock', '--', 'sh', '-ec', 'cd /; $0 whoami', CORRAL,
+        out = cli('-s', secure.hosts, '--tls-dir',
+                  'corral-certs/clients/admin', 'lock', '/lock', '--',
+                  'sh', '-ec', 'cd /; $0 whoami', CORRAL,
                   env={'CORRAL_TLS_DIR': '/missing'})
     assert 'CN=admin' in out, out
 
