@@ -271,11 +271,12 @@ int corral_children_page(struct corral *client, const char *path,
                                done, arg);
 }
 
-int client_unlocked_entries(struct corral *client, const char *path, int count,
-                            corral_done_fn *done, void *arg)
+int client_first_entries(struct corral *client, const char *path, int count,
+                         bool only_unlocked, corral_done_fn *done, void *arg)
 {
-    struct client_request request = {.op = ZK_OP_UNLOCKED_ENTRIES,
-                                     .first_children.count = count};
+    struct client_request request = {
+        .op = only_unlocked ? ZK_OP_UNLOCKED_ENTRIES : ZK_OP_FIRST_CHILDREN,
+        .first_children.count = count};
 
     return submit_path_request(client, &request, &request.first_children.path,
                                path, NULL, done, arg);

@@ -7,11 +7,11 @@
 
 #include "proto/client.h"
 
-/* Lists the first `count` children of QUEUE/entries that have no lock, sorted
- * bytewise. result->number is 1 if there are more. count must be between 1 and
- * ZK_FIRST_CHILDREN_MAX. */
-int client_unlocked_entries(struct corral *client, const char *path, int count,
-                            corral_done_fn *done, void *arg);
+/* Lists the first `count` children of QUEUE/entries, sorted bytewise, with
+ * unlockedEntries or firstChildren. result->number is positive if there are
+ * more. count must be between 1 and ZK_FIRST_CHILDREN_MAX. */
+int client_first_entries(struct corral *client, const char *path, int count,
+                         bool only_unlocked, corral_done_fn *done, void *arg);
 
 /* Lists the `count` oldest and the `count` newest children, and the child
  * `name` with its predecessor. result->number is the number of other children.

@@ -14,7 +14,8 @@ from harness.recipe_agent import Agent
 from harness.recipe_servers import OK, PATIENT_MS, Address, agent
 
 PING, REMOVE_WATCHES, ADD_WATCH, CHILDREN_PAGE = 11, 18, 106, 1001
-UNLOCKED_ENTRIES, CHILDREN_SAMPLE, UNKNOWN_OPCODE = 1015, 1016, 999
+FIRST_CHILDREN, UNLOCKED_ENTRIES, CHILDREN_SAMPLE = 1011, 1015, 1016
+UNKNOWN_OPCODE = 999
 NOTIFICATION_XID = -1
 LIVENESS_SYNC_XID = -17  # periodically confirms a session on ZooKeeper
 
@@ -28,7 +29,8 @@ class CountingProxy(Proxy):
         self.requests: Counter[int] = collections.Counter()
         self.notifications = 0
         self.drops_notifications = False
-        self.hidden_opcodes = {UNLOCKED_ENTRIES, CHILDREN_SAMPLE}
+        self.hidden_opcodes = {FIRST_CHILDREN, UNLOCKED_ENTRIES,
+                               CHILDREN_SAMPLE}
         # A reply that names an entry waits until pass_listings is set.
         self.saw_listing = threading.Event()
         self.pass_listings = threading.Event()

@@ -92,7 +92,7 @@ void queue_view_unsubscribe(struct queue_view *view)
 void queue_view_handle_disconnect(struct queue_view *view)
 {
     queue_view_unsubscribe(view);
-    view->front_unusable = false;
+    view->front_unusable = view->front_has_locked = false;
 }
 
 static void on_watch_released(void *arg)
@@ -230,9 +230,11 @@ static size_t front_length(const struct queue_view *view)
 /* Completes the refresh, unless the view holds too few of the entries. */
 static void complete_or_read_more(struct queue_view *view)
 {
-    size_t needed = view->count_wanted(view->recipe);
+    size_t wanted = view->count_wanted(view->recipe);
+    size_t needed = view->locks.count + wanted;
 
-    view->front_needed = view->ignored + needed;
+    view->front_needed =
+        view->ignored + (view->front_has_locked ? needed : wanted);
     if (!view->has_more || view->entries.count >= needed) {
         complete_refresh(view);
     } else if (front_length(view) <= view->front_requested) {
@@ -363,8 +365,9 @@ static int send_front_request(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct queue_view *view = arg;
 
-    return client_unlocked_entries(view->recipe->client, view->entries_path,
-                                   (int)view->front_requested, done, done_arg);
+    return client_first_entries(view->recipe->client, view->entries_path,
+                                (int)view->front_requested, view->reads_front,
+                                done, done_arg);
 }
 
 /* Returns true if the server's order of the names is the order of the queue. */
@@ -379,10 +382,16 @@ static bool is_in_queue_order(const struct corral_result *result)
     return true;
 }
 
-/* Falls back to a listing after any error, because the listing may not need
- * the locks, and otherwise reports the same error. */
+/* Falls back to firstChildren if the server lacks unlockedEntries. Falls back
+ * to a listing after any other error, because the listing may not need the
+ * locks, and otherwise reports the same error. */
 static void handle_front_error(struct queue_view *view, int code)
 {
+    if (view->reads_front && code == CORRAL_UNIMPLEMENTED) {
+        view->front_has_locked = true;
+        read_queue(view, true);
+        return;
+    }
     view->front_unusable =
         code == CORRAL_UNIMPLEMENTED || code == CORRAL_BAD_ARGUMENTS;
     read_queue(view, false);
@@ -395,7 +404,7 @@ static void on_front_read(void *arg, const struct corral_result *result)
     if (result->code != CORRAL_OK) {
         handle_front_error(view, result->code);
     } else if (!is_in_queue_order(result)) {
-        handle_front_error(view, CORRAL_UNIMPLEMENTED);
+        handle_front_error(view, CORRAL_BAD_ARGUMENTS);
     } else {
         replace_entries(view, result);
         view->ignored = result->names_count - view->entries.count;
@@ -473,7 +482,7 @@ static void on_entries_stat(void *arg, const struct corral_result *result)
     }
 }
 
-static void list_queue(struct queue_view *view)
+static void list_queue(struct queue_view *view, bool only_front)
 {
     if (view->mode == QUEUE_REFRESH_TAKE) {
         list_children(view, &view->locks_read, view->taken_path,
@@ -485,6 +494,9 @@ static void list_queue(struct queue_view *view)
          * versions of ZooKeeper, exists requires none. */
         recipe_read(&view->entries_read, view->recipe->client, RECIPE_GET,
                     view->entries_path, on_entries_stat, view);
+    } else if (only_front) {
+        queue_view_unsubscribe(view);
+        request_front(view);
     } else {
         list_entries(view);
     }
@@ -500,16 +512,18 @@ static void list_queue(struct queue_view *view)
  * again. */
 static void read_queue(struct queue_view *view, bool allow_front)
 {
+    bool watches = view->mode == QUEUE_REFRESH_WATCH;
+    bool front = allow_front && !view->front_unusable &&
+                 front_length(view) <= ZK_FIRST_CHILDREN_MAX;
+
     cancel_refresh(view);
     view->refreshing = true;
-    view->reads_front =
-        allow_front && !view->front_unusable &&
-        front_length(view) <= ZK_FIRST_CHILDREN_MAX &&
-        (view->mode != QUEUE_REFRESH_WATCH || view->children >= SHORT_QUEUE);
+    view->reads_front = front && !view->front_has_locked &&
+                        (!watches || view->children >= SHORT_QUEUE);
     if (view->reads_front) {
         read_front(view);
     } else {
-        list_queue(view);
+        list_queue(view, front && !watches);
     }
 }
 

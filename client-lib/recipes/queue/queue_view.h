@@ -6,7 +6,10 @@
  * the unlocked entries that the takes want or that may be reserved for other
  * consumers, and a few more. The view then contains no locks.
  *
- * If the server lacks that request, or the front is too long for it, the
+ * If the server lacks that request, the refresh lists the locks, and reads a
+ * front that includes the locked entries, with firstChildren.
+ *
+ * If the server lacks both requests, or the front is too long for them, the
  * refresh lists all locks and all entries. If a handle refreshes the view of a
  * long queue in this way repeatedly, the view *subscribes*: it adds a
  * persistent recursive watch on `entries`, lists the entries one more time, and
@@ -54,7 +57,7 @@ struct queue_view {
 
     enum queue_refresh mode; /* the mode of the latest refresh */
     bool refreshing;         /* queue_view_refresh() has not completed yet */
-    bool reads_front;        /* the latest refresh has not listed the queue */
+    bool reads_front;        /* the latest refresh has used unlockedEntries */
     struct queue_set entries, locks;
     /* While reads_front is true, these reads return no names. They either watch
      * for changes, or mark the end of the listing of the tickets. */
@@ -67,10 +70,11 @@ struct queue_view {
     /* The number of children that the latest refresh needed at the front, and
      * the number that it has requested. */
     size_t front_needed, front_requested;
-    size_t ignored;      /* the number of non-entries in the front */
-    size_t children;     /* the number of children of `entries` */
-    bool has_more;       /* more unlocked children follow the front */
-    bool front_unusable; /* unlockedEntries is of no use on this connection */
+    size_t ignored;        /* the number of non-entries in the front */
+    size_t children;       /* the number of children of `entries` */
+    bool has_more;         /* more children follow the front */
+    bool front_unusable;   /* the front is of no use on this connection */
+    bool front_has_locked; /* the server lacks unlockedEntries */
 
     struct entries_watch *subscription; /* NULL unless subscribed */
     /* The czxid and the cversion that the `entries` znode has if the view has

@@ -2,7 +2,8 @@
 """Tests of long queues in the C client: the requests, notifications and bytes
 that a take costs, and the order of the items when the consumer's sorted view
 of the queue misses events. A consumer keeps such a view only if the server
-lacks unlockedEntries, so the proxy hides that operation in most cases.
+cannot return the front of the queue, so the proxy hides those operations in
+most cases.
 
 A "take" is a call that waits for the next item and locks that item."""
 
@@ -350,6 +351,23 @@ def lock_all(zk: Kazoo, path: str, names: List[str]) -> None:
     with zk.transaction() as transaction:
         for name in names:
             transaction.create(path + '/taken/' + name, ephemeral=True)
+
+
+def test_a_take_reads_the_front_without_unlocked_entries() -> None:
+    """Imitates a server that a rolling upgrade has not reached yet."""
+    with front_consumer(3000) as (c, zk, path):
+        c.proxy.hidden_opcodes.update((UNLOCKED_ENTRIES, CHILDREN_SAMPLE))
+        names = children(zk, path + '/entries')
+        lock_all(zk, path, names[:20])
+        before = c.traffic()
+        equal(c.consume(3), items(20, 23))
+        zk.delete(path + '/taken/' + names[7])
+        equal(c.consume(), ['item7'])
+        cost = c.traffic() - before
+        equal(c.proxy.requests[UNLOCKED_ENTRIES], 1, 'unlockedEntries')
+        lock_all(zk, path, names[23:1400])
+        equal(c.consume(3), items(1400, 1403))
+    check(cost['bytes'] <= 15000, str(cost))
 
 
 def test_take_cost_is_independent_of_running_jobs() -> None:
