@@ -10,6 +10,7 @@
 #include "base/array_size.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 
 static void set_tls(struct security_options *access, enum corral_tls tls)
@@ -285,22 +286,56 @@ static const struct {
 };
 #define VARIABLES ARRAY_SIZE(variables)
 
+/* Applies variables[i], whose value is in the environment variable `name`. */
+static bool read_variable(struct security_options *access, size_t i,
+                          const char *name)
+{
+    enum security_option option = variables[i].option;
+    char *value = text_copy_env(name);
+
+    access->variables[option] = value;
+    if (value == NULL || value[0] == '\0' || option == ACCESS_TLS_PASSWORD ||
+        option == ACCESS_SASL_PASSWORD) {
+        return true;
+    }
+    return option == ACCESS_TLS ? security_set_tls_mode(access, name, value)
+                                : security_set_option(access, option, value);
+}
+
+bool security_read_inherited(struct security_options *access, const char *group,
+                             bool *found)
+{
+    bool known = true;
+
+    for (size_t i = 0; i < VARIABLES; i++) {
+        if (text_starts_with(variables[i].name, group) &&
+            access->variables[variables[i].option] != NULL) {
+            return true;
+        }
+    }
+    for (size_t i = 0; known && i < VARIABLES; i++) {
+        if (text_starts_with(variables[i].name, group)) {
+            char *name = security_inherited_name(variables[i].name);
+
+            known = read_variable(access, i, name);
+            *found |= access->variables[variables[i].option] != NULL;
+            mem_free(name);
+        }
+    }
+    return known;
+}
+
+char *security_inherited_name(const char *name)
+{
+    return text_printf(INHERITED_PREFIX "%s", name + strlen("CORRAL_"));
+}
+
 bool security_read_environment(struct security_options *access)
 {
     bool known = true;
 
     for (size_t i = 0; known && i < VARIABLES; i++) {
-        enum security_option option = variables[i].option;
-        char *value = text_copy_env(variables[i].name);
-
-        access->variables[option] = value;
-        if (value != NULL && value[0] != '\0' &&
-            option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
-            known =
-                option == ACCESS_TLS
-                    ? security_set_tls_mode(access, variables[i].name, value)
-                    : security_set_option(access, option, value);
-        }
+        known = read_variable(access, i, variables[i].name);
     }
     /* Let --tls-dir on the command line override the variables. */
     memset(access->is_explicit, 0, sizeof(access->is_explicit));
@@ -316,5 +351,5 @@ bool security_is_env_variable(const char *item)
             return true;
         }
     }
-    return false;
+    return text_starts_with(item, INHERITED_PREFIX);
 }

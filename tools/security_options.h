@@ -96,6 +96,18 @@ const char *security_tls_mode_name(enum corral_tls mode);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
 bool security_read_environment(struct security_options *access);
+
+/* corral passes its security options to a command in variables with this
+ * prefix. They apply only to the servers in CORRAL_INHERITED_SERVERS. */
+#define INHERITED_PREFIX "CORRAL_INHERITED_"
+/* Returns the inherited counterpart of a CORRAL_* variable. The caller must
+ * free the result. */
+char *security_inherited_name(const char *name);
+/* Applies the inherited variables of a group, which is "CORRAL_TLS" or
+ * "CORRAL_SASL", unless an ordinary variable of that group is set. Sets *found
+ * if it applies any. Returns false if one is invalid. */
+bool security_read_inherited(struct security_options *access, const char *group,
+                             bool *found);
 /* Returns true if item, which has the form NAME=VALUE, is one of the TLS or
  * SASL environment variables. */
 bool security_is_env_variable(const char *item);

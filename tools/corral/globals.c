@@ -148,8 +148,8 @@ static int select_servers(struct cli *cli, const char *hosts)
         return cli_error_about(
             cli, CLI_USAGE,
             "cannot switch to other servers while credentials or TLS settings "
-            "from the configuration file are in use (start corral with "
-            "--servers instead)",
+            "from the configuration file are in use, or are inherited (start "
+            "corral with --servers instead)",
             hosts);
     }
     cli->hosts = hosts;

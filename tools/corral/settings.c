@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -64,6 +65,7 @@ struct cli_settings {
     char *values[KEY_COUNT]; /* NULL if the key is not in the file. */
     unsigned lines[KEY_COUNT];
     int timeout_ms;
+    char *inherited_servers; /* CORRAL_INHERITED_SERVERS, or NULL. */
     bool has_applied_credentials;
     bool asks_for_tls;
 };
@@ -340,6 +342,56 @@ static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
     return status;
 }
 
+/* Applies the security options of the corral that runs this process, if they
+ * are for the selected servers. They then count as this process's options. Sets
+ * *found if it applies any. */
+static int apply_inherited_options(struct cli *cli, bool *found)
+{
+    char *servers = text_copy_env(INHERITED_PREFIX "SERVERS");
+    const char *auths = getenv(INHERITED_PREFIX "AUTH");
+    bool tls = false, sasl = false;
+
+    cli->settings->inherited_servers = servers;
+    if (servers == NULL || !cli_hosts_are_subset(cli->hosts, servers)) {
+        return CLI_OK;
+    }
+    if ((!cli->tls_option_given &&
+         !security_read_inherited(&cli->access, "CORRAL_TLS", &tls)) ||
+        (!cli->sasl_option_given &&
+         !security_read_inherited(&cli->access, "CORRAL_SASL", &sasl))) {
+        return cli_error(cli, CLI_USAGE, "%s", cli->access.why);
+    }
+    cli->tls_option_given |= tls;
+    cli->sasl_option_given |= sasl;
+    *found = tls || sasl;
+    if (auths == NULL || cli->auth_given) {
+        return CLI_OK;
+    }
+    *found = cli->auth_option_given = true;
+    return cli_parse_credentials(cli, auths);
+}
+
+/* Applies the inherited options, and then the file's security settings. */
+static int apply_scoped_settings(struct cli *cli, enum cli_settings_use use)
+{
+    bool inherits = false;
+    int status = use == CLI_SETTINGS_ALL
+                     ? apply_inherited_options(cli, &inherits)
+                     : CLI_OK;
+
+    if (status == CLI_OK) {
+        status = apply_security_settings(cli, use);
+    }
+    if (inherits) {
+        cli->settings->has_applied_credentials = true;
+        /* Only the selected servers are known to be in both lists. */
+        cli->permitted_hosts = cli->permitted_hosts != NULL
+                                   ? cli->hosts
+                                   : cli->settings->inherited_servers;
+    }
+    return status;
+}
+
 static int apply_file(struct cli *cli, enum cli_settings_use use)
 {
     struct cli_settings *settings = cli->settings;
@@ -359,7 +411,10 @@ static int apply_file(struct cli *cli, enum cli_settings_use use)
                          "has loaded credentials or TLS settings from %.512s "
                          "that the command must not use (run it outside the "
                          "corral shell)",
-                         settings->path);
+                         cli->settings->inherited_servers != NULL ||
+                                 settings->path == NULL
+                             ? "its environment or configuration file"
+                             : settings->path);
     }
     if (use == CLI_SETTINGS_NONE) {
         cli->refuses_passwords = security_defaults_to_plaintext(&cli->access) &&
@@ -377,7 +432,7 @@ static int apply_file(struct cli *cli, enum cli_settings_use use)
         }
         /* The operator socket may belong to other servers than the file's. */
         if (!cli->operator_requested) {
-            status = apply_security_settings(cli, use);
+            status = apply_scoped_settings(cli, use);
             cli->refuses_passwords =
                 security_defaults_to_plaintext(&cli->access) &&
                 settings->asks_for_tls;
@@ -404,6 +459,7 @@ void cli_settings_free(struct cli *cli)
     for (size_t key = 0; key < KEY_COUNT; key++) {
         mem_free(cli->settings->values[key]);
     }
+    mem_free(cli->settings->inherited_servers);
     mem_free(cli->settings->path);
     mem_free(cli->settings);
     cli->settings = NULL;

@@ -120,6 +120,28 @@ def test_commands_inherit_the_servers_chroot_and_identity() -> None:
             assert part in out, (words, out)
 
 
+def test_inherited_credentials_do_not_reach_other_servers() -> None:
+    Path('password').write_text('secret\n')
+    outer = ('-s', server.hosts, '--auth', 'digest:ann:a', '--sasl',
+             'DIGEST-MD5:bob', '--sasl-password-file', 'password', 'lock',
+             '/lock', '--', 'sh', '-ec')
+    with CorralServer({'java.security.auth.login.config': jaas_file()}) as far:
+        for script, expected in (
+                ('$0 -s $1 whoami', ''),
+                ('CORRAL_SERVERS=$1 $0 whoami', ''),
+                ('CORRAL_AUTH=digest:eve:e $0 -s $1 whoami', 'eve'),
+                ('$0 -s $1 --auth digest:eve:e lock /l -- $0 whoami', 'eve'),
+                ('$0 -s $1 lock /l -- $0 whoami', ''),
+                ('echo "whoami -s $1" | $0 2>&1 || true', ''),
+                ('$0 -s $2 whoami', 'ann bob'),
+                ('$0 --auth digest:eve:e lock /l -- $0 whoami', 'bob eve'),
+                ('CORRAL_AUTH=digest:eve:e $0 whoami', 'bob eve')):
+            out = cli(*outer, script + ' 2>&1', CORRAL, far.hosts,
+                      server.hosts)
+            equal([name for name in ('ann', 'bob', 'eve')
+                   if ':' + name in out], expected.split(), script)
+
+
 def test_commands_inherit_tls_files_with_relative_names() -> None:
     cli('cert', 'init')
     cli('cert', 'server', 'alpha')

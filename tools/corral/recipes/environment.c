@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 struct environment {
     char **items; /* owned */
@@ -67,6 +68,18 @@ static void set_path(struct environment *env, const char *name,
     }
 }
 
+/* Passes a security option in its inherited variable, and removes the ordinary
+ * variable, which would take precedence. */
+static void pass_option(struct environment *env, const char *name,
+                        const char *value, bool is_path)
+{
+    char *inherited = security_inherited_name(name);
+
+    unset_variable(env, name);
+    (is_path ? set_path : set_variable)(env, inherited, value);
+    mem_free(inherited);
+}
+
 static void set_credentials(struct environment *env, const struct cli *cli)
 {
     struct buf text = {0};
@@ -75,19 +88,19 @@ static void set_credentials(struct environment *env, const struct cli *cli)
         buf_printf(&text, "%s%s:%s", text.len > 0 ? "\n" : "",
                    cli->auths[i].scheme, cli->auths[i].cert);
     }
-    set_variable(env, "CORRAL_AUTH", buf_text(&text));
+    pass_option(env, "CORRAL_AUTH", buf_text(&text), false);
     buf_wipe(&text);
 }
 
 static void set_tls(struct environment *env,
                     const struct corral_options *options)
 {
-    set_variable(env, "CORRAL_TLS", security_tls_mode_name(options->tls));
+    pass_option(env, "CORRAL_TLS", security_tls_mode_name(options->tls), false);
     unset_variable(env, "CORRAL_TLS_DIR");
-    set_path(env, "CORRAL_TLS_CA", options->tls_ca);
-    set_path(env, "CORRAL_TLS_CERT", options->tls_cert);
-    set_path(env, "CORRAL_TLS_KEY", options->tls_key);
-    set_variable(env, "CORRAL_TLS_PASSWORD", options->tls_password);
+    pass_option(env, "CORRAL_TLS_CA", options->tls_ca, true);
+    pass_option(env, "CORRAL_TLS_CERT", options->tls_cert, true);
+    pass_option(env, "CORRAL_TLS_KEY", options->tls_key, true);
+    pass_option(env, "CORRAL_TLS_PASSWORD", options->tls_password, false);
 }
 
 static void set_sasl(struct environment *env,
@@ -97,11 +110,20 @@ static void set_sasl(struct environment *env,
                       ? NULL
                       : text_printf("%s:%s", options->sasl, options->sasl_user);
 
-    set_variable(env, "CORRAL_SASL", login != NULL ? login : options->sasl);
-    set_variable(env, "CORRAL_SASL_PASSWORD", options->sasl_password);
-    set_path(env, "CORRAL_SASL_KEYTAB", options->sasl_keytab);
-    set_variable(env, "CORRAL_SASL_SERVICE", options->sasl_service);
+    pass_option(env, "CORRAL_SASL", login != NULL ? login : options->sasl,
+                false);
+    pass_option(env, "CORRAL_SASL_PASSWORD", options->sasl_password, false);
+    pass_option(env, "CORRAL_SASL_KEYTAB", options->sasl_keytab, true);
+    pass_option(env, "CORRAL_SASL_SERVICE", options->sasl_service, false);
     mem_free(login);
+}
+
+/* Returns true if the job inherits security options from this process. */
+static bool passes_options(const struct cli *cli)
+{
+    return cli != NULL &&
+           (cli->auth_option_given || cli->tls_option_given ||
+            cli->sasl_option_given || cli->access.has_typed_password);
 }
 
 static void set_connection(struct environment *env, const struct cli *cli)
@@ -113,6 +135,9 @@ static void set_connection(struct environment *env, const struct cli *cli)
     }
     if (cli->operator_requested) {
         set_path(env, "CORRAL_SOCKET", cli->socket_path);
+    }
+    if (passes_options(cli)) {
+        set_variable(env, INHERITED_PREFIX "SERVERS", cli->hosts);
     }
     if (cli->auth_option_given) {
         set_credentials(env, cli);
@@ -131,6 +156,10 @@ char **job_environment_create(const struct cli *cli,
     struct environment env = {.items = NULL};
 
     for (char **old = environ; *old != NULL; old++) {
+        /* The options of an enclosing corral may be for other servers. */
+        if (passes_options(cli) && text_starts_with(*old, INHERITED_PREFIX)) {
+            continue;
+        }
         if (options->hides_variable == NULL || !options->hides_variable(*old)) {
             append_item(&env, mem_copy_text(*old));
         }
