@@ -77,7 +77,8 @@ struct security_options {
     /* True for the files that were named individually, which --tls-dir does not
      * replace. */
     bool is_explicit[ACCESS_OPTIONS];
-    bool has_directory_key; /* True if the key comes from --tls-dir. */
+    bool has_directory_key;  /* True if the key comes from --tls-dir. */
+    bool has_typed_password; /* True if the user was prompted for SASL. */
     char why[256];
 };
 
@@ -90,9 +91,23 @@ bool security_set_option(struct security_options *access,
  * name. */
 bool security_set_tls_mode(struct security_options *access, const char *name,
                            const char *text);
+/* Returns the name of a mode, which security_set_tls_mode() accepts. */
+const char *security_tls_mode_name(enum corral_tls mode);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
 bool security_read_environment(struct security_options *access);
+
+/* corral passes its security options to a command in variables with this
+ * prefix. They apply only to the servers in CORRAL_INHERITED_SERVERS. */
+#define INHERITED_PREFIX "CORRAL_INHERITED_"
+/* Returns the inherited counterpart of a CORRAL_* variable. The caller must
+ * free the result. */
+char *security_inherited_name(const char *name);
+/* Applies the inherited variables of a group, which is "CORRAL_TLS" or
+ * "CORRAL_SASL", unless an ordinary variable of that group is set. Sets *found
+ * if it applies any. Returns false if one is invalid. */
+bool security_read_inherited(struct security_options *access, const char *group,
+                             bool *found);
 /* Returns true if item, which has the form NAME=VALUE, is one of the TLS or
  * SASL environment variables. */
 bool security_is_env_variable(const char *item);
