@@ -235,6 +235,22 @@ uint64_t client_expirations(const struct corral *client)
     return atomic_load(&client->expirations);
 }
 
+uint64_t client_losses(const struct corral *client, bool pinned)
+{
+    return atomic_load(&client->losses) +
+           (pinned ? atomic_load(&client->disconnects) : 0);
+}
+
+bool client_has_default_acl(const struct corral *client)
+{
+    return client->default_acl != NULL;
+}
+
+void client_set_put_handler(struct corral *client, client_multi_fn *handler)
+{
+    atomic_store(&client->put_handler, handler);
+}
+
 bool client_is_connected(const struct corral *client)
 {
     return client_phase(client) == CONN_UP;

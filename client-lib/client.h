@@ -19,6 +19,7 @@
 #include "client-lib/drive.h"
 #include "client-lib/guard/guarded.h"
 #include "client-lib/net/waker.h"
+#include "client-lib/ordered_calls.h"
 #include "client-lib/pinned.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipe_support.h"
@@ -159,6 +160,7 @@ struct corral {
     struct hosts *new_hosts;
     struct list posts;
     struct list lost_locks; /* struct lost_lock; see lost_locks.h */
+    struct ordered_calls ordered;
     struct listeners listeners;
     struct corral_session session;
     char server[64];
@@ -174,9 +176,12 @@ struct corral {
      * before the first reply and while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
-    _Atomic uint64_t expirations; /* see client_expirations() */
-    _Atomic bool interrupted;     /* corral_interrupt() is in effect */
-    _Atomic int interrupters;     /* the running calls of corral_interrupt() */
+    _Atomic uint64_t expirations;           /* see client_expirations() */
+    _Atomic uint64_t losses;                /* see client_losses() */
+    _Atomic uint64_t disconnects;           /* see client_losses() */
+    _Atomic(client_multi_fn *) put_handler; /* see client_set_put_handler() */
+    _Atomic bool interrupted; /* corral_interrupt() is in effect */
+    _Atomic int interrupters; /* the running calls of corral_interrupt() */
     _Atomic bool interrupt_pending; /* the waits have not been notified yet */
     /* the thread that is currently running drive_step() */
     _Atomic(pthread_t) stepper;
@@ -189,7 +194,8 @@ struct corral {
     struct recipe_slot recipes;
     struct sleep_timer sleep;
     bool closing, closed;
-    bool delays_close; /* the closeSession request has not been sent yet */
+    bool delays_close;  /* the closeSession request has not been sent yet */
+    int close_reply_ms; /* the part of the time limit that follows the delay */
     int64_t close_until_ms;
     struct conn conn;
 };
@@ -326,6 +332,8 @@ struct completion {
  * watch's release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
+/* Appends a request, whose frame the caller must append to inbox->bytes. */
+void inbox_add_item(struct inbox *inbox, const struct pending *item);
 /* Creates the record of a watch to set or remove. Returns NULL for
  * WATCH_ACTION_SET if watch is NULL. */
 struct watch_action *watch_action_create(enum watch_action_kind kind, int what,

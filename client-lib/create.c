@@ -50,6 +50,8 @@ static int init_fds_and_locks(struct corral *client)
     CHECK(portable_cond_init_monotonic(&client->changed) == 0);
     list_init(&client->posts);
     list_init(&client->lost_locks);
+    list_init(&client->ordered.running);
+    list_init(&client->ordered.waiting);
     list_init(&client->listeners.all);
     client->state = CORRAL_STATE_CONNECTING;
     client->timeout_ms = client->options.timeout_ms;

@@ -15,6 +15,7 @@ client_sources = \
 	client-lib/api.c client-lib/api.h \
 	client-lib/submit.c \
 	client-lib/lost_locks.c \
+	client-lib/ordered_calls.c \
 	client-lib/backup.h \
 	client-lib/caller.c client-lib/caller.h \
 	client-lib/client.c client-lib/client.h \
@@ -23,6 +24,7 @@ client_sources = \
 	client-lib/session/credentials.c \
 	client-lib/session/receive.c \
 	client-lib/history/compare.c \
+	client-lib/session/close.c \
 	client-lib/session/conn.c client-lib/session/conn.h \
 	client-lib/session/dial.c \
 	client-lib/drive.c client-lib/drive.h \
@@ -55,6 +57,7 @@ client_sources = \
 	client-lib/session/outbox.c client-lib/session/outbox.h \
 	client-lib/pinned.h \
 	client-lib/lost_locks.h \
+	client-lib/ordered_calls.h \
 	client-lib/poll_loop.c \
 	client-lib/net/deadlines.c client-lib/net/deadlines.h \
 	client-lib/net/failover.c client-lib/net/failover.h \

@@ -19,8 +19,9 @@ struct make_path_job {
     int steps_left;
     /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
-    bool exempt;  /* see lost_locks_set_exempt() */
-    bool looking; /* the pending request is exists, not create */
+    bool exempt;   /* see lost_locks_set_exempt() */
+    bool bypasses; /* see ordered_calls_set_bypass() */
+    bool looking;  /* the pending request is exists, not create */
     /* The error from the last create request. The job then checks whether the
      * znode exists anyway, and reports this error if it does not. */
     int refusal;
@@ -48,6 +49,7 @@ static int start_make_path(const struct make_path_job *given, const char *path)
     job->refusal = CORRAL_NO_AUTH;
     job->steps_left = STEPS_MAX;
     job->exempt = lost_locks_is_exempt();
+    job->bypasses = ordered_calls_is_bypassed();
     full_path_deinit(&whole);
     code = send_next_request(job);
     if (code != CORRAL_OK) {
@@ -165,7 +167,7 @@ static void on_reply(void *arg, const struct corral_result *result)
     }
 }
 
-static int send_next_request(struct make_path_job *job)
+static int submit_request(struct make_path_job *job)
 {
     struct completion asked = {.done = on_reply, .arg = job};
     struct slice path = slice_make(job->path, job->len);
@@ -189,5 +191,14 @@ static int send_next_request(struct make_path_job *job)
         (void)lost_locks_set_exempt(was_exempt);
         acl_copy_deinit(&acl);
     }
+    return code;
+}
+
+static int send_next_request(struct make_path_job *job)
+{
+    bool was_bypassed = ordered_calls_set_bypass(job->bypasses);
+    int code = submit_request(job);
+
+    (void)ordered_calls_set_bypass(was_bypassed);
     return code;
 }

@@ -21,7 +21,7 @@ struct op_array {
     size_t count, size;
 };
 
-SIZED_ASSERT_NO_PADDING(struct corral_op, create);
+SIZED_ASSERT_NO_PADDING(struct corral_op, priority);
 
 static int read_op(const struct op_array *given, size_t i, struct corral_op *op)
 {
@@ -32,11 +32,12 @@ static int read_op(const struct op_array *given, size_t i, struct corral_op *op)
 /* Checks that the operations are either all reads or all writes, and that their
  * number and sizes are within the limits. */
 static int validate_ops(const struct corral *client,
-                        const struct op_array *given, bool *reads)
+                        const struct op_array *given, bool *reads,
+                        bool *has_put)
 {
     size_t max = client->options.request_size_max;
 
-    *reads = false;
+    *reads = *has_put = false;
     if (given->count > max) {
         /* Fail before memory is allocated for each operation. */
         return reason_bad_arguments("too many operations in one multi: %zu do "
@@ -56,6 +57,7 @@ static int validate_ops(const struct corral *client,
                 "a multi cannot contain both reads and writes");
         }
         *reads = read;
+        *has_put |= op.type == CORRAL_OP_PUT;
         if (op.len > max) {
             return reason_too_big(op.len, max, "request_size_max");
         }
@@ -130,6 +132,8 @@ static int build_op_request(struct corral *client, const struct corral_op *op,
                 op->type == CORRAL_OP_GET ? ZK_OP_GET_DATA : ZK_OP_GET_CHILDREN;
             request->path_watch.path = part->whole.path;
             return CORRAL_OK;
+        case CORRAL_OP_PUT: /* The queue recipe converts a put to a create. */
+            break;
     }
     return reason_bad_arguments("invalid operation type %d", (int)op->type);
 }
@@ -144,6 +148,44 @@ static void part_deinit(struct part *part)
     }
 }
 
+int client_check_multi(struct corral *client, const struct corral_op *ops,
+                       size_t count)
+{
+    struct op_array given = {.ops = ops, .count = count, .size = sizeof(*ops)};
+    bool reads, has_put;
+    int code = validate_ops(client, &given, &reads, &has_put);
+
+    for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
+        struct client_request request = {0};
+        struct part part = {0};
+
+        if (ops[i].type != CORRAL_OP_PUT) {
+            code = build_op_request(client, &ops[i], &request, &part);
+            part_deinit(&part);
+        }
+    }
+    return code;
+}
+
+static int submit_with_puts(struct corral *client, const struct op_array *given,
+                            corral_done_fn *done, void *arg)
+{
+    client_multi_fn *handler = atomic_load(&client->put_handler);
+    struct corral_op *ops;
+    int code;
+
+    if (handler == NULL) {
+        return reason_bad_arguments(REASON_FOREIGN_QUEUE);
+    }
+    ops = MEM_ARRAY(struct corral_op, given->count);
+    for (size_t i = 0; i < given->count; i++) {
+        (void)read_op(given, i, &ops[i]); /* validated by validate_ops() */
+    }
+    code = handler(client, ops, given->count, done, arg);
+    mem_free(ops);
+    return code;
+}
+
 int corral_multi_sized(struct corral *client, const struct corral_op *ops,
                        size_t count, corral_done_fn *done, void *arg,
                        size_t size)
@@ -153,15 +195,19 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     struct completion asked = {.done = done, .arg = arg};
     struct client_request *requests;
     struct part *parts;
-    bool reads = false;
+    bool reads = false, has_put = false;
     int code = client_check_usable(client);
 
     if (code == CORRAL_OK) {
-        code = ops == NULL && count > 0 ? reason_null_argument("ops")
-                                        : validate_ops(client, &given, &reads);
+        code = ops == NULL && count > 0
+                   ? reason_null_argument("ops")
+                   : validate_ops(client, &given, &reads, &has_put);
     }
     if (code != CORRAL_OK) {
         return code;
+    }
+    if (has_put) {
+        return submit_with_puts(client, &given, done, arg);
     }
     requests = MEM_ARRAY(struct client_request, count + 1);
     parts = MEM_ARRAY(struct part, count + 1);

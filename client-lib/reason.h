@@ -18,6 +18,8 @@
  * for a full disk. */
 #define REASON_NO_SPACE \
     "a quota is exceeded or a server's disk or memory is full"
+#define REASON_FOREIGN_QUEUE \
+    "the queue of a PUT operation must be a handle of the same client"
 /* The default jute.maxbuffer of servers. */
 #define CLIENT_REQUEST_SIZE 1048575
 

@@ -54,6 +54,25 @@ bool client_is_connected(const struct corral *client);
  */
 bool client_can_replay(const struct corral *client);
 
+/* Returns a number that changes whenever a request that is waiting in the
+ * client would fail because of a connection loss. `pinned` selects the kind of
+ * request (see pinned.h). Thread-safe. */
+uint64_t client_losses(const struct corral *client, bool pinned);
+
+/* Returns true if the client has the default_acl option. Thread-safe. */
+bool client_has_default_acl(const struct corral *client);
+
+/* Makes corral_multi() pass every multi with a CORRAL_OP_PUT to `handler`. The
+ * queue recipe calls this function when it creates a handle. Thread-safe. */
+typedef int client_multi_fn(struct corral *client, const struct corral_op *ops,
+                            size_t count, corral_done_fn *done, void *arg);
+void client_set_put_handler(struct corral *client, client_multi_fn *handler);
+
+/* Validates a multi like corral_multi(), without sending it. Does not check the
+ * queue or the priority of a put. Thread-safe. */
+int client_check_multi(struct corral *client, const struct corral_op *ops,
+                       size_t count);
+
 /* Returns true while corral_interrupt() is in effect. Thread-safe. */
 bool client_interrupted(const struct corral *client);
 

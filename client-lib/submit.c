@@ -8,10 +8,24 @@
 #include "proto/path.h"
 
 /* The initial capacity of the inbox's item array. */
-#define FIRST_ITEMS 64
+#define FIRST_ITEMS 4
 
 static _Thread_local enum pinning pinning;
 static _Thread_local const uint64_t *pinned_expirations;
+static _Thread_local bool bypasses_order;
+
+bool ordered_calls_set_bypass(bool bypass)
+{
+    bool previous = bypasses_order;
+
+    bypasses_order = bypass;
+    return previous;
+}
+
+bool ordered_calls_is_bypassed(void)
+{
+    return bypasses_order;
+}
 
 void client_pin_requests(enum pinning pin)
 {
@@ -38,9 +52,7 @@ static bool uses_extension(const struct client_request *request)
     return request->op >= ZK_OP_FILTERED_LIST;
 }
 
-static void append_inbox_item(struct inbox *inbox,
-                              const struct client_request *request,
-                              const struct completion *asked, size_t size)
+void inbox_add_item(struct inbox *inbox, const struct pending *item)
 {
     if (inbox->count == inbox->capacity) {
         inbox->items =
@@ -48,7 +60,17 @@ static void append_inbox_item(struct inbox *inbox,
                      inbox->count == 0 ? FIRST_ITEMS : inbox->count + 1,
                      sizeof(*inbox->items));
     }
-    inbox->items[inbox->count++] = (struct pending){
+    inbox->items[inbox->count++] = *item;
+    if (item->op == ZK_OP_AUTH || item->extra != NULL) {
+        inbox->special = true;
+    }
+}
+
+static void append_inbox_item(struct inbox *inbox,
+                              const struct client_request *request,
+                              const struct completion *asked, size_t size)
+{
+    const struct pending item = {
         .done = asked->done,
         .arg = asked->arg,
         .extra = asked->extra,
@@ -62,22 +84,43 @@ static void append_inbox_item(struct inbox *inbox,
                      ? (uint32_t)request->multi.count
                      : 0,
     };
-    if (request->op == ZK_OP_AUTH || asked->extra != NULL) {
-        inbox->special = true;
+
+    inbox_add_item(inbox, &item);
+}
+
+/* Returns the client's inbox, unless an ordered call holds the request back.
+ * Credentials do not wait for a connection, whose handshake may need them. */
+static struct inbox *select_inbox_locked(struct corral *client, enum zk_op op)
+{
+    struct list *calls = list_empty(&client->ordered.waiting)
+                             ? &client->ordered.running
+                             : &client->ordered.waiting;
+    struct ordered_call *last;
+
+    if (list_empty(calls) || bypasses_order ||
+        (op == ZK_OP_AUTH && client_phase(client) != CONN_UP)) {
+        return &client->inbox;
     }
+    last = LIST_ENTRY(calls->prev, struct ordered_call, link);
+    if (last->held == NULL) {
+        last->held = MEM_NEW(struct inbox);
+    }
+    return last->held;
 }
 
 static void encode_request_locked(struct corral *client,
                                   struct client_request *request,
                                   const struct completion *asked, size_t size)
 {
-    if (request->op != ZK_OP_AUTH) {
+    struct inbox *inbox = select_inbox_locked(client, request->op);
+
+    if (request->op != ZK_OP_AUTH && inbox == &client->inbox) {
         request->xid = client_next_xid_locked(client);
     }
-    client_request_encode(request, &client->inbox.bytes);
+    client_request_encode(request, &inbox->bytes);
     client->asked.count++;
     client->asked.bytes += size;
-    append_inbox_item(&client->inbox, request, asked, size);
+    append_inbox_item(inbox, request, asked, size);
 }
 
 /* Returns true if a server would treat this client as ClickHouse if the request
@@ -119,9 +162,11 @@ static int enqueue_request_locked(struct corral *client,
                               "request_size_max");
     }
     /* The byte limit never rejects a request if no other request is
-     * outstanding. */
-    if (count >= options->outstanding_max ||
-        (count > 0 && bytes + size > options->outstanding_bytes_max)) {
+     * outstanding. The limits cannot apply to an ordered call, because the
+     * outstanding requests may be waiting for that call. */
+    if (!bypasses_order &&
+        (count >= options->outstanding_max ||
+         (count > 0 && bytes + size > options->outstanding_bytes_max))) {
         reason_set("");
         return CORRAL_BUSY;
     }
@@ -142,6 +187,17 @@ static int enqueue_request_locked(struct corral *client,
     return CORRAL_OK;
 }
 
+/* Returns true if a close rules out this thread's request. Ordered calls, which
+ * run on the client's thread, continue until closeSession is sent. */
+static bool is_closing_locked(const struct corral *client)
+{
+    if (bypasses_order) {
+        return client->closing && client->close.ending == ENDING_CLOSE &&
+               !client->delays_close;
+    }
+    return client->close.ending != ENDING_NONE;
+}
+
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked)
 {
@@ -154,8 +210,8 @@ int client_submit(struct corral *client, struct client_request *request,
         return code;
     }
     (void)pthread_mutex_lock(&client->lock);
-    code = client->close.ending != ENDING_NONE ? CORRAL_CLOSING
-                                               : client_state_error(client);
+    code =
+        is_closing_locked(client) ? CORRAL_CLOSING : client_state_error(client);
     if (code == CORRAL_OK) {
         code = enqueue_request_locked(client, request, asked);
     } else {

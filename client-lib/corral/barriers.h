@@ -33,7 +33,8 @@ CORRAL_API int corral_barrier_lift_wait(struct corral *client,
  *
  * In the LOST state, the blocking form fails with CONNECTION_LOSS. To keep
  * waiting instead, set the client's renew_session option and a nonzero
- * wait_ms. */
+ * wait_ms. The asynchronous form, corral_barrier_await(), always keeps
+ * waiting. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
@@ -66,6 +67,9 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
 /* Enters the barrier, and waits up to wait_ms until `count` members arrive. The
  * call then succeeds for all of them. After OPERATION_TIMEOUT, this member has
  * not entered. Fails with INVALID_STATE if this member has already entered.
+ * The call can exceed wait_ms, because a server must confirm the timeout. A
+ * member that has entered remains a member during an outage, until you leave,
+ * destroy the handle or lose the session.
  *
  * If the call fails with LOST or INTERRUPTED, the library tries to withdraw the
  * member in the background, but the member may already have entered. Repeat the

@@ -46,9 +46,8 @@
  * CORRAL_INVALID_STATE, and closing or destroying them has no effect. The child
  * process can open a new client.
  *
- * Compatibility. New releases may append fields to structs named ..._options,
- * and 0 in a new field selects the previous behavior. No other struct that
- * callers fill in, copy or index will change. See docs/develop/c-library.md. */
+ * Compatibility. Only struct corral_op and the structs named ..._options can
+ * gain fields, so always initialize the whole struct. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 
@@ -84,8 +83,9 @@ extern "C" {
     (CORRAL_VERSION_MAJOR * 1000000 + CORRAL_VERSION_MINOR * 1000 + \
      CORRAL_VERSION_PATCH)
 
-struct corral;     /* an opaque client handle */
-struct event_base; /* a libevent event loop */
+struct corral;       /* an opaque client handle */
+struct corral_queue; /* an opaque queue handle (see queues.h) */
+struct event_base;   /* a libevent event loop */
 
 /* For any code, corral_code_text() returns a static description ("no node") and
  * corral_code_name() a static name ("CORRAL_NO_NODE"). Both are thread-safe. */
@@ -415,8 +415,7 @@ CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
 /* Returns the milliseconds until the state becomes LOST if no server confirms
- * the session. Returns 0 or less if the state is LOST or there is no
- * session. */
+ * the session, or 0 or less if the state is LOST or there is no session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it
@@ -583,16 +582,19 @@ enum corral_op_type {
      * with BAD_VERSION unless the znode's czxid, version and aversion match the
      * struct, in which version and aversion may be -1 to match any value. On
      * servers other than Corral, the entire multi fails. */
-    CORRAL_OP_CHECK_STAT
+    CORRAL_OP_CHECK_STAT,
+    CORRAL_OP_PUT /* adds an item to a queue (see corral_queue_put()) */
 };
 
 struct corral_op {
     enum corral_op_type type;
     const char *path;
-    const void *data; /* used by CREATE, SET and CHECK_STAT */
+    const void *data; /* used by CREATE, SET, CHECK_STAT and PUT */
     size_t len;
     int32_t version;                     /* used by DELETE, SET and CHECK */
     struct corral_create_options create; /* used by CREATE */
+    struct corral_queue *queue;          /* used by PUT instead of path */
+    int64_t priority;                    /* used by PUT */
 };
 
 /* Executes several operations in one request. Writes are applied atomically,
@@ -600,9 +602,9 @@ struct corral_op {
  * 262,144 writes or 65,536 reads.
  *
  * `parts` has one entry per operation, each with a `code`. An entry also has
- * `path` and stat for CREATE, `stat` for SET, `data` and stat for GET, and
- * `names` for CHILDREN. If a write fails, its code becomes the code of the
- * whole result. */
+ * `path` and stat for CREATE, the item's `path` for PUT, `stat` for SET, `data`
+ * and stat for GET, and `names` for CHILDREN. If a write fails, its code
+ * becomes the code of the whole result. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);

@@ -36,7 +36,8 @@ CORRAL_API int corral_member_join(struct corral *client, const char *path,
 
 /* Waits up to wait_ms until the member has joined its group. The blocking
  * function fails with INTERRUPTED after corral_interrupt(), and the member
- * keeps trying to join. */
+ * keeps trying to join. The asynchronous form, corral_member_await(), keeps
+ * waiting in the LOST state. */
 CORRAL_API int corral_member_await(struct corral_member *member, int wait_ms,
                                    corral_code_fn *done, void *arg);
 CORRAL_API int corral_member_wait(struct corral_member *member, int wait_ms);

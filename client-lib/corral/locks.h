@@ -138,7 +138,8 @@ CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
  * still acknowledges the loss, and deletes the znode in the background.
  *
  * If the client's state becomes LOST first, done receives CONNECTION_LOSS. The
- * lock is then no longer held, and the znodes are deleted in the background. */
+ * lock is then no longer held, and the znodes are deleted in the background. In
+ * the LOST state, the call fails without a delay. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
@@ -185,7 +186,8 @@ CORRAL_API int corral_claim_revoke_wait(struct corral *client,
                                         const char *path);
 
 /* Creates an exclusive lock and waits indefinitely to acquire it. On success,
- * the caller must pass *lock to corral_unlock(). */
+ * the caller must pass *lock to corral_unlock(). In asynchronous code, use
+ * corral_claim_acquire() and corral_claim_release() instead. */
 CORRAL_API int corral_lock(struct corral *client, const char *path,
                            struct corral_claim **lock);
 

@@ -11,8 +11,6 @@ extern "C" {
 
 /* ---- queues -------------------------------------------------------------- */
 
-struct corral_queue; /* an opaque queue handle */
-
 /* Creates a queue handle without sending any request. The queue uses the layout
  * of kazoo's LockingQueue, with items under `path/entries` and the locks of
  * taken items under `path/taken`. Items with smaller priority numbers are
@@ -86,18 +84,33 @@ CORRAL_SIZED int corral_queue_open(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
 /* Frees a queue handle, and fails its pending calls with CLOSING. The items
- * remain on the servers, and a pending put may still be applied. Accepts NULL.
- */
+ * remain on the servers. Pending puts are still sent, although you do not learn
+ * their results. Accepts NULL. */
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue. The library retries after a disconnection, but
  * never adds the item twice. priority ranges from 0 (delivered first) to 999.
  * By convention, ordinary items use 100.
  *
+ * A put keeps its place among the client's requests. Later requests, and a
+ * close within its time limit, wait for an asynchronous put, and fail if the
+ * put fails in an outage. Consecutive puts are sent in batches.
+ *
+ * The item gets the client's default_acl if that is set, and otherwise the ACL
+ * of `path/entries`. The call fails with NO_AUTH if it cannot copy that ACL,
+ * which needs the READ permission, or ADMIN for a digest ACL. With ZooKeeper
+ * servers or no_replay, a change of that ACL applies after up to a second.
+ *
  * If the client's state becomes LOST, the call fails with either
  * CONNECTION_LOSS (the item may have been added) or CORRAL_LOST (the item was
  * definitely not added). Before the client's first connection, the call fails
- * with CORRAL_LOST within one session timeout. */
+ * with CORRAL_LOST within one session timeout.
+ *
+ * To add an item within corral_multi() or corral_guarded_multi(), use an
+ * operation of the type CORRAL_OP_PUT, and set its queue, data, len and
+ * priority. The `path` in its result ends with the item's name. A missing queue
+ * is created first, even if the multi fails. Like any multi, the call is not
+ * retried after CONNECTION_LOSS. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -116,8 +129,8 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * can take the item while the caller holds it. The item goes back to its
  * position in the queue if the session ends or corral_item_return() is called.
  *
- * After wait_ms has elapsed, the call checks the queue one last time. Errors
- * include:
+ * After wait_ms has elapsed, the call checks the queue one last time, so it can
+ * exceed wait_ms. Errors include:
  *
  * - OPERATION_TIMEOUT: the last check found no available item, or the handle
  *   is paused (see max_attempts and retry_delay_ms).
@@ -159,7 +172,8 @@ CORRAL_API int corral_item_attempt(const struct corral_item *item);
  * An item stays locked during an outage that the session survives, so you can
  * finish it even though corral_item_held() has become false. If the client's
  * state is or becomes LOST, the result is CONNECTION_LOSS, and the library
- * finishes the item in the background if the session survives. */
+ * finishes the item in the background if the session survives. That failure is
+ * not delayed. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
@@ -172,8 +186,8 @@ CORRAL_API int corral_item_finish_wait(struct corral_item *item);
  * handle ends the delay, and corral_interrupt() ends the delay of the blocking
  * form. In both cases, the item is returned and the call succeeds.
  *
- * If the client's state is or becomes LOST, the call fails with CORRAL_LOST,
- * and the library returns the item in the background. */
+ * If the client's state is or becomes LOST, the call fails with CORRAL_LOST
+ * without a delay, and the library returns the item in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);

@@ -2,100 +2,39 @@
  * queues, barriers, group membership, work partitioning, counters and a subtree
  * cache. See docs/develop/recipes.md for a guide.
  *
- * Threads. The rules in corral.h apply. A recipe may be used from any thread.
- *
- * Function names. Most operations have an asynchronous form, such as
- * corral_queue_put(), and a blocking form, such as corral_queue_put_wait(). The
- * exceptions are:
- *
- * - The asynchronous forms of corral_barrier_wait(), corral_member_wait() and
- *   corral_cache_wait() end in _await instead of _wait.
- * - corral_lock() and corral_unlock() are blocking shortcuts. In asynchronous
- *   code, create a lock handle, and use corral_claim_acquire() and
- *   corral_claim_release().
+ * Calls. The rules in corral.h apply, and any thread may use a recipe. Most
+ * operations have an asynchronous form, and a blocking form that ends in _wait.
+ * wait_ms is the time to wait: 0 makes a single attempt, and a negative value
+ * waits forever. A call that fails with OPERATION_TIMEOUT leaves no znodes
+ * behind. To stop a blocking wait, call corral_interrupt().
  *
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
- * close its client. Destroying a recipe releases any lock or other resource
- * that the recipe holds, without waiting for the servers. The recipe's pending
- * calls fail with CORRAL_CLOSING. No callbacks run afterward.
+ * close its client. Destroying a recipe releases what it holds, without waiting
+ * for the servers. Its pending calls fail with CLOSING, and no callbacks run
+ * afterward.
  *
- * Connection loss. A recipe retries each request until a server replies or the
- * call fails as described under "Outages" below. A retry never leaves a
- * duplicate znode.
- *
- * Loss of ownership. A lock, group membership or work partition is lost when
- * its znode is deleted or becomes unreadable to the client, or when the
- * client's state becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state
- * becomes LOST when the leader has not confirmed the session for two thirds of
- * the timeout, so the holder learns of the loss before the session can expire.
- *
- * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
- * describes the cause. A loss is permanent, so a lost lock must be acquired
- * again. locks.h describes what follows the loss of a lock. The other recipes
- * delete any leftover znodes in the background.
- *
- * If the loss was caused by the LOST state, the session may still be alive. The
- * recipe then postpones deleting the former holder's znode, so that the holder
- * has time to stop before another client takes over. The delay is a third of
- * the session timeout, but ends early:
- *
- * - For a partition, when you close the client.
- *
- * A queue item stays locked until you give it up or the session ends.
- *
- * The LOST state does not remove a member that has entered a double barrier.
- * The member remains until you leave, destroy the handle or lose the session.
- *
- * Outages. When the client's state becomes LOST, pending calls fail, whether
- * they are blocking or asynchronous. The code is CORRAL_LOST or
- * CONNECTION_LOSS, depending on the function, and any cleanup continues in the
+ * Outages. A recipe retries after a connection loss, and never leaves a
+ * duplicate znode. When the client's state becomes LOST, pending calls fail
+ * with CORRAL_LOST or CONNECTION_LOSS, and any cleanup continues in the
  * background. A write that was in progress may or may not have been applied.
+ * In the LOST state, a blocking call returns within a second. You can repeat a
+ * call at once, because its failure is delayed by at least 100 ms.
  *
- * The _await functions keep waiting instead of failing. With the renew_session
- * option, so do the calls listed under "Session renewal" below.
+ * Loss of ownership. A lock, queue item, membership or partition is lost when
+ * its znode is deleted or becomes unreadable, or when the client's state
+ * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The holder therefore learns of
+ * the loss before its session can expire. The recipe reports CORRAL_LOST, and
+ * corral_reason() describes the cause. A lost lock or item is never reacquired
+ * automatically, and a former lock holder cannot write (see locks.h).
  *
- * If you call a blocking function while the state is already LOST, it returns
- * within a second. The exception is corral_children_data_wait(), which waits up
- * to the session timeout for a connection, like the requests in corral.h.
+ * Session renewal. With renew_session, every handle survives an expired
+ * session. A call that waits for a lock, item, barrier, membership or cache
+ * then keeps waiting in the LOST state, unless its wait_ms is 0.
  *
- * You can retry a failed call immediately, from a loop or a callback. In the
- * LOST state, the library prevents a busy loop by delaying each failure for at
- * least 100 ms, even if wait_ms is shorter. Releasing a lock and finishing or
- * returning an item fail without this delay. An asynchronous function still
- * returns at once, because only its callback is delayed.
- *
- * Session renewal. With renew_session (see corral.h), every handle survives an
- * expired session, but the locks and queue items of the old session are not
- * reacquired. Use corral_guarded_multi() for writes that depend on an item.
- *
- * With renew_session, a call that waits for a lock, item, barrier, membership
- * or cache keeps waiting in the LOST state instead of failing. A single attempt
- * (wait_ms 0) can still fail. To stop a blocking wait, with or without renewal,
- * call corral_interrupt().
- *
- * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
- * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
- * with CORRAL_OPERATION_TIMEOUT leaves no znodes behind. Taking an item and
- * entering a double barrier can exceed wait_ms, because they need a reply from
- * a server before they report a timeout.
- *
- * ACLs. A recipe's znodes get the ACL in the recipe's options, if any, or else
- * the client's default_acl. Parent znodes that the recipe creates always get
- * default_acl.
- *
- * Parent znodes. Missing parents are created as containers, which the servers
- * delete once they are empty. If the server does not support containers, the
- * parents are persistent. Queues, counters and simple barriers always use
- * persistent parents. If the client's chroot does not exist but its parent
- * does, the recipe also creates the chroot, as a persistent znode.
- *
- * The path of a lock is also a container, so it is deleted when the lock is
- * idle. To keep the path or store data in it, first create the path as a
- * persistent znode.
- *
- * Corral servers recognize the lock requests of kazoo, the Python client. Once
- * kazoo has requested a lock, the servers keep that container even when it is
- * empty, because kazoo does not re-create a deleted path. */
+ * Znodes. A recipe's znodes get the ACL in its options, or else the client's
+ * default_acl. Missing parents get default_acl, and are containers, which the
+ * servers delete once they are empty. The parents of queues, counters and
+ * simple barriers are persistent. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -115,7 +54,8 @@ extern "C" {
  * holds `lock` (see locks.h) and the queue item `item` (see queues.h) when the
  * servers apply them. Either may be NULL, but not both. The same transaction
  * deletes `item` from its queue, so that storing a job's results and finishing
- * the job are atomic. The result's parts correspond to the elements of ops.
+ * the job are atomic. ops can include puts, which add the job's successors (see
+ * corral_queue_put()). The result's parts correspond to the elements of ops.
  *
  * Fails with CORRAL_LOST if the lock or the item is not held, or if ops is not
  * empty and another lock of the client is gone (see locks.h). Do not use the
@@ -183,7 +123,11 @@ struct corral_partition_options {
  * corral_partition_leave(). options->count and options->changed are required.
  * If the client's state becomes LOST, the member loses its partitions, and
  * starts acquiring partitions again as soon as a server replies. If the client
- * renews an expired session, the member rejoins, and `ended` is not called. */
+ * renews an expired session, the member rejoins, and `ended` is not called.
+ *
+ * If the session survives the LOST state, a lost partition keeps its znode for
+ * a third of the session timeout or until you close the client, so that you
+ * have time to stop before another member takes over. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,
@@ -255,7 +199,9 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
- * see their changes. It is not retried after a connection loss. */
+ * see their changes. It is not retried after a connection loss. Like the
+ * requests in corral.h, it waits up to the session timeout for a connection,
+ * even in the LOST state. */
 CORRAL_API int corral_children_data(struct corral *client, const char *path,
                                     corral_done_fn *done, void *arg);
 CORRAL_API int corral_children_data_wait(struct corral *client,
@@ -342,7 +288,8 @@ CORRAL_API void corral_cache_destroy(struct corral_cache *cache);
 /* Waits until the whole subtree is in memory. Fails with NO_AUTH if the client
  * may not read the root of the subtree. After an error such as SESSION_EXPIRED,
  * the cache is no longer updated. The blocking function fails with INTERRUPTED
- * after corral_interrupt(), and the cache keeps loading. */
+ * after corral_interrupt(), and the cache keeps loading. The asynchronous form,
+ * corral_cache_await(), keeps waiting in the LOST state. */
 CORRAL_API int corral_cache_await(struct corral_cache *cache, int wait_ms,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_cache_wait(struct corral_cache *cache, int wait_ms);

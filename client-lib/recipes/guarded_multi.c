@@ -136,6 +136,16 @@ static bool add_guards(struct submission *multi,
     return corral_item_held(call->item);
 }
 
+static bool contains_put(const struct corral_op *ops, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (ops[i].type == CORRAL_OP_PUT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int submit(void *arg)
 {
     const struct submission *multi = arg;
@@ -148,6 +158,11 @@ static int submit(void *arg)
         /* A queued multi could delete the lock znode of a successor. Wait for a
          * reply before failing, so that a caller that retries does not spin. */
         return corral_sync(multi->write.client, "/", on_reconnected, call);
+    }
+    if (contains_put(multi->ops + call->guards, multi->count)) {
+        return queue_submit_multi(
+            &multi->write, call->write.done == waiter_complete_with_result,
+            multi->ops, call->guards + multi->count, on_reply, call);
     }
     /* A former lock holder may still finish an item. */
     was_exempt = lost_locks_set_exempt(multi->count == 0);

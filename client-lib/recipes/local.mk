@@ -68,7 +68,11 @@ recipes_sources = \
 	client-lib/recipes/queue/queue_item_return.c \
 	client-lib/recipes/queue/queue_order.c \
 	client-lib/recipes/queue/queue_order.h \
+	client-lib/recipes/queue/queue_multi.c \
 	client-lib/recipes/queue/queue_put.c \
+	client-lib/recipes/queue/queue_put.h \
+	client-lib/recipes/queue/queue_put_ops.c \
+	client-lib/recipes/queue/queue_setup.c \
 	client-lib/recipes/queue/queue_set.c \
 	client-lib/recipes/queue/queue_set.h \
 	client-lib/recipes/queue/queue_take.c \

@@ -37,9 +37,6 @@
 #define RESOLVE_WAIT_MAX_MS 1000
 #define WATCHES_BYTES_MIN 1024
 #define REFRESH_INTERVAL_MS 3000
-#define CLOSE_MS 1000
-/* Limits the wait for the server's identity to a fraction of CLOSE_MS. */
-#define CLOSE_DELAY_DIVISOR 4
 
 static void log_lookup_failure(void *client, const char *name, const char *why)
 {
@@ -487,20 +484,24 @@ void conn_fail_oldest(struct corral *client, int code)
                                                   : code);
 }
 
-static void fail_all(struct corral *client, int code)
+void conn_fail_all(struct corral *client, int code)
 {
     struct request_queue *sent = &client->conn.outbox.sent;
+    /* Take these requests first, because a callback could release them. */
+    struct inbox *held = ordered_calls_take_held(client);
 
+    atomic_fetch_add(&client->losses, 1);
     while (!request_queue_empty(sent)) {
         conn_fail_oldest(client, code);
     }
     request_queue_shrink(sent);
+    ordered_calls_fail_held(client, held, code);
 }
 
 void conn_fail_submitted(struct corral *client)
 {
     client_drain_inbox(client);
-    fail_all(client, CORRAL_CONNECTION_LOSS);
+    conn_fail_all(client, CORRAL_CONNECTION_LOSS);
 }
 
 void conn_attempt_failed(struct corral *client)
@@ -583,6 +584,8 @@ static void handle_connection_loss(struct corral *client)
     schedule_reconnect(conn, clock_boot_ms());
     conn_close_socket(client);
     conn->phase = CONN_IDLE;
+    atomic_fetch_add(&client->disconnects, 1);
+    ordered_calls_on_disconnect(client);
     if (!client->closing) {
         conn_resolve_hosts(client, clock_boot_ms());
     }
@@ -590,12 +593,12 @@ static void handle_connection_loss(struct corral *client)
         client_set_state(client, CORRAL_STATE_CONNECTING);
     }
     if (client->closing) {
-        fail_all(client, CORRAL_CLOSING);
+        conn_fail_all(client, CORRAL_CLOSING);
     } else if (!already_lost && resume_keep_requests(conn)) {
         keep_requests(client);
     } else if (!becomes_lost) {
         /* Otherwise, the requests fail once their callers can see LOST. */
-        fail_all(client, CORRAL_CONNECTION_LOSS);
+        conn_fail_all(client, CORRAL_CONNECTION_LOSS);
     }
     if (!already_lost) {
         client_notify_state(client);
@@ -703,88 +706,7 @@ void conn_terminate(struct corral *client, int state, int code)
     while (in_doubt && sent->head != sent->fresh) {
         conn_fail_oldest(client, CORRAL_CONNECTION_LOSS);
     }
-    fail_all(client, code);
+    conn_fail_all(client, code);
     credentials_fail(client, code);
     client_notify_state(client);
-}
-
-static int close_limit_ms(const struct corral *client)
-{
-    int timeout_ms = corral_timeout_ms(client);
-
-    return timeout_ms < CLOSE_MS ? timeout_ms : CLOSE_MS;
-}
-
-/* Returns true if a queued request needs the server to be identified. */
-static bool awaits_identification(const struct conn *conn)
-{
-    const struct request_queue *sent = &conn->outbox.sent;
-
-    for (size_t at = sent->unsent;
-         conn->link.server.kind == SERVER_UNKNOWN && at != sent->tail; at++) {
-        if (request_queue_at(sent, at)->only_corral) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void conn_continue_close(struct corral *client, int64_t now_ms)
-{
-    bool up = client->conn.phase == CONN_UP;
-    int limit_ms = close_limit_ms(client);
-
-    if (client->delays_close && (!up || now_ms >= client->close_until_ms ||
-                                 !awaits_identification(&client->conn))) {
-        client->delays_close = false;
-        client->conn.link.server.abandoned =
-            client->conn.link.server.kind == SERVER_UNKNOWN;
-        /* A slow callback may have overrun the deadline. Leave time to send
-         * the request anyway, because the session would otherwise stay open. */
-        if (client->close_until_ms < now_ms) {
-            client->close_until_ms = now_ms;
-        }
-        client->close_until_ms += limit_ms - limit_ms / CLOSE_DELAY_DIVISOR;
-        if (up) {
-            conn_send_close(client);
-        }
-    }
-}
-
-void conn_begin_close(struct corral *client, int64_t now_ms)
-{
-    struct conn *conn = &client->conn;
-    int limit_ms = close_limit_ms(client);
-
-    client->close_until_ms = now_ms + limit_ms;
-    if (conn->phase == CONN_UP) {
-        if (client->close.ending == ENDING_CLOSE) {
-            client->delays_close = true;
-            client->close_until_ms = now_ms + limit_ms / CLOSE_DELAY_DIVISOR;
-            conn_continue_close(client, now_ms);
-        }
-        return;
-    }
-    fail_all(client, CORRAL_CLOSING);
-    credentials_fail(client, CORRAL_CLOSING);
-    /* Close immediately if there is no session to close. During the handshake,
-     * keep waiting, because the server may already have created the session. */
-    if (client->close.ending == ENDING_LEAVE ||
-        (client->session.id == 0 && conn->phase != CONN_HANDSHAKE)) {
-        client->close_until_ms = 0;
-    }
-}
-
-bool conn_close_can_complete(const struct corral *client, int64_t now_ms)
-{
-    const struct conn *conn = &client->conn;
-
-    /* During a renewal, there is no session to close before the handshake. */
-    if (conn->renewal.pending && !conn->session.seen_writable &&
-        conn->phase != CONN_HANDSHAKE) {
-        return true;
-    }
-    return conn->phase == CONN_OVER || now_ms >= client->close_until_ms ||
-           (client->close.ending == ENDING_LEAVE &&
-            request_queue_empty(&conn->outbox.sent));
 }

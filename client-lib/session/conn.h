@@ -317,6 +317,8 @@ void conn_close_socket(struct corral *client);
  * write is applied after an earlier write whose outcome is unknown. The client
  * must not be connected. */
 void conn_fail_submitted(struct corral *client);
+/* Fails the requests in the outbox, and those that ordered calls hold back. */
+void conn_fail_all(struct corral *client, int code);
 /* Fails the oldest pending request with code. The request must not be awaiting
  * a reply on the current connection. */
 void conn_fail_oldest(struct corral *client, int code);
@@ -336,13 +338,13 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts);
 /* Starts closing the client, which includes closing the session unless the
  * client is leaving it open. */
 void conn_begin_close(struct corral *client, int64_t now_ms);
-/* Closes the session of a closing client once no request waits for the server
- * to be identified, or once that wait has timed out. */
+/* Closes the session of a closing client once no request waits for an ordered
+ * call or for the server to be identified, or once that wait has timed out. */
 void conn_continue_close(struct corral *client, int64_t now_ms);
 /* Queues a closeSession request. The client must be connected. */
 void conn_send_close(struct corral *client);
 /* Returns true if a closing client has nothing left to wait for. */
-bool conn_close_can_complete(const struct corral *client, int64_t now_ms);
+bool conn_close_can_complete(struct corral *client, int64_t now_ms);
 /* Shortens a wait during the search for a server, so that time remains to try
  * another server before the session is considered lost. In the LOST state,
  * waits are not shortened, so that the client can still reach a slow server. */

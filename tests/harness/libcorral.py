@@ -76,7 +76,8 @@ class PartitionOptions(ctypes.Structure):
 class Operation(ctypes.Structure):
     _fields_ = [('type', ctypes.c_int), ('path', ctypes.c_char_p),
                 ('data', Handle), ('len', ctypes.c_size_t),
-                ('version', ctypes.c_int32), ('create', ctypes.c_int64 * 3)]
+                ('version', ctypes.c_int32), ('create', ctypes.c_int64 * 3),
+                ('queue', Handle), ('priority', ctypes.c_int64)]
 
 
 class Session(ctypes.Structure):

@@ -312,6 +312,19 @@ def test_each_recipe_has_code_that_compiles() -> None:
             run(['cc', '-std=c11', '-Werror', *flags, '-fsyntax-only', source])
 
 
+def test_the_unit_test_of_the_guide() -> None:
+    if sanitized():
+        raise named_tests.Skip('the build is instrumented')
+    source = os.path.join(PLACE, 'unit.c')
+    with open(os.path.join(SOURCE, 'docs', 'develop/c-library.md')) as f:
+        section = f.read().split('\n## Testing your program\n')[1]
+    with open(source, 'w') as f:
+        f.write(re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)[0])
+    program = compiled(source, 'unit',
+                       *pkg_config('--cflags', '--libs', 'libcorral'))
+    run([program], dict(user_env(), PATH=installed('bin')))
+
+
 def test_the_main_recipes_link_to_a_complete_example() -> None:
     """tests/system/client/test_examples.py runs these programs."""
     sections = recipe_sections()

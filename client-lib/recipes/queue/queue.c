@@ -1,11 +1,7 @@
-/* Implements the lifecycle of a queue handle, counts the queue's items, and
- * creates the queue's parent znodes. */
+/* Implements the lifecycle of a queue handle, and counts its items. */
 #include "client-lib/recipes/queue/queue.h"
 
-#include <string.h>
-
 #include "base/mem.h"
-#include "client-lib/make_path.h"
 #include "client-lib/recipes/common/retry.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
@@ -27,55 +23,6 @@ int queue_check_session(const struct corral *client)
     return recipe_session_is_lost(client)
                ? recipe_set_lost_error(CORRAL_LOST)
                : result_code_for_state(corral_state(client));
-}
-
-static bool has_child(const struct corral_result *listing, const char *name)
-{
-    for (size_t i = 0; i < listing->names_count; i++) {
-        if (strcmp(listing->names[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if a name belongs to an item of kazoo's Queue, Curator's queues
- * or ZooKeeper's queue recipe. */
-static bool is_plain_item(const char *name)
-{
-    static const char *const prefixes[] = {"entry-", "queue-", "qn-"};
-    enum { SEQUENCE_DIGITS = 10 };
-    size_t len = strlen(name);
-
-    if (len < SEQUENCE_DIGITS ||
-        strspn(name + len - SEQUENCE_DIGITS, "0123456789") != SEQUENCE_DIGITS) {
-        return false;
-    }
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++) {
-        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Checks a listing of the queue's path. Refuses the path of a queue whose items
- * are direct children, because its consumers would receive this recipe's parent
- * znodes as items. A path that the client may not list is accepted. */
-static int check_layout(const struct corral_result *listing)
-{
-    if (listing->code == CORRAL_NO_NODE || listing->code == CORRAL_NO_AUTH ||
-        has_child(listing, "entries")) {
-        return CORRAL_OK;
-    }
-    for (size_t i = 0; i < listing->names_count; i++) {
-        if (is_plain_item(listing->names[i])) {
-            return reason_bad_arguments(
-                "the path contains another kind of queue, such as kazoo's "
-                "Queue (use another path, or kazoo's LockingQueue)");
-        }
-    }
-    return listing->code;
 }
 
 static void report_count(struct count_request *request,
@@ -106,8 +53,10 @@ static void on_session_state(void *recipe, enum corral_state state)
     } else {
         queue_serve_pending_takes(queue);
     }
+    if (state == CORRAL_STATE_CLOSED) {
+        queue_abandon_puts(queue);
+    }
     if (code != CORRAL_OK) {
-        queue_fail_pending_puts(queue, code);
         queue_fail_pending_takes(queue, code);
         fail_pending_counts(queue, code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS
                                                        : code);
@@ -117,7 +66,6 @@ static void on_session_state(void *recipe, enum corral_state state)
 /* The next listing of the tickets shows that they must be created again. */
 static void on_session_expired(void *queue)
 {
-    queue_forget_receipt(queue);
     queue_restart_takes(queue);
 }
 
@@ -125,9 +73,7 @@ static void stop_queue(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    retry_stop(&queue->listing);
-    retry_stop(&queue->paths.pending);
-    queue_producer_shutdown(queue);
+    queue_abandon_puts(queue);
     queue_consumer_shutdown(queue);
     fail_pending_counts(queue, CORRAL_CLOSING);
 }
@@ -142,7 +88,8 @@ static void queue_free(void *recipe)
     mem_free(queue->taken);
     mem_free(queue->puts);
     mem_free(queue->waiting_path);
-    mem_free(queue->receipt);
+    mem_free(queue->producer.receipt);
+    corral_result_free(queue->target.entries);
     mem_free(queue);
 }
 
@@ -190,10 +137,9 @@ int corral_queue_open_sized(struct corral *client, const char *path,
     made->taken = recipe_join_path(path, "taken");
     made->puts = recipe_join_path(path, "puts");
     made->waiting_path = recipe_join_path(path, "waiting");
-    made->paths = made->put =
-        (struct retry_writer){.client = client, .recipe = &made->recipe};
     list_init(&made->counts);
-    queue_producer_init(made);
+    queue_producer_init(made, client);
+    client_set_put_handler(client, queue_handle_multi);
     queue_consumer_init(made);
     recipe_init(&made->recipe, client, &queue_type);
     *queue = made;
@@ -220,7 +166,7 @@ static void on_count(void *arg, const struct corral_result *result)
     struct corral_result count = {.code = result->code, .zxid = result->zxid};
 
     if (request->call.kind == RECIPE_CHILDREN) {
-        count.code = check_layout(result);
+        count.code = queue_check_layout(result);
     } else if (result->code == CORRAL_OK) {
         count.number = result->stat->children_count;
     } else if (result->code == CORRAL_NO_NODE) {
@@ -298,105 +244,4 @@ int corral_queue_count_wait(struct corral_queue *queue)
     }
     corral_result_free(result);
     return code;
-}
-
-/* ---- parent znodes ------------------------------------------------------- */
-
-static int send_create_parent(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_queue *queue = arg;
-    struct corral *client = queue->recipe.client;
-
-    switch (queue->making) {
-        case 1:
-            return corral_make_path(client, queue->entries, done, done_arg);
-        case 2:
-            return corral_make_path(client, queue->taken, done, done_arg);
-        default:
-            return make_path_within_chroot(client, queue->puts,
-                                           CORRAL_CONTAINER, done, done_arg);
-    }
-}
-
-static void create_next_parent(struct corral_queue *queue);
-
-static void finish_parents(struct corral_queue *queue, int code)
-{
-    struct reason reason = reason_save();
-
-    queue->making = 0;
-    if (code != CORRAL_OK) {
-        queue_fail_pending_puts(queue, code);
-        reason_restore(&reason);
-        queue_fail_pending_takes(queue, code);
-    } else {
-        queue_put_send_next(queue);
-        queue_serve_pending_takes(queue);
-    }
-}
-
-static void on_parent_created(void *arg, enum write_outcome outcome,
-                              const struct corral_result *result)
-{
-    struct corral_queue *queue = arg;
-
-    if (outcome == WRITE_INTERRUPTED) {
-        create_next_parent(queue);
-    } else if (result->code == CORRAL_OK) {
-        queue->making++;
-        create_next_parent(queue);
-    } else {
-        finish_parents(queue, result->code);
-    }
-}
-
-static void create_next_parent(struct corral_queue *queue)
-{
-    /* Create the third parent znode, `puts`, only if a put is in progress.
-     * Consumers do not need that znode, and must not fail if creating it would
-     * exceed a quota. */
-    int last = list_empty(&queue->puts_sent) ? 2 : 3;
-
-    while ((queue->existing & 1U << queue->making) != 0) {
-        queue->making++;
-    }
-    if (queue->making > last) {
-        finish_parents(queue, CORRAL_OK);
-    } else {
-        retry_write(&queue->paths, WRITE_REPEATABLE, send_create_parent,
-                    on_parent_created, queue);
-    }
-}
-
-static int send_listing(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_queue *queue = arg;
-
-    return corral_children(queue->recipe.client, queue->path, NULL, done,
-                           done_arg);
-}
-
-static void on_listed(void *arg, const struct corral_result *result)
-{
-    struct corral_queue *queue = arg;
-    int code = check_layout(result);
-
-    if (code != CORRAL_OK) {
-        finish_parents(queue, code);
-        return;
-    }
-    queue->existing = (has_child(result, "entries") ? 1U << 1 : 0) |
-                      (has_child(result, "taken") ? 1U << 2 : 0);
-    create_next_parent(queue);
-}
-
-/* Creates `entries` and `taken` as persistent znodes, because kazoo clients
- * create them only once and expect them to remain. */
-void queue_create_parents(struct corral_queue *queue)
-{
-    if (queue->making == 0) {
-        queue->making = 1;
-        retry_start(&queue->listing, &queue->recipe, send_listing, on_listed,
-                    queue);
-    }
 }

@@ -1,5 +1,6 @@
-/* Internal interface of the queue recipe. queue.c manages the handle and the
- * parent znodes, and queue_put.c adds items. queue_take.c finds items for
+/* Internal interface of the queue recipe. queue.c manages the handle,
+ * queue_setup.c creates the parent znodes, and queue_put.h describes how items
+ * are added. queue_take.c finds items for
  * pending take calls in a sorted view of the queue (queue_view.h), tickets
  * divide the items among the consumers (queue_tickets.h), and queue_item.c
  * locks, finishes and returns one item.
@@ -19,21 +20,9 @@
 #define CORRAL_RECIPES_QUEUE_H
 
 #include "client-lib/recipes/common/retry.h"
+#include "client-lib/recipes/queue/queue_put.h"
 #include "client-lib/recipes/queue/queue_tickets.h"
 #include "client-lib/recipes/queue/queue_view.h"
-
-/* A pending corral_queue_put() call. */
-struct queue_put {
-    struct list link;
-    struct corral_queue *queue;
-    void *data;
-    size_t len;
-    int priority;
-    int64_t session_id; /* the renewable session of the call, or 0 */
-    int code;           /* the result to pass to done */
-    corral_code_fn *done;
-    void *arg;
-};
 
 /* A pending corral_queue_take() call. */
 struct queue_take {
@@ -65,30 +54,10 @@ struct corral_queue {
     struct recipe recipe;
     char *path, *entries, *taken, *puts, *waiting_path;
     struct corral_queue_options options;
-    /* The parent znode being created: 1 for entries, 2 for taken, 3 for puts,
-     * or 0 if none. It is also 1 while `listing` is pending. */
-    int making;
-    struct retry *listing; /* lists the queue's path before any write */
-    unsigned existing;     /* has bit N set if the listing included parent N */
-    struct retry_writer paths;
+    int making; /* 1 while parent znodes are being created for the takes */
     struct list counts; /* the pending corral_queue_count() calls */
-
-    /* Producer state. Only one multi is in flight at a time. The next three
-     * fields are lists of struct queue_put. */
-    struct list puts_waiting, puts_sent, puts_done;
-    char *receipt;
-    bool receipt_exists;
-    /* The pending request that sends a batch of items, or that creates the
-     * receipt znode, which detects whether a resent batch was already
-     * applied. */
-    struct retry_writer put;
-    /* The expected version of this producer's receipt znode, which each batch
-     * increments. */
-    int32_t put_version;
-    /* The number of upcoming puts to send one at a time, in order to find which
-     * put of a rejected batch caused the error. */
-    size_t put_single;
-    struct recipe_timer put_due; /* limits the wait for the first connection */
+    struct queue_target target;
+    struct queue_producer producer;
 
     /* Consumer state. The items report to the takes with two callbacks. */
     void (*handle_lock_result)(struct queue_take *take,
@@ -129,23 +98,18 @@ struct corral_queue {
  * the error that has ended the session. */
 int queue_check_session(const struct corral *client);
 
-/* Creates the queue's missing parent znodes, and then resumes the pending puts
- * and takes. Fails them if the path belongs to another kind of queue. */
+/* Checks a listing of the queue's path. Refuses the path of a queue whose items
+ * are direct children, because its consumers would receive this recipe's parent
+ * znodes as items. A path that the client may not list is accepted. */
+int queue_check_layout(const struct corral_result *listing);
+
+/* Creates the queue's missing parent znodes, and then resumes the pending
+ * takes. Fails them if the path belongs to another kind of queue. */
 void queue_create_parents(struct corral_queue *queue);
 
-void queue_producer_init(struct corral_queue *queue);
-
-/* Sends the next batch of pending puts, unless a request is already in
- * flight. */
-void queue_put_send_next(struct corral_queue *queue);
-
-/* Fails all pending puts with code. If code is LOST, the puts that a server may
- * have applied fail with CONNECTION_LOSS instead. */
-void queue_fail_pending_puts(struct corral_queue *queue, int code);
-
-/* Forgets the receipt without deleting its znode. */
-void queue_forget_receipt(struct corral_queue *queue);
-void queue_producer_shutdown(struct corral_queue *queue);
+/* Returns true if the server has hidden a password hash in the result's ACL. A
+ * copy of such an ACL would lock its users out. */
+bool queue_acl_is_masked(const struct corral_result *result);
 
 void queue_consumer_init(struct corral_queue *queue);
 

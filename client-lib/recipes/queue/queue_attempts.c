@@ -199,21 +199,6 @@ void queue_attempts_handle_reply(struct corral_item *item, bool applied)
 
 /* ---- copying ACLs -------------------------------------------------------- */
 
-/* Returns true if the server has hidden a password hash. A copy of such an ACL
- * would lock its users out. */
-static bool is_acl_masked(const struct corral_result *result)
-{
-    for (size_t i = 0; i < result->acl_count; i++) {
-        const char *hash = strrchr(result->acl[i].id, ':');
-
-        if (strcmp(result->acl[i].scheme, "digest") == 0 && hash != NULL &&
-            strcmp(hash, ":x") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Stores the result of reading an ACL in item->acl. If the ACL cannot be
  * copied, fails the move and returns false. */
 static bool store_acl(struct corral_item *item,
@@ -223,7 +208,7 @@ static bool store_acl(struct corral_item *item,
         item->moved(item, WRITE_CERTAIN, result);
         return false;
     }
-    if (is_acl_masked(result)) {
+    if (queue_acl_is_masked(result)) {
         reason_set("copying a digest ACL requires the ADMIN permission");
         item->moved(item, WRITE_CERTAIN,
                     &(struct corral_result){.code = CORRAL_NO_AUTH});

@@ -3,337 +3,459 @@
  * conditional on its known version. If the reply is lost and the multi is sent
  * again, it fails with BAD_VERSION if the first attempt was applied.
  *
- * Only one multi is in flight at a time. Items that are put in the meantime
- * form the next batch. */
-#include <stdio.h>
-
+ * A producer has only one multi in flight. Items that are put in the meantime
+ * form the next batch. Consecutive asynchronous puts use the same producer even
+ * if their queues differ, so that they stay in order and share batches. */
+#include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/reason.h"
+#include "client-lib/ordered_calls.h"
 #include "client-lib/recipes/common/owned_delete.h"
 #include "client-lib/recipes/queue/queue.h"
 #include "client-lib/wait.h"
 
 enum {
-    BATCH_MAX = 100,
-    BATCH_BYTES_MAX = 256 * 1024,
-    NAME_SIZE = sizeof("entry-999-")
+    BATCH_MAX = 1000,
+    /* ZooKeeper closes the connection if a request exceeds its limit. */
+    ZOOKEEPER_BATCH_MAX = 100,
+    BATCH_BYTES_MAX = 256 * 1024
 };
 
-/* Returns true if the client has never been connected. Its state then stays
- * CONNECTING, so that no LOST state ends the puts. */
-static bool awaits_first_connection(const struct corral *client)
+/* A pending corral_queue_put() call, which holds a reference to its queue. */
+struct queue_put {
+    struct ordered_call call;
+    struct list link;      /* in a list of the host's producer */
+    struct list call_link; /* in the producer.calls of its own queue */
+    struct corral_queue *queue;
+    struct corral_queue *host; /* the handle whose producer sends the put */
+    corral_code_fn *done;
+    void *arg;
+    void *data;
+    size_t len;
+    int64_t called_ms;
+    uint64_t expirations; /* client_expirations() during the call */
+    int priority;
+    bool blocking;
+};
+
+static void send_next(struct corral_queue *host);
+
+void queue_producer_init(struct corral_queue *queue, struct corral *client)
 {
-    return corral_state(client) == CORRAL_STATE_CONNECTING &&
-           !client_will_report_lost(client);
+    struct queue_producer *producer = &queue->producer;
+
+    producer->writer = (struct retry_writer){
+        .client = client, .until_lost = true, .for_application = true};
+    producer->batch_max = BATCH_MAX;
+    list_init(&producer->calls);
+    list_init(&producer->waiting);
+    list_init(&producer->sent);
 }
 
-static void on_put_due(void *recipe)
+static struct queue_put *put_at(struct list *link)
 {
-    struct corral_queue *queue = recipe;
+    return LIST_ENTRY(link, struct queue_put, link);
+}
 
-    if (awaits_first_connection(queue->recipe.client)) {
-        reason_set("no server could be reached within the session timeout");
-        queue_fail_pending_puts(queue, CORRAL_LOST);
+static void move_put(struct list *link, struct list *to)
+{
+    list_remove(link);
+    list_push_back(to, link);
+}
+
+/* ---- completion ---------------------------------------------------------- */
+
+/* Calls the put's callback, unless it has already been called. */
+static void report_put(struct queue_put *put, int code)
+{
+    bool is_due;
+
+    recipe_lock(&put->queue->recipe);
+    is_due = !list_empty(&put->call_link);
+    list_remove(&put->call_link);
+    recipe_unlock(&put->queue->recipe);
+    if (is_due && put->done != NULL) {
+        put->done(put->arg, code);
     }
 }
 
-void queue_producer_init(struct corral_queue *queue)
+static void free_put(struct queue_put *put)
 {
-    recipe_timer_init(&queue->put_due, &queue->recipe, on_put_due);
-    queue->put.for_application = true;
-    list_init(&queue->puts_waiting);
-    list_init(&queue->puts_sent);
-    list_init(&queue->puts_done);
+    recipe_unref(&put->queue->recipe);
+    mem_free(put->data);
+    mem_free(put);
+}
+
+/* Completes the puts in a list of the producer, which must be busy. */
+static void complete_puts(struct queue_producer *producer, struct list *puts,
+                          int code)
+{
+    struct reason reason = reason_save();
+
+    producer->repairs = 0;
+    LIST_EACH (puts, at, after) {
+        struct queue_put *put = put_at(at);
+
+        list_remove(at);
+        if (!put->blocking) {
+            ordered_call_end(producer->writer.client, &put->call);
+        }
+        report_put(put, code);
+        free_put(put);
+        reason_restore(&reason);
+    }
+}
+
+/* Returns true if code ends not just a request but all puts of the client. */
+static bool is_outage(int code)
+{
+    return code == CORRAL_LOST || recipe_session_ended(code) ||
+           (recipe_may_retry(code) &&
+            reason_cause() != REASON_POSSIBLY_OVERSIZED);
+}
+
+static bool holds_back_requests(struct list *puts)
+{
+    LIST_EACH (puts, at, after) {
+        if (!put_at(at)->blocking) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Fails the puts in producer->sent. After an outage, also fails everything that
+ * follows them. in_doubt is true if their items may have been added. */
+static void fail_batch(struct queue_producer *producer, int code, bool in_doubt)
+{
+    struct corral *client = producer->writer.client;
+    struct inbox *held = NULL;
+    bool outage = is_outage(code), ended = recipe_session_ended(code);
+
+    if (outage && !ended) {
+        code = CORRAL_LOST;
+    }
+    if (outage && (holds_back_requests(&producer->sent) ||
+                   holds_back_requests(&producer->waiting))) {
+        held = ended ? ordered_calls_take_held(client)
+                     : ordered_calls_cancel(client);
+    }
+    complete_puts(producer, &producer->sent,
+                  in_doubt && !ended ? CORRAL_CONNECTION_LOSS : code);
+    if (outage) {
+        complete_puts(producer, &producer->waiting, code);
+    }
+    ordered_calls_fail_held(client, held,
+                            ended ? code : CORRAL_CONNECTION_LOSS);
+}
+
+/* Continues after a request. If code is an error, fails the leading puts of the
+ * queue for which the request was made. */
+static void on_step_done(void *arg, int code)
+{
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
+
+    if (code != CORRAL_OK) {
+        const struct corral_queue *queue =
+            put_at(producer->waiting.next)->queue;
+
+        if (code == CORRAL_CONNECTION_LOSS &&
+            corral_session(producer->writer.client).id == 0) {
+            reason_set("no server could be reached within the session timeout");
+        }
+        while (!list_empty(&producer->waiting) &&
+               put_at(producer->waiting.next)->queue == queue) {
+            move_put(producer->waiting.next, &producer->sent);
+        }
+        fail_batch(producer, code, false);
+    }
+    producer->busy = false;
+    send_next(host);
+    recipe_unref(&host->recipe);
+}
+
+/* ---- the receipt --------------------------------------------------------- */
+
+static bool receipt_has_expired(const struct queue_producer *producer)
+{
+    return producer->receipt_expirations !=
+           client_expirations(producer->writer.client);
+}
+
+static void delete_receipt(struct queue_producer *producer)
+{
+    struct owned_node receipt = {.path = producer->receipt, .harmless = true};
+
+    if (producer->receipt != NULL && !receipt_has_expired(producer)) {
+        struct reason reason = reason_save();
+
+        owned_node_remove(producer->writer.client, &receipt, true, NULL, NULL);
+        reason_restore(&reason);
+    }
+    mem_free(producer->receipt);
+    producer->receipt = NULL;
+    producer->receipt_exists = false;
 }
 
 static int send_create_receipt(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
-    struct corral_queue *queue = arg;
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
+    bool was_bypassed = ordered_calls_set_bypass(true);
+    int code;
 
-    if (queue->receipt == NULL) {
+    if (producer->receipt == NULL) {
         char id[RECIPE_ID_SIZE];
 
         recipe_generate_id(id);
-        queue->receipt = recipe_join_path(queue->puts, id);
+        producer->receipt = recipe_join_path(host->puts, id);
+        producer->receipt_expirations = client_expirations(host->recipe.client);
     }
-    return corral_create(queue->recipe.client, queue->receipt, "", 0, &options,
-                         done, done_arg);
+    code = corral_create(host->recipe.client, producer->receipt, "", 0,
+                         &options, done, done_arg);
+    (void)ordered_calls_set_bypass(was_bypassed);
+    return code;
 }
 
 static void on_receipt_created(void *arg, enum write_outcome outcome,
                                const struct corral_result *result)
 {
-    struct corral_queue *queue = arg;
+    struct corral_queue *host = arg;
 
     (void)outcome;
     /* NODE_EXISTS means that an earlier attempt succeeded and its reply was
      * lost. */
     if (result->code == CORRAL_OK || result->code == CORRAL_NODE_EXISTS) {
-        queue->receipt_exists = true;
-        queue->put_version = 0;
-        queue_put_send_next(queue);
+        host->producer.receipt_exists = true;
+        host->producer.receipt_version = 0;
+        on_step_done(host, CORRAL_OK);
     } else if (result->code == CORRAL_NO_NODE) {
-        queue_create_parents(queue);
+        queue_create_receipt_parents(host, on_step_done, host);
     } else {
-        queue_fail_pending_puts(queue, result->code);
+        on_step_done(host, result->code);
     }
+}
+
+/* ---- batches ------------------------------------------------------------- */
+
+/* Returns true if a put must fail because of an earlier outage. */
+static bool is_canceled(const struct queue_put *put)
+{
+    return put->call.canceled ||
+           put->expirations != client_expirations(put->queue->recipe.client);
 }
 
 /* Moves waiting puts into the next batch, up to the limits on its count and
  * size. */
-static void fill_batch(struct corral_queue *queue)
+static void fill_batch(struct queue_producer *producer)
 {
-    size_t count = 0, bytes = 0;
-    size_t max = queue->put_single > 0 ? 1 : BATCH_MAX;
+    size_t count = 0, bytes = 0, max = producer->batch_max;
 
-    LIST_EACH (&queue->puts_waiting, at, after) {
-        struct queue_put *put = LIST_ENTRY(at, struct queue_put, link);
+    if (!client_can_replay(producer->writer.client)) {
+        max = min_size(max, ZOOKEEPER_BATCH_MAX);
+    }
+    LIST_EACH (&producer->waiting, at, after) {
+        const struct queue_put *put = put_at(at);
 
-        if (count == max || (count > 0 && bytes + put->len > BATCH_BYTES_MAX)) {
+        if (count > 0 && (count == max || bytes + put->len > BATCH_BYTES_MAX ||
+                          is_canceled(put) ||
+                          !queue_is_prepared(put->queue, put->called_ms))) {
             break;
         }
         count++;
         bytes += put->len;
-        list_remove(at);
-        list_push_back(&queue->puts_sent, at);
-    }
-    if (count > 0 && queue->put_single > 0) {
-        queue->put_single--;
+        move_put(at, &producer->sent);
     }
 }
 
-static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
-{
-    struct corral_queue *queue = arg;
-    struct corral_op ops[BATCH_MAX + 1] = {{.type = CORRAL_OP_SET,
-                                            .path = queue->receipt,
-                                            .data = "",
-                                            .version = queue->put_version}};
-    char *paths[BATCH_MAX + 1];
-    enum corral_state state = corral_state(queue->recipe.client);
-    size_t count = 1;
-    int code;
-
-    /* A disconnected client would keep the request, so a put that fails in the
-     * LOST state could not promise that its item was not added. */
-    if (state != CORRAL_STATE_CONNECTED &&
-        result_code_for_state(state) == CORRAL_OK) {
-        reason_set("");
-        return CORRAL_CONNECTION_LOSS;
-    }
-    LIST_EACH (&queue->puts_sent, at, after) {
-        const struct queue_put *put = LIST_ENTRY(at, struct queue_put, link);
-        char name[NAME_SIZE];
-
-        snprintf(name, sizeof(name), "entry-%03d-",
-                 (int)((unsigned)put->priority % 1000));
-        paths[count] = recipe_join_path(queue->entries, name);
-        ops[count].type = CORRAL_OP_CREATE;
-        ops[count].path = paths[count];
-        ops[count].data = put->data;
-        ops[count].len = put->len;
-        ops[count].create.kind = CORRAL_PERSISTENT_SEQUENTIAL;
-        count++;
-    }
-    code = corral_multi(queue->recipe.client, ops, count, done, done_arg);
-    for (size_t i = 1; i < count; i++) {
-        mem_free(paths[i]);
-    }
-    return code;
-}
-
-/* Returns the index of the first failed operation of a multi, or the number of
- * operations if none failed. */
-static size_t first_failed_op(const struct corral_result *result)
-{
-    size_t i = 0;
-
-    while (i < result->parts_count && result->parts[i].code == CORRAL_OK) {
-        i++;
-    }
-    return i;
-}
-
-void queue_forget_receipt(struct corral_queue *queue)
-{
-    mem_free(queue->receipt);
-    queue->receipt = NULL;
-    queue->receipt_exists = false;
-}
-
-static void delete_receipt(struct corral_queue *queue)
-{
-    struct owned_node receipt = {.path = queue->receipt, .harmless = true};
-
-    if (queue->receipt != NULL) {
-        owned_node_remove(queue->recipe.client, &receipt, true, NULL, NULL);
-    }
-    queue_forget_receipt(queue);
-}
-
-/* Runs the callbacks of the completed put calls. Removes the calls from the
- * list one at a time, because any callback may destroy the queue, and
- * destroying the queue completes the remaining calls. */
-static void run_put_callbacks(struct corral_queue *queue)
-{
-    while (!list_empty(&queue->puts_done)) {
-        struct queue_put *put =
-            LIST_ENTRY(queue->puts_done.next, struct queue_put, link);
-
-        list_remove(&put->link);
-        if (put->done != NULL) {
-            put->done(put->arg, put->code);
-        }
-        mem_free(put->data);
-        mem_free(put);
-    }
-}
-
-static void mark_puts_done(struct list *from, struct corral_queue *queue,
-                           int code)
-{
-    LIST_EACH (from, at, after) {
-        LIST_ENTRY(at, struct queue_put, link)->code = code;
-        list_remove(at);
-        list_push_back(&queue->puts_done, at);
-    }
-}
-
-/* Completes all puts in the list `from` with code, and sends the next batch. */
-static void complete_puts(struct list *from, struct corral_queue *queue,
-                          int code)
-{
-    mark_puts_done(from, queue, code);
-    run_put_callbacks(queue);
-    queue_put_send_next(queue);
-}
-
-/* Handles a batch whose multi failed on its first operation, the versioned
- * update of this producer's receipt znode. If the batch was resent, BAD_VERSION
- * means that an earlier attempt was applied. */
-static void handle_receipt_error(struct corral_queue *queue, int code,
-                                 bool may_be_applied)
-{
-    if (code == CORRAL_BAD_VERSION && may_be_applied) {
-        queue->put_version++;
-        complete_puts(&queue->puts_sent, queue, CORRAL_OK);
-        return;
-    }
-    if (code != CORRAL_BAD_VERSION && code != CORRAL_NO_NODE) {
-        complete_puts(&queue->puts_sent, queue, code);
-        return;
-    }
-    /* Another client has modified or deleted the receipt, so create a new
-     * one. */
-    delete_receipt(queue);
-    if (may_be_applied) {
-        complete_puts(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
-    } else {
-        queue_put_send_next(queue);
-    }
-}
-
-/* Moves the puts of the current batch back to the front of the waiting list,
- * preserving their order. Returns the number of puts moved. */
-static size_t requeue_batch(struct corral_queue *queue)
+static size_t batch_size(struct queue_producer *producer)
 {
     size_t count = 0;
 
-    while (!list_empty(&queue->puts_sent)) {
-        struct list *last = queue->puts_sent.prev;
-
-        list_remove(last);
-        list_push_front(&queue->puts_waiting, last);
+    LIST_EACH (&producer->sent, at, after) {
         count++;
     }
     return count;
 }
 
-/* Handles a rejected batch by resending its puts individually, so that only the
- * offending put fails. Fails the whole batch if it cannot be split or safely
- * resent. */
-static void retry_batch_puts_individually(struct corral_queue *queue, int code,
-                                          bool may_be_applied)
+static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
 {
-    bool single = queue->puts_sent.next == queue->puts_sent.prev;
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
+    struct final_write write = {.client = host->recipe.client,
+                                .policy = WRITE_ONCE,
+                                .expirations = producer->receipt_expirations};
+    struct corral_op *ops =
+        MEM_ARRAY(struct corral_op, batch_size(producer) + 1);
+    size_t count = 1;
+    int code;
 
-    if (single || recipe_session_ended(code) || may_be_applied) {
-        complete_puts(&queue->puts_sent, queue, code);
+    ops[0] = (struct corral_op){.type = CORRAL_OP_SET,
+                                .path = producer->receipt,
+                                .data = "",
+                                .version = producer->receipt_version};
+    LIST_EACH (&producer->sent, at, after) {
+        const struct queue_put *put = put_at(at);
+
+        ops[count++] = (struct corral_op){.type = CORRAL_OP_PUT,
+                                          .data = put->data,
+                                          .len = put->len,
+                                          .queue = put->queue,
+                                          .priority = put->priority};
+    }
+    code = queue_send_ops(&write, ops, count, done, done_arg);
+    mem_free(ops);
+    return code;
+}
+
+/* Moves the puts of the current batch back to the front of the waiting list,
+ * preserving their order. */
+static void requeue_batch(struct queue_producer *producer)
+{
+    while (!list_empty(&producer->sent)) {
+        struct list *last = producer->sent.prev;
+
+        list_remove(last);
+        list_push_front(&producer->waiting, last);
+    }
+}
+
+/* Handles a batch that was not applied. Repeats it if the receipt or a queue
+ * has changed. Otherwise splits it, so that only the offending put fails. */
+static void handle_rejection(struct queue_producer *producer,
+                             const struct corral_result *result)
+{
+    size_t part = queue_first_failed_op(result), count = batch_size(producer);
+    enum queue_failed_op failed = QUEUE_FAILED_OTHER;
+    bool stale = part == 0 && result->parts_count > 0;
+
+    if (stale) {
+        delete_receipt(producer);
+    } else if (part > 0) {
+        failed = part > count ? QUEUE_FAILED_CHECK : QUEUE_FAILED_PUT;
+    }
+    LIST_EACH (&producer->sent, at, after) {
+        stale |= queue_handle_stale_target(put_at(at)->queue, result, failed);
+    }
+    if (stale && producer->repairs++ < QUEUE_REPAIRS_MAX) {
+        requeue_batch(producer);
+    } else if (count > 1) {
+        producer->batch_max = count / 2;
+        requeue_batch(producer);
     } else {
-        queue->put_single = requeue_batch(queue);
-        queue_put_send_next(queue);
+        fail_batch(producer, result->code, false);
     }
 }
 
 static void on_batch_reply(void *arg, enum write_outcome outcome,
                            const struct corral_result *result)
 {
-    struct corral_queue *queue = arg;
-    size_t part = first_failed_op(result);
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
     /* If the version check on the receipt has passed, no earlier attempt of
      * this batch was applied. */
-    bool may_be_applied = outcome != WRITE_CERTAIN && part == 0;
+    bool in_doubt =
+        outcome != WRITE_CERTAIN && queue_first_failed_op(result) == 0;
 
-    if (result->code == CORRAL_OK) {
-        queue->put_version++;
-        complete_puts(&queue->puts_sent, queue, CORRAL_OK);
-    } else if (result->parts_count == 0 || part > 0) {
-        if (may_be_applied && result->code == CORRAL_CONNECTION_LOSS) {
-            delete_receipt(queue); /* Its version is now unknown. */
-        }
-        if (result->code == CORRAL_NO_NODE) {
-            queue_create_parents(queue);
-        } else {
-            retry_batch_puts_individually(queue, result->code, may_be_applied);
-        }
+    if (result->code == CORRAL_OK ||
+        (in_doubt && result->code == CORRAL_BAD_VERSION)) {
+        producer->receipt_version++;
+        producer->batch_max = min_size(2 * producer->batch_max, BATCH_MAX);
+        complete_puts(producer, &producer->sent, CORRAL_OK);
+    } else if (in_doubt) {
+        delete_receipt(producer); /* Its version is now unknown. */
+        fail_batch(producer, result->code, true);
+    } else if (is_outage(result->code)) {
+        fail_batch(producer, result->code, false);
     } else {
-        handle_receipt_error(queue, result->code, may_be_applied);
+        handle_rejection(producer, result);
+    }
+    on_step_done(host, CORRAL_OK);
+}
+
+/* Passes the waiting puts to the producer of another handle. */
+static void hand_over(struct queue_producer *producer, struct corral_queue *to)
+{
+    LIST_EACH (&producer->waiting, at, after) {
+        put_at(at)->host = to;
+        move_put(at, &to->producer.waiting);
+    }
+    send_next(to);
+}
+
+static void fail_canceled_puts(void *arg)
+{
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
+
+    while (!list_empty(&producer->waiting) &&
+           is_canceled(put_at(producer->waiting.next))) {
+        move_put(producer->waiting.next, &producer->sent);
+    }
+    reason_set("the put was not sent, because the session expired or an "
+               "earlier write failed in an outage");
+    complete_puts(producer, &producer->sent, CORRAL_LOST);
+    on_step_done(host, CORRAL_OK);
+}
+
+/* Starts the next step for the first waiting put. Every step ends with
+ * on_step_done(). */
+static void send_next(struct corral_queue *host)
+{
+    struct queue_producer *producer = &host->producer;
+    const struct queue_put *first;
+
+    if (producer->busy) {
+        return;
+    }
+    if (receipt_has_expired(producer) ||
+        (list_empty(&producer->waiting) && host->recipe.ended)) {
+        delete_receipt(producer);
+    }
+    if (list_empty(&producer->waiting)) {
+        return;
+    }
+    first = put_at(producer->waiting.next);
+    if (!producer->receipt_exists && first->queue != host) {
+        /* The put must not depend on the permissions of another queue. */
+        hand_over(producer, first->queue);
+        send_next(host);
+        return;
+    }
+    producer->busy = true;
+    recipe_ref(&host->recipe);
+    if (is_canceled(first)) {
+        corral_post(host->recipe.client, 0, fail_canceled_puts, host);
+    } else if (!queue_is_prepared(first->queue, first->called_ms)) {
+        queue_prepare(first->queue, on_step_done, host);
+    } else if (!producer->receipt_exists) {
+        retry_write(&producer->writer, WRITE_REPEATABLE, send_create_receipt,
+                    on_receipt_created, host);
+    } else {
+        fill_batch(producer);
+        retry_write(&producer->writer, WRITE_REPEATABLE, send_batch,
+                    on_batch_reply, host);
     }
 }
 
-void queue_put_send_next(struct corral_queue *queue)
+/* ---- calls --------------------------------------------------------------- */
+
+static struct queue_put *put_of_call(struct ordered_call *call)
 {
-    if (queue->recipe.ended || queue->put.pending != NULL ||
-        queue->making != 0) {
-        return;
-    }
-    if (list_empty(&queue->puts_sent)) {
-        fill_batch(queue);
-    }
-    if (list_empty(&queue->puts_sent)) {
-        return;
-    }
-    retry_write(&queue->put, WRITE_REPEATABLE,
-                queue->receipt_exists ? send_batch : send_create_receipt,
-                queue->receipt_exists ? on_batch_reply : on_receipt_created,
-                queue);
+    return LIST_ENTRY(&call->link, struct queue_put, call.link);
 }
 
-static void handle_put(void *arg)
+static void start_put(struct ordered_call *call, struct ordered_call *previous)
 {
-    struct queue_put *put = arg;
-    struct corral_queue *queue = put->queue;
-    int code = queue_check_session(queue->recipe.client);
+    struct queue_put *put = put_of_call(call);
 
-    if (put->session_id != 0 &&
-        put->session_id != corral_session(queue->recipe.client).id) {
-        put->code = recipe_set_lost_error(CORRAL_SESSION_EXPIRED);
-        list_push_back(&queue->puts_done, &put->link);
-        run_put_callbacks(queue);
-        return;
+    put->host = previous != NULL ? put_of_call(previous)->host : put->queue;
+    list_push_back(&put->host->producer.waiting, &put->link);
+    if (put->blocking) {
+        ordered_call_end(put->queue->recipe.client, call);
     }
-    list_push_back(&queue->puts_waiting, &put->link);
-    if (code != CORRAL_OK) {
-        queue_fail_pending_puts(queue, code);
-        return;
-    }
-    if (queue->put_due.due_ms < 0 &&
-        awaits_first_connection(queue->recipe.client)) {
-        recipe_timer_set(&queue->put_due,
-                         corral_timeout_ms(queue->recipe.client));
-    }
-    queue_put_send_next(queue);
+    send_next(put->host);
 }
 
 int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
@@ -342,12 +464,8 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     int code = recipe_check_session(queue);
     struct queue_put *put;
 
-    if (priority < 0 || priority > 999) {
-        return reason_bad_arguments("invalid priority %d: expected 0 to 999",
-                                    priority);
-    }
     if (code == CORRAL_OK) {
-        code = reason_check_data_not_null(data, len);
+        code = queue_check_put(data, len, priority);
     }
     if (code == CORRAL_OK) {
         code = lost_locks_check(queue->recipe.client);
@@ -356,19 +474,28 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
         return code;
     }
     put = MEM_NEW(struct queue_put);
-    put->queue = queue;
-    put->data = recipe_copy_bytes(data, len);
-    put->len = len;
-    put->priority = priority;
-    if (client_renews_session(queue->recipe.client)) {
-        put->session_id = corral_session(queue->recipe.client).id;
+    *put = (struct queue_put){.call = {.start = start_put, .merges = true},
+                              .queue = queue,
+                              .done = done,
+                              .arg = arg,
+                              .data = recipe_copy_bytes(data, len),
+                              .len = len,
+                              .called_ms = clock_boot_ms(),
+                              .expirations =
+                                  client_expirations(queue->recipe.client),
+                              .priority = priority,
+                              .blocking = done == waiter_complete_with_code};
+    recipe_ref(&queue->recipe);
+    recipe_lock(&queue->recipe);
+    code = queue->recipe.ending
+               ? CORRAL_CLOSING
+               : ordered_call_add(queue->recipe.client, &put->call);
+    if (code == CORRAL_OK) {
+        list_push_back(&queue->producer.calls, &put->call_link);
     }
-    put->done = done;
-    put->arg = arg;
-    code = recipe_post_paced_call(&queue->recipe, handle_put, put);
+    recipe_unlock(&queue->recipe);
     if (code != CORRAL_OK) {
-        mem_free(put->data);
-        mem_free(put);
+        free_put(put);
     }
     return code;
 }
@@ -382,26 +509,15 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
                                     waiter_complete_with_code, waiting));
 }
 
-/* ---- failure and shutdown ------------------------------------------------ */
-
-void queue_fail_pending_puts(struct corral_queue *queue, int code)
+void queue_abandon_puts(struct corral_queue *queue)
 {
-    if (code == CORRAL_LOST && queue->put.pending != NULL &&
-        queue->receipt_exists && queue->put.in_doubt) {
-        mark_puts_done(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
-        /* The session may survive, and the receipt's version is now unknown. */
-        delete_receipt(queue);
+    struct list *calls = &queue->producer.calls;
+
+    /* No thread can add a call, because the handle or the client is closing. */
+    while (!list_empty(calls)) {
+        reason_set("");
+        report_put(LIST_ENTRY(calls->next, struct queue_put, call_link),
+                   CORRAL_CLOSING);
     }
-    retry_stop(&queue->put.pending);
-    recipe_ref(&queue->recipe);
-    (void)requeue_batch(queue);
-    complete_puts(&queue->puts_waiting, queue, code);
-    recipe_unref(&queue->recipe);
-}
-
-void queue_producer_shutdown(struct corral_queue *queue)
-{
-    recipe_timer_stop(&queue->put_due);
-    delete_receipt(queue);
-    queue_fail_pending_puts(queue, CORRAL_CLOSING);
+    send_next(queue);
 }

@@ -1,0 +1,361 @@
+#!/usr/bin/python3
+"""Tests that a put is ordered like any other write, puts within a multi, and
+the ACL of an item."""
+
+import contextlib
+import ctypes
+import itertools
+import queue
+from typing import Any, Iterator, List, Tuple
+
+from kazoo.security import make_acl, make_digest_acl
+
+from harness import libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_servers import Server, each_server, each_server_if_long
+from harness.kazoo_client import Kazoo
+from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS, LOST,
+                               NO_AUTH, NO_NODE, OK, Client, CodeFn, Handle,
+                               Operation, Result, ResultFn, call, check,
+                               create, reason)
+from harness.libcorral_queues import proxied
+from harness.proxy import MULTIS
+
+CREATE, DELETE, GET, PUT = 0, 1, 4, 7
+DEADLINE_S = 60
+LOGIN = 'anna:secret'
+CREATOR = ctypes.addressof(
+    ctypes.c_char.in_dll(libcorral.library, 'corral_acl_creator'))
+
+
+class Codes:
+    """Collects the codes that callbacks receive."""
+
+    def __init__(self) -> None:
+        self.codes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
+        self.of_put = CodeFn(lambda _, code: self.codes.put(code))
+        self.of_request = ResultFn(
+            lambda _, result: self.codes.put(result[0].code))
+
+    def get(self, count: int) -> List[int]:
+        return [self.codes.get(timeout=DEADLINE_S) for _ in range(count)]
+
+
+def put(jobs: Handle, data: str, done: Any = None) -> None:
+    check('queue_put', jobs, data, len(data), 100, done, None)
+
+
+def put_wait(jobs: Handle, data: str) -> int:
+    return int(call('queue_put_wait', jobs, data, len(data), 100))
+
+
+def with_data(data: str, **fields: Any) -> Operation:
+    text = ctypes.c_char_p(data.encode())
+    return Operation(data=ctypes.cast(text, Handle), len=len(data), **fields)
+
+
+def put_op(jobs: Any, data: str, priority: int = 100) -> Operation:
+    return with_data(data, type=PUT, queue=jobs, priority=priority)
+
+
+def array(*ops: Operation) -> Tuple[Any, int]:
+    return (Operation * len(ops))(*ops), len(ops)
+
+
+def multi(client: Client, *ops: Operation) -> int:
+    return int(call('multi_wait', client.handle, *array(*ops), None))
+
+
+def paths_of(name: str, *args: Any) -> List[str]:
+    """Returns the paths in the result of a multi, which must succeed."""
+    result = ctypes.POINTER(Result)()
+    check(name, *args, ctypes.byref(result))
+    parts = ctypes.cast(result[0].parts, ctypes.POINTER(Result))
+    paths = [(parts[i].path or b'').decode()
+             for i in range(result[0].parts_count)]
+    call('result_free', result)
+    return paths
+
+
+def read_items(zk: Kazoo, path: str) -> List[Tuple[int, str]]:
+    """Returns the czxid and the data of each item, in queue order."""
+    reads = [zk.get_async(path + '/entries/' + name)
+             for name in sorted(zk.get_children(path + '/entries'))]
+    return [(stat.czxid, data.decode())
+            for data, stat in (read.get() for read in reads)]
+
+
+def contents(zk: Kazoo, path: str) -> List[str]:
+    return [data for _, data in read_items(zk, path)]
+
+
+def numbers(count: int) -> List[str]:
+    return [str(i) for i in range(count)]
+
+
+@contextlib.contextmanager
+def interrupted(s: Server) -> Iterator[Any]:
+    with contextlib.ExitStack() as stack:
+        yield [(*stack.enter_context(proxied(s.address, no_replay=no_replay)),
+                deliver)
+               for no_replay, deliver in itertools.product((0, 1), repeat=2)]
+
+
+@each_server
+def test_puts_keep_their_place_among_requests(s: Server) -> None:
+    """Neither queue exists at the start."""
+    paths, marks, codes = [s.path(), s.path()], s.path(), Codes()
+    with Client(s.hosts) as client:
+        queues = [client.queue(path) for path in paths]
+        check('make_path_wait', client.handle, marks)
+        for i in range(300):
+            if i % 50 == 25:
+                check('multi', client.handle,
+                      *array(put_op(queues[i % 2], str(i))), codes.of_request,
+                      None)
+            else:
+                put(queues[i % 2], str(i), codes.of_put)
+            if i % 100 == 99:
+                check('create', client.handle, '%s/%d' % (marks, i), '', 0,
+                      None, codes.of_request, None)
+        equal(call('queue_count_wait', queues[1]), 150)
+        equal(codes.get(303), [OK] * 303)
+    equal(contents(s.zk, paths[0]), numbers(300)[::2])
+    zxids = [zxid for zxid, _ in sorted(
+        read_items(s.zk, paths[0]) + read_items(s.zk, paths[1]),
+        key=lambda item: int(item[1]))]
+    equal(zxids, sorted(zxids))
+    assert len(set(zxids)) < 250, 'the puts were not batched'
+    for i in 99, 199:
+        assert zxids[i] < s.zk.exists('%s/%d' % (marks, i)).czxid < \
+            zxids[i + 1]
+
+
+@each_server_if_long
+def test_a_close_follows_the_puts(s: Server) -> None:
+    for ending in 'close', 'leave':
+        path, codes = s.path(), Codes()
+        client = create('connect', s.hosts, 30000)
+        jobs = create('queue_create', client, path)
+        check('create_wait', client, path + '-owner', '', 0,
+              ctypes.byref((ctypes.c_int64 * 3)(1)), None)
+        for data in numbers(200):
+            put(jobs, data, codes.of_put)
+        check('multi', client, *array(put_op(jobs, '200')), None, None)
+        check('create', client, path + '-done', '', 0, None, None, None)
+        call('queue_destroy', jobs)
+        equal(codes.codes.qsize(), 200)
+        assert set(codes.get(200)) <= {OK, CLOSING}
+        call(ending, client)
+        equal(contents(s.zk, path), numbers(201))
+        assert s.zk.exists(path + '-done')
+        equal(s.zk.exists(path + '-owner') is None, ending == 'close')
+
+
+@each_server_if_long
+def test_no_write_overtakes_an_interrupted_put(s: Server) -> None:
+    with interrupted(s) as cases:
+        for client, proxy, deliver in cases:
+            path, codes, later = s.path(), Codes(), Codes()
+            jobs = client.queue(path)
+            proxy.lose(MULTIS, deliver)
+            for data in numbers(150):
+                put(jobs, data, codes.of_put)
+            check('create', client.handle, path + '-early', '', 0, None,
+                  later.of_request, None)
+            proxy.wait_for_loss()
+            put(jobs, '150', codes.of_put)
+            proxy.allow()
+            equal(codes.get(151), [OK] * 151)
+            items = read_items(s.zk, path)
+            equal([data for _, data in items], numbers(151))
+            if later.get(1) == [OK]:
+                assert items[149][0] < s.zk.exists(path + '-early').czxid < \
+                    items[150][0]
+            else:
+                equal(s.zk.exists(path + '-early'), None)
+
+
+@each_server_if_long
+def test_an_interrupted_multi_is_applied_at_most_once(s: Server) -> None:
+    """The second multi must not be applied without the first one."""
+    with interrupted(s) as cases:
+        for client, proxy, deliver in cases:
+            path, codes = s.path(), Codes()
+            jobs = client.queue(path)
+            equal(multi(client, put_op(jobs, '0')), OK)
+            proxy.lose(MULTIS, deliver)
+
+            def submit(_: Any) -> None:
+                for data in '12', '34':
+                    check('multi', client.handle,
+                          *array(*(put_op(jobs, each) for each in data)),
+                          codes.of_request, None)
+
+            post = ctypes.CFUNCTYPE(None, Handle)(submit)
+            call('post', client.handle, 0, post, None)
+            proxy.wait_for_loss()
+            proxy.allow()
+            results = codes.get(2)
+            s.zk.sync('/')
+            if results == [OK, OK]:
+                equal(contents(s.zk, path), numbers(5))
+            else:
+                equal(results, [CONNECTION_LOSS] * 2)
+                equal(contents(s.zk, path), numbers(3 if deliver else 1))
+
+
+def test_writes_after_a_put_fail_with_it_in_an_outage() -> None:
+    codes = Codes()
+    with Server('corral', ('tickTime=200',)) as s, \
+            proxied(s.address, timeout_ms=2000, renew_session=1) as \
+            (client, proxy):
+        jobs = client.queue('/jobs')
+        equal(put_wait(jobs, 'first'), OK)
+        proxy.refuse()
+        wait_for(lambda: call('state', client.handle) != 1, 'the outage')
+        for _ in 'before LOST', 'in LOST':
+            put(jobs, 'lost', codes.of_put)
+            check('create', client.handle, '/submitted', '', 0, None,
+                  codes.of_request, None)
+            check('multi', client.handle, *array(put_op(jobs, 'later')),
+                  codes.of_request, None)
+            equal(sorted(codes.get(3)), [LOST] + [CONNECTION_LOSS] * 2)
+        proxy.allow()
+        wait_for(lambda: put_wait(jobs, 'last') == OK, 'the recovery')
+        equal(contents(s.zk, '/jobs'), ['first', 'last'])
+        equal(s.zk.exists('/submitted'), None)
+
+
+@each_server_if_long
+def test_a_rejected_put_fails_alone(s: Server) -> None:
+    path, closed, codes = s.path(), s.path(), Codes()
+    s.zk.create(closed, acl=[make_acl('world', 'anyone', read=True)])
+    with Client(s.hosts, request_size_max=5000, outstanding_max=1) as client:
+        jobs, forbidden = client.queue(path), client.queue(closed)
+        put(forbidden, 'x', codes.of_put)
+        for data in 'a', 'b', 'x' * 6000, 'c':
+            put(jobs, data, codes.of_put)
+        put(forbidden, 'x', codes.of_put)
+        put(jobs, 'd', codes.of_put)
+        equal(codes.get(7), [NO_AUTH, OK, OK, BAD_ARGUMENTS, OK, NO_AUTH, OK])
+    equal(contents(s.zk, path), list('abcd'))
+
+
+@each_server
+def test_a_multi_adds_items_atomically_under_a_chroot(s: Server) -> None:
+    root = s.path()
+    s.zk.create(root)
+    with Client(s.hosts + root) as client:
+        jobs, mail = client.queue('/a/jobs'), client.queue('/mail')
+        equal(paths_of('multi_wait', client.handle, *array(
+            put_op(jobs, 'late'), Operation(CREATE, b'/progress'),
+            put_op(mail, ''), put_op(jobs, 'early', 5))),
+            ['/a/jobs/entries/entry-100-0000000000', '/progress',
+             '/mail/entries/entry-100-0000000000',
+             '/a/jobs/entries/entry-005-0000000001'])
+        equal(multi(client, put_op(jobs, 'no'), Operation(DELETE, b'/none')),
+              NO_NODE)
+        theirs = s.zk.LockingQueue(root + '/a/jobs')
+        equal((len(theirs), theirs.get(5)), (2, b'early'))
+        # Both forms of a put re-create a deleted queue.
+        s.zk.delete(root + '/mail', recursive=True)
+        equal(multi(client, put_op(mail, 'again')), OK)
+        equal(put_wait(mail, 'and'), OK)
+        equal(contents(s.zk, root + '/mail'), ['again', 'and'])
+        s.zk.delete(root + '/mail', recursive=True)
+        equal(put_wait(mail, 'once more'), OK)
+        equal(contents(s.zk, root + '/mail'), ['once more'])
+
+
+@each_server_if_long
+def test_invalid_puts_are_refused(s: Server) -> None:
+    path = s.path()
+    with Client(s.hosts) as client, Client(s.hosts) as other:
+        equal(multi(client, put_op(None, 'x')), BAD_ARGUMENTS)
+        jobs = client.queue(path)
+        for op, text in [
+                (put_op(None, 'x'), 'same client'),
+                (put_op(other.queue(path), 'x'), 'same client'),
+                (put_op(jobs, 'x', 1000), 'invalid priority'),
+                (Operation(PUT, queue=jobs, len=1), 'NULL'),
+                (Operation(PUT, b'/jobs', queue=jobs), 'no path or ACL'),
+                (Operation(CREATE, b'relative'), 'invalid path'),
+                (Operation(GET, b'/'), 'reads and writes')]:
+            equal(call('multi', client.handle, *array(put_op(jobs, 'x'), op),
+                       None, None), BAD_ARGUMENTS)
+            assert text in reason(), reason()
+        equal(s.zk.exists(path), None)
+        s.zk.Queue(path).put(b'plain')
+        equal(multi(client, put_op(jobs, 'x')), BAD_ARGUMENTS)
+        assert 'another kind of queue' in reason(), reason()
+
+
+@each_server
+def test_a_guarded_multi_finishes_a_job_and_adds_successors(s: Server) -> None:
+    path, following, lock_path = s.path(), s.path(), s.path()
+    with Client(s.hosts) as client:
+        jobs, successors = client.queue(path), client.queue(following)
+        lock = client.claim(lock_path)
+        batch = array(put_op(jobs, 'a'), put_op(jobs, 'b'))
+        equal(call('guarded_multi_wait', lock, None, *batch, None), LOST)
+        check('claim_acquire_wait', lock, 0)
+        equal(len(paths_of('guarded_multi_wait', lock, None, *batch)), 2)
+        item = create('queue_take_wait', jobs, 0)
+        equal(paths_of('guarded_multi_wait', None, item,
+                       *array(put_op(successors, 'next'))),
+              [following + '/entries/entry-100-0000000000'])
+        item = create('queue_take_wait', jobs, 0)
+        s.zk.delete(path + '/taken/entry-100-0000000001')
+        equal(call('guarded_multi_wait', None, item,
+                   *array(put_op(successors, 'no')), None), LOST)
+        call('item_release_wait', item)
+        s.zk.delete(lock_path + '/' + s.children(lock_path)[0])
+        equal(call('guarded_multi_wait', lock, None, *batch, None), LOST)
+        wait_for(lambda: not call('claim_held', lock), 'the loss')
+        equal(multi(client, put_op(jobs, 'no')), LOST)
+        assert lock_path in reason(), reason()
+    equal(contents(s.zk, path) + contents(s.zk, following), ['b', 'next'])
+
+
+@each_server
+def test_an_item_gets_the_default_acl_or_that_of_entries(s: Server) -> None:
+    path = s.path()
+    entries, anna = path + '/entries', make_digest_acl('anna', 'secret',
+                                                       all=True)
+
+    def acl_of_item(client: Client, jobs: Handle, in_multi: bool) -> Any:
+        equal(multi(client, put_op(jobs, 'x')) if in_multi else
+              put_wait(jobs, 'x'), OK)
+        zk.sync('/')
+        return zk.get_acls(entries + '/' + max(zk.get_children(entries)))[0]
+
+    with Kazoo(s.hosts, LOGIN) as zk, Client(s.hosts, LOGIN) as owner, \
+            Client(s.hosts, LOGIN, default_acl=CREATOR) as strict, \
+            Client(s.hosts) as stranger:
+        jobs = owner.queue(path)
+        equal(put_wait(jobs, 'open'), OK)
+        for in_multi in False, True:
+            acl = [anna, make_acl('world', 'anyone', create=True,
+                                  read=in_multi)]
+            zk.set_acls(entries, acl)
+            # ZooKeeper cannot report the change within the multi.
+            if s.kind == 'apache':
+                wait_for(lambda: acl_of_item(owner, jobs, in_multi) == acl,
+                         'the new ACL')
+            equal(acl_of_item(owner, jobs, in_multi), acl)
+            equal(acl_of_item(strict, strict.queue(path), in_multi), [anna])
+            before, theirs = contents(zk, path), stranger.queue(path)
+            equal(multi(stranger, put_op(theirs, 'x')) if in_multi else
+                  put_wait(theirs, 'x'), NO_AUTH)
+            assert 'default_acl' in reason() and \
+                ('ADMIN' if in_multi else 'READ') in reason(), reason()
+            equal(contents(zk, path), before)
+        # This client may read the ACL, but not check the znode's stat.
+        acl = [anna, make_acl('world', 'anyone', create=True, admin=True)]
+        zk.set_acls(entries, acl)
+        equal(acl_of_item(stranger, stranger.queue(path), False), acl)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
