@@ -14,7 +14,7 @@
 #include "client-lib/sized.h"
 #include "client-lib/watches.h"
 
-SIZED_ASSERT_NO_PADDING(struct corral_create_options, acl);
+SIZED_ASSERT_NO_PADDING(struct corral_create_options, priority);
 
 /* Checks the client and rejects oversized data early, so that later size
  * calculations cannot overflow. */
@@ -89,6 +89,10 @@ int api_build_create_request(const struct corral *client,
 
     if (code != CORRAL_OK) {
         return code;
+    }
+    if (options->queue != NULL) {
+        return reason_bad_arguments(
+            "only a CORRAL_OP_PUT operation takes a queue");
     }
     list = options->acl != NULL ? *options->acl : client_default_acl(client);
     *request = (struct client_request){.op = ZK_OP_CREATE2};

@@ -21,7 +21,7 @@ struct op_array {
     size_t count, size;
 };
 
-SIZED_ASSERT_NO_PADDING(struct corral_op, priority);
+SIZED_ASSERT_NO_PADDING(struct corral_op, create);
 
 static int read_op(const struct op_array *given, size_t i, struct corral_op *op)
 {

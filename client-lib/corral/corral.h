@@ -149,6 +149,8 @@ struct corral_create_options {
     enum corral_kind kind;
     int64_t ttl_ms;                    /* used only by the TTL kinds */
     const struct corral_acl_list *acl; /* NULL selects the default ACL */
+    struct corral_queue *queue;        /* used only by CORRAL_OP_PUT */
+    int64_t priority;                  /* used only by CORRAL_OP_PUT */
 };
 
 /* The result of a request. Each function documents which fields it sets, and
@@ -592,9 +594,7 @@ struct corral_op {
     const void *data; /* used by CREATE, SET, CHECK_STAT and PUT */
     size_t len;
     int32_t version;                     /* used by DELETE, SET and CHECK */
-    struct corral_create_options create; /* used by CREATE */
-    struct corral_queue *queue;          /* used by PUT instead of path */
-    int64_t priority;                    /* used by PUT */
+    struct corral_create_options create; /* used by CREATE and PUT */
 };
 
 /* Executes several operations in one request. Writes are applied atomically,

@@ -107,10 +107,10 @@ CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
  * with CORRAL_LOST within one session timeout.
  *
  * To add an item within corral_multi() or corral_guarded_multi(), use an
- * operation of the type CORRAL_OP_PUT, and set its queue, data, len and
- * priority. The `path` in its result ends with the item's name. A missing queue
- * is created first, even if the multi fails. Like any multi, the call is not
- * retried after CONNECTION_LOSS. */
+ * operation of the type CORRAL_OP_PUT, and set its data, len, create.queue and
+ * create.priority. The `path` in its result ends with the item's name. A
+ * missing queue is created first, even if the multi fails. Like any multi, the
+ * call is not retried after CONNECTION_LOSS. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);

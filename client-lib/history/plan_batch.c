@@ -245,8 +245,9 @@ static void add_restore_op(struct plan *plan, struct plan_row *row)
         znode.data = then->data;
         znode.len = then->data_len;
         znode.create = (struct corral_create_options){
-            kind_to_recreate(then->node_kind, then->stat.aversion),
-            then->ttl_ms, &then->acl};
+            .kind = kind_to_recreate(then->node_kind, then->stat.aversion),
+            .ttl_ms = then->ttl_ms,
+            .acl = &then->acl};
     } else if (plan_row_has_action(row, CORRAL_STEP_SET_ACL)) {
         znode.flags = ZK_ZNODE_SET_ACL;
         znode.create.acl = &then->acl;

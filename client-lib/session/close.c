@@ -1,16 +1,5 @@
-/* Closes a client's session after the requests that precede the close. */
+/* Sends closeSession after the requests that precede the close. */
 #include "client-lib/client.h"
-
-#define CLOSE_MS 1000
-/* Divides CLOSE_MS between the delay of closeSession and its reply. */
-#define CLOSE_DELAY_DIVISOR 4
-
-static int close_limit_ms(const struct corral *client)
-{
-    int timeout_ms = corral_timeout_ms(client);
-
-    return timeout_ms < CLOSE_MS ? timeout_ms : CLOSE_MS;
-}
 
 /* Returns true if a queued request needs the server to be identified. */
 static bool awaits_identification(const struct conn *conn)
@@ -24,6 +13,21 @@ static bool awaits_identification(const struct conn *conn)
         }
     }
     return false;
+}
+
+void conn_send_close(struct corral *client)
+{
+    struct outbox *outbox = &client->conn.outbox;
+    struct client_request request = {.op = ZK_OP_CLOSE_SESSION};
+    size_t before = outbox->bytes.len;
+    struct pending pending = {.op = ZK_OP_CLOSE_SESSION};
+
+    request.xid = client_next_xid(client);
+    client_request_encode(&request, &outbox->bytes);
+    pending.xid = request.xid;
+    pending.size = (uint32_t)(outbox->bytes.len - before);
+    request_queue_reserve(&outbox->sent, 1);
+    request_queue_push(&outbox->sent, &pending);
 }
 
 void conn_continue_close(struct corral *client, int64_t now_ms)
@@ -47,36 +51,6 @@ void conn_continue_close(struct corral *client, int64_t now_ms)
         if (up) {
             conn_send_close(client);
         }
-    }
-}
-
-void conn_begin_close(struct corral *client, int64_t now_ms)
-{
-    struct conn *conn = &client->conn;
-    int limit_ms = close_limit_ms(client);
-
-    client->close_until_ms = now_ms + limit_ms;
-    if (conn->phase == CONN_UP) {
-        if (client->close.ending == ENDING_CLOSE) {
-            int part_ms = limit_ms / CLOSE_DELAY_DIVISOR;
-
-            /* Ordered calls need several round trips, so they get most of the
-             * time. */
-            client->close_reply_ms =
-                ordered_calls_pending(client) ? part_ms : limit_ms - part_ms;
-            client->delays_close = true;
-            client->close_until_ms -= client->close_reply_ms;
-            conn_continue_close(client, now_ms);
-        }
-        return;
-    }
-    conn_fail_all(client, CORRAL_CLOSING);
-    credentials_fail(client, CORRAL_CLOSING);
-    /* Close immediately if there is no session to close. During the handshake,
-     * keep waiting, because the server may already have created the session. */
-    if (client->close.ending == ENDING_LEAVE ||
-        (client->session.id == 0 && conn->phase != CONN_HANDSHAKE)) {
-        client->close_until_ms = 0;
     }
 }
 

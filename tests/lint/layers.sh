@@ -220,11 +220,12 @@ if grep -rn --include='*.[ch]' '#include "client-lib/' client-lib/recipes |
         -e '"client-lib/first_children.h"' -e '"client-lib/lock_wait.h"' \
         -e '"client-lib/timer.h"' -e '"client-lib/pinned.h"' \
         -e '"client-lib/lost_locks.h"' \
+        -e '"client-lib/ordered_calls.h"' \
         -e '"client-lib/caller.h"' -e '"client-lib/recipe_support.h"'; then
     echo 'client-lib/recipes/: only its own headers, reason.h, result.h, sized.h,'
     echo 'history.h, feed.h, make_path.h, wait.h, walk.h, caller.h, recipe_support.h,'
     echo 'keeper_ops.h, first_children.h, lock_wait.h, lost_locks.h, pinned.h,'
-    echo 'timer.h'
+    echo 'ordered_calls.h, timer.h'
     failed=1
 fi
 if grep -nE '#include "client-lib/(recipes|compat)/' client-lib/*.[ch] \

@@ -245,3 +245,30 @@ int corral_queue_count_wait(struct corral_queue *queue)
     corral_result_free(result);
     return code;
 }
+
+/* ---- parent znodes ------------------------------------------------------- */
+
+/* After an outage, the takes continue when the client reconnects. */
+static void resume_takes(void *arg, int code)
+{
+    struct corral_queue *queue = arg;
+
+    queue->making = 0;
+    if (queue->recipe.ended) {
+        return;
+    }
+    if (code != CORRAL_OK && !recipe_may_retry(code)) {
+        queue_fail_pending_takes(queue, code);
+    } else if (code == CORRAL_OK ||
+               corral_state(queue->recipe.client) == CORRAL_STATE_CONNECTED) {
+        queue_serve_pending_takes(queue);
+    }
+}
+
+void queue_create_parents(struct corral_queue *queue)
+{
+    if (queue->making == 0) {
+        queue->making = 1;
+        queue_create_take_parents(queue, resume_takes, queue);
+    }
+}

@@ -37,7 +37,7 @@ static void free_multi(struct put_multi *multi)
 {
     for (size_t i = 0; i < multi->count; i++) {
         if (multi->ops[i].type == CORRAL_OP_PUT) {
-            recipe_unref(&multi->ops[i].queue->recipe);
+            recipe_unref(&multi->ops[i].create.queue->recipe);
         }
         corral_result_free(multi->storage[i].contents);
     }
@@ -87,8 +87,8 @@ static void on_reply(void *arg, const struct corral_result *result)
     }
     for (size_t i = 0; i < multi->count && result->code != CORRAL_OK; i++) {
         if (multi->ops[i].type == CORRAL_OP_PUT) {
-            stale |=
-                queue_handle_stale_target(multi->ops[i].queue, result, failed);
+            stale |= queue_handle_stale_target(multi->ops[i].create.queue,
+                                               result, failed);
         }
     }
     if (stale && multi->repairs++ < QUEUE_REPAIRS_MAX) {
@@ -118,8 +118,8 @@ static void advance(void *arg, int code)
     }
     for (size_t i = 0; i < multi->count && code == CORRAL_OK; i++) {
         if (multi->ops[i].type == CORRAL_OP_PUT &&
-            !queue_is_prepared(multi->ops[i].queue, multi->called_ms)) {
-            queue_prepare(multi->ops[i].queue, advance, multi);
+            !queue_is_prepared(multi->ops[i].create.queue, multi->called_ms)) {
+            queue_prepare(multi->ops[i].create.queue, advance, multi);
             return;
         }
     }
@@ -146,7 +146,7 @@ static void start(struct ordered_call *call, struct ordered_call *previous)
 
 static int check_put(const struct corral *client, const struct corral_op *op)
 {
-    if (recipe_client(op->queue) != client) {
+    if (recipe_client(op->create.queue) != client) {
         return reason_bad_arguments(REASON_FOREIGN_QUEUE);
     }
     if (op->path != NULL || op->create.acl != NULL) {
@@ -154,7 +154,7 @@ static int check_put(const struct corral *client, const struct corral_op *op)
             "a PUT operation takes no path or ACL (set default_acl, or the ACL "
             "of the queue's `entries`)");
     }
-    return queue_check_put(op->data, op->len, op->priority);
+    return queue_check_put(op->data, op->len, op->create.priority);
 }
 
 /* Copies a valid operation, and the memory that its type uses. */
@@ -181,7 +181,7 @@ static struct corral_op copy_op(struct corral_op op, struct op_storage *storage)
                                     : storage->contents->data;
     op.create.acl = has_acl ? &storage->acl : NULL;
     if (op.type == CORRAL_OP_PUT) {
-        recipe_ref(&op.queue->recipe);
+        recipe_ref(&op.create.queue->recipe);
     }
     return op;
 }

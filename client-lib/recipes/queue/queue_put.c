@@ -298,11 +298,11 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
     LIST_EACH (&producer->sent, at, after) {
         const struct queue_put *put = put_at(at);
 
-        ops[count++] = (struct corral_op){.type = CORRAL_OP_PUT,
-                                          .data = put->data,
-                                          .len = put->len,
-                                          .queue = put->queue,
-                                          .priority = put->priority};
+        ops[count++] = (struct corral_op){
+            .type = CORRAL_OP_PUT,
+            .data = put->data,
+            .len = put->len,
+            .create = {.queue = put->queue, .priority = put->priority}};
     }
     code = queue_send_ops(&write, ops, count, done, done_arg);
     mem_free(ops);
@@ -399,6 +399,11 @@ static void fail_canceled_puts(void *arg)
     on_step_done(host, CORRAL_OK);
 }
 
+static void fail_as_lost(void *host)
+{
+    on_step_done(host, recipe_set_lost_error(CORRAL_LOST));
+}
+
 /* Starts the next step for the first waiting put. Every step ends with
  * on_step_done(). */
 static void send_next(struct corral_queue *host)
@@ -427,6 +432,11 @@ static void send_next(struct corral_queue *host)
     recipe_ref(&host->recipe);
     if (is_canceled(first)) {
         corral_post(host->recipe.client, 0, fail_canceled_puts, host);
+    } else if (corral_state(host->recipe.client) == CORRAL_STATE_READ_ONLY &&
+               recipe_session_is_lost(host->recipe.client)) {
+        /* A retry pauses by itself only in the LOST state. */
+        corral_post(host->recipe.client, RECIPE_LOST_PAUSE_MS, fail_as_lost,
+                    host);
     } else if (!queue_is_prepared(first->queue, first->called_ms)) {
         queue_prepare(first->queue, on_step_done, host);
     } else if (!producer->receipt_exists) {

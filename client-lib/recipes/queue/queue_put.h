@@ -47,6 +47,10 @@ struct queue_producer {
 /* Fills in queue->target, and creates the queue if it does not exist. */
 void queue_prepare(struct corral_queue *queue, corral_code_fn *done, void *arg);
 
+/* Creates the missing parent znodes that a take needs. */
+void queue_create_take_parents(struct corral_queue *queue, corral_code_fn *done,
+                               void *arg);
+
 /* Creates the missing parent znodes, including the parent of the receipts. */
 void queue_create_receipt_parents(struct corral_queue *queue,
                                   corral_code_fn *done, void *arg);

@@ -39,12 +39,12 @@ bool queue_is_prepared(const struct corral_queue *queue, int64_t called_ms)
 /* Returns the create for a put. The caller must free *path. */
 static struct corral_op make_create(const struct corral_op *put, char **path)
 {
-    const struct queue_target *target = &put->queue->target;
+    const struct queue_target *target = &put->create.queue->target;
     char name[sizeof("entry-999-")];
 
     snprintf(name, sizeof(name), "entry-%03u-",
-             (unsigned)put->priority % (PRIORITY_MAX + 1));
-    *path = recipe_join_path(put->queue->entries, name);
+             (unsigned)put->create.priority % (PRIORITY_MAX + 1));
+    *path = recipe_join_path(put->create.queue->entries, name);
     return (struct corral_op){
         .type = CORRAL_OP_CREATE,
         .path = *path,
@@ -64,7 +64,7 @@ int queue_send_ops(const struct final_write *write, const struct corral_op *ops,
     int code;
 
     for (size_t i = 0; i < count; i++) {
-        struct corral_queue *queue = ops[i].queue;
+        struct corral_queue *queue = ops[i].create.queue;
 
         if (ops[i].type != CORRAL_OP_PUT) {
             sent[i] = ops[i];
@@ -85,7 +85,7 @@ int queue_send_ops(const struct final_write *write, const struct corral_op *ops,
     (void)ordered_calls_set_bypass(was_bypassed);
     for (size_t i = 0; i < count; i++) {
         if (ops[i].type == CORRAL_OP_PUT) {
-            ops[i].queue->target.is_checked = false;
+            ops[i].create.queue->target.is_checked = false;
             mem_free(paths[i]);
         }
     }
@@ -120,4 +120,17 @@ bool queue_handle_stale_target(struct corral_queue *queue,
         target->cannot_check |= result->code == CORRAL_NO_AUTH;
     }
     return stale;
+}
+
+bool queue_acl_is_masked(const struct corral_result *result)
+{
+    for (size_t i = 0; i < result->acl_count; i++) {
+        const char *hash = strrchr(result->acl[i].id, ':');
+
+        if (strcmp(result->acl[i].scheme, "digest") == 0 && hash != NULL &&
+            strcmp(hash, ":x") == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -69,19 +69,6 @@ int queue_check_layout(const struct corral_result *listing)
     return listing->code;
 }
 
-bool queue_acl_is_masked(const struct corral_result *result)
-{
-    for (size_t i = 0; i < result->acl_count; i++) {
-        const char *hash = strrchr(result->acl[i].id, ':');
-
-        if (strcmp(result->acl[i].scheme, "digest") == 0 && hash != NULL &&
-            strcmp(hash, ":x") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int send_request(const struct setup *setup, corral_done_fn *done,
                         void *arg)
 {
@@ -249,27 +236,8 @@ void queue_create_receipt_parents(struct corral_queue *queue,
     start_setup(queue, FOR_RECEIPT, done, arg);
 }
 
-/* After an outage, the takes continue when the client reconnects. */
-static void resume_takes(void *arg, int code)
+void queue_create_take_parents(struct corral_queue *queue, corral_code_fn *done,
+                               void *arg)
 {
-    struct corral_queue *queue = arg;
-
-    queue->making = 0;
-    if (queue->recipe.ended) {
-        return;
-    }
-    if (code != CORRAL_OK && !recipe_may_retry(code)) {
-        queue_fail_pending_takes(queue, code);
-    } else if (code == CORRAL_OK ||
-               corral_state(queue->recipe.client) == CORRAL_STATE_CONNECTED) {
-        queue_serve_pending_takes(queue);
-    }
-}
-
-void queue_create_parents(struct corral_queue *queue)
-{
-    if (queue->making == 0) {
-        queue->making = 1;
-        start_setup(queue, FOR_TAKES, resume_takes, queue);
-    }
+    start_setup(queue, FOR_TAKES, done, arg);
 }

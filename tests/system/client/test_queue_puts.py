@@ -280,6 +280,7 @@ def test_invalid_puts_are_refused(s: Server) -> None:
                 (put_op(jobs, 'x', 1000), 'invalid priority'),
                 (Operation(PUT, queue=jobs, len=1), 'NULL'),
                 (Operation(PUT, b'/jobs', queue=jobs), 'no path or ACL'),
+                (Operation(CREATE, b'/a', queue=jobs), 'takes a queue'),
                 (Operation(CREATE, b'relative'), 'invalid path'),
                 (Operation(GET, b'/'), 'reads and writes')]:
             equal(call('multi', client.handle, *array(put_op(jobs, 'x'), op),
