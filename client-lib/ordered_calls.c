@@ -150,7 +150,12 @@ void ordered_call_end(struct corral *client, struct ordered_call *call)
 
 static struct inbox *take_held(struct corral *client, bool cancels)
 {
-    struct inbox *held = NULL;
+    const struct conn *conn = &client->conn;
+    /* A read-only server rejects the writes itself, and answers the reads.
+     * Without a replay, no request can move on to another server. */
+    bool releases = cancels && conn->phase == CONN_UP && conn->link.read_only &&
+                    conn->resumption.support == REPLAY_UNSUPPORTED;
+    struct inbox *held = releases ? &client->inbox : NULL;
 
     /* Release the credentials, which the client keeps for later connections. */
     (void)pthread_mutex_lock(&client->lock);
@@ -163,7 +168,7 @@ static struct inbox *take_held(struct corral *client, bool cancels)
     }
     post_start_locked(client);
     (void)pthread_mutex_unlock(&client->lock);
-    return held;
+    return releases ? NULL : held;
 }
 
 struct inbox *ordered_calls_take_held(struct corral *client)

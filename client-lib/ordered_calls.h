@@ -58,7 +58,8 @@ void ordered_calls_fail_held(struct corral *client, struct inbox *held,
 
 /* Like ordered_calls_take_held(), but also marks the waiting calls as canceled.
  * A running call uses this function when it gives up, so that no later write is
- * applied without it. */
+ * applied without it. On a read-only connection, the held requests are sent
+ * instead. */
 struct inbox *ordered_calls_cancel(struct corral *client);
 
 /* Marks the held requests that cannot move to another connection. */

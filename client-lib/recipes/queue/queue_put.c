@@ -34,6 +34,7 @@ struct queue_put {
     int64_t called_ms;
     uint64_t expirations; /* client_expirations() during the call */
     int priority;
+    int code; /* the result, which is CLOSING until it is known */
     bool blocking;
 };
 
@@ -65,7 +66,7 @@ static void move_put(struct list *link, struct list *to)
 /* ---- completion ---------------------------------------------------------- */
 
 /* Calls the put's callback, unless it has already been called. */
-static void report_put(struct queue_put *put, int code)
+static void report_put(struct queue_put *put)
 {
     bool is_due;
 
@@ -74,7 +75,7 @@ static void report_put(struct queue_put *put, int code)
     list_remove(&put->call_link);
     recipe_unlock(&put->queue->recipe);
     if (is_due && put->done != NULL) {
-        put->done(put->arg, code);
+        put->done(put->arg, put->code);
     }
 }
 
@@ -92,6 +93,10 @@ static void complete_puts(struct queue_producer *producer, struct list *puts,
     struct reason reason = reason_save();
 
     producer->repairs = 0;
+    /* Store all results first, because a callback can destroy a handle. */
+    LIST_EACH (puts, at, after) {
+        put_at(at)->code = code;
+    }
     LIST_EACH (puts, at, after) {
         struct queue_put *put = put_at(at);
 
@@ -99,7 +104,7 @@ static void complete_puts(struct queue_producer *producer, struct list *puts,
         if (!put->blocking) {
             ordered_call_end(producer->writer.client, &put->call);
         }
-        report_put(put, code);
+        report_put(put);
         free_put(put);
         reason_restore(&reason);
     }
@@ -494,6 +499,7 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
                               .expirations =
                                   client_expirations(queue->recipe.client),
                               .priority = priority,
+                              .code = CORRAL_CLOSING,
                               .blocking = done == waiter_complete_with_code};
     recipe_ref(&queue->recipe);
     recipe_lock(&queue->recipe);
@@ -526,8 +532,7 @@ void queue_abandon_puts(struct corral_queue *queue)
     /* No thread can add a call, because the handle or the client is closing. */
     while (!list_empty(calls)) {
         reason_set("");
-        report_put(LIST_ENTRY(calls->next, struct queue_put, call_link),
-                   CORRAL_CLOSING);
+        report_put(LIST_ENTRY(calls->next, struct queue_put, call_link));
     }
     send_next(queue);
 }

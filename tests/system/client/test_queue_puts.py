@@ -13,6 +13,7 @@ from kazoo.security import make_acl, make_digest_acl
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Server, each_server, each_server_if_long
+from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS, LOST,
                                NO_AUTH, NO_NODE, OK, Client, CodeFn, Handle,
@@ -22,6 +23,7 @@ from harness.libcorral_queues import proxied
 from harness.proxy import MULTIS
 
 CREATE, DELETE, GET, PUT = 0, 1, 4, 7
+NOT_READ_ONLY = -119
 DEADLINE_S = 60
 LOGIN = 'anna:secret'
 CREATOR = ctypes.addressof(
@@ -225,6 +227,44 @@ def test_writes_after_a_put_fail_with_it_in_an_outage() -> None:
         wait_for(lambda: put_wait(jobs, 'last') == OK, 'the recovery')
         equal(contents(s.zk, '/jobs'), ['first', 'last'])
         equal(s.zk.exists('/submitted'), None)
+
+
+def test_reads_continue_after_a_put_on_a_read_only_connection() -> None:
+    puts, requests = Codes(), Codes()
+    config = 'readonlymode.enabled=true\ntickTime=200\n'
+    with Ensemble(3, config=config).running() as ensemble:
+        survivor = ensemble.servers[0]
+        for member in ensemble.servers[1:]:
+            member.kill()
+        wait_for(lambda: survivor.word('isro') == 'ro', 'read-only mode')
+        with Client(survivor.hosts, flags=(True,)) as client:  # read_only
+            jobs = client.queue('/jobs')
+            for data in numbers(3):
+                put(jobs, data, puts.of_put)
+                check('get', client.handle, '/', None, requests.of_request,
+                      None)
+                check('create', client.handle, '/submitted', '', 0, None,
+                      requests.of_request, None)
+            equal(puts.get(3), [LOST] * 3)
+            equal(requests.get(6), [OK, NOT_READ_ONLY] * 3)
+
+
+@each_server_if_long
+def test_a_destroy_in_a_callback_keeps_known_results(s: Server) -> None:
+    """The first put is sent with the others, because the queue is missing."""
+    path, codes = s.path(), Codes()
+    with Client(s.hosts) as client:
+        jobs = create('queue_create', client.handle, path)
+        destroy = CodeFn(lambda *_: call('queue_destroy', jobs))
+
+        def submit(_: Any) -> None:
+            put(jobs, 'a', destroy)
+            put(jobs, 'b', codes.of_put)
+
+        post = ctypes.CFUNCTYPE(None, Handle)(submit)
+        call('post', client.handle, 0, post, None)
+        equal(codes.get(1), [OK])
+    equal(contents(s.zk, path), ['a', 'b'])
 
 
 @each_server_if_long
