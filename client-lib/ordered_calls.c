@@ -8,6 +8,8 @@
 
 /* The offset of the xid in a request frame, after the length. */
 #define XID_AT 4
+/* Longer runs of calls without another request are better sent in batches. */
+#define LOOKAHEAD_MAX 64
 
 static struct ordered_call *call_at(struct list *link)
 {
@@ -84,6 +86,7 @@ int ordered_call_add(struct corral *client, struct ordered_call *call)
     code = client->close.ending != ENDING_NONE ? CORRAL_CLOSING
                                                : client_state_error(client);
     if (code == CORRAL_OK) {
+        call->acl_changes = client->ordered.acl_changes;
         list_push_back(&client->ordered.waiting, &call->link);
         post_start_locked(client);
     }
@@ -133,13 +136,56 @@ static void move_held_locked(struct corral *client, struct ordered_call *call,
     call->held = NULL;
 }
 
+static bool follows_open_calls(struct corral *client,
+                               const struct ordered_call *call)
+{
+    return call->link.prev == &client->ordered.running ||
+           call_at(call->link.prev)->is_open;
+}
+
+bool ordered_call_is_obstacle(struct corral *client,
+                              const struct ordered_call *call)
+{
+    struct ordered_calls *calls = &client->ordered;
+    struct list *at = call->link.prev->next;
+    bool found = false;
+
+    (void)pthread_mutex_lock(&client->lock);
+    for (int i = 0; i < LOOKAHEAD_MAX && !found && at != &calls->waiting; i++) {
+        found = call_at(at)->held != NULL;
+        at = at->next == &calls->running ? calls->waiting.next : at->next;
+    }
+    (void)pthread_mutex_unlock(&client->lock);
+    return found && follows_open_calls(client, call);
+}
+
+void ordered_call_open(struct corral *client, struct ordered_call *call)
+{
+    struct inbox *released = &client->inbox;
+
+    (void)pthread_mutex_lock(&client->lock);
+    call->is_open = true;
+    move_held_locked(client, call, &released, NULL);
+    post_start_locked(client);
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
+void ordered_calls_hold_again(struct corral *client)
+{
+    (void)pthread_mutex_lock(&client->lock);
+    LIST_EACH (&client->ordered.running, at, after) {
+        call_at(at)->is_open = false;
+    }
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
 void ordered_call_end(struct corral *client, struct ordered_call *call)
 {
     struct inbox *released = &client->inbox;
 
     (void)pthread_mutex_lock(&client->lock);
     move_held_locked(client, call,
-                     call->link.prev == &client->ordered.running
+                     follows_open_calls(client, call)
                          ? &released
                          : &call_at(call->link.prev)->held,
                      NULL);
@@ -157,6 +203,7 @@ static struct inbox *take_held(struct corral *client, bool cancels)
                     conn->resumption.support == REPLAY_UNSUPPORTED;
     struct inbox *held = releases ? &client->inbox : NULL;
 
+    ordered_calls_hold_again(client);
     /* Release the credentials, which the client keeps for later connections. */
     (void)pthread_mutex_lock(&client->lock);
     LIST_EACH (&client->ordered.running, at, after) {

@@ -1,7 +1,7 @@
 /* Keeps a call that takes several requests, such as a queue's put, in its place
- * among the client's requests. Until such a call ends, the client holds back
- * all later requests and ordered calls, and delays closing the session. Held
- * requests fail whenever the requests in the outbox do.
+ * among the client's requests. Until such a call ends or is opened, the client
+ * holds back all later requests and ordered calls. Every call delays closing
+ * the session. Held requests fail whenever the requests in the outbox do.
  *
  * Unless stated otherwise, these functions must be called on the client's
  * thread. */
@@ -22,16 +22,19 @@ struct ordered_call {
     void (*start)(struct ordered_call *call, struct ordered_call *previous);
     /* The requests between this call and the next call, or NULL. */
     struct inbox *held;
+    uint64_t acl_changes; /* the number of earlier setACL requests */
     /* If true, the call can start while the preceding calls are running, if
      * they also merge and no request lies between them. The owner must then
      * keep these calls in order. */
     bool merges;
+    bool is_open;  /* see ordered_call_open() */
     bool canceled; /* see ordered_calls_cancel() */
 };
 
 /* A client's ordered calls. The client's lock protects all fields. */
 struct ordered_calls {
     struct list running, waiting;
+    uint64_t acl_changes; /* the number of submitted setACL requests */
     bool start_is_posted;
 };
 
@@ -43,6 +46,18 @@ int ordered_call_add(struct corral *client, struct ordered_call *call);
  * blocking call can end as soon as it starts, because its thread cannot make a
  * later request. */
 void ordered_call_end(struct corral *client, struct ordered_call *call);
+
+/* Returns true if a running call is the first that holds requests back, and a
+ * request is waiting behind it or behind one of the next few calls. */
+bool ordered_call_is_obstacle(struct corral *client,
+                              const struct ordered_call *call);
+
+/* Lets later requests follow such a call, which must have submitted its last
+ * request. The call holds requests back again after a disconnection. */
+void ordered_call_open(struct corral *client, struct ordered_call *call);
+
+/* Undoes ordered_call_open() for all calls. */
+void ordered_calls_hold_again(struct corral *client);
 
 /* Selects whether this thread's requests belong to an ordered call, so that
  * they are not held back. Returns the previous setting, which the caller must

@@ -102,6 +102,9 @@ static struct inbox *select_inbox_locked(struct corral *client, enum zk_op op)
         return &client->inbox;
     }
     last = LIST_ENTRY(calls->prev, struct ordered_call, link);
+    if (last->is_open) {
+        return &client->inbox;
+    }
     if (last->held == NULL) {
         last->held = MEM_NEW(struct inbox);
     }
@@ -118,6 +121,7 @@ static void encode_request_locked(struct corral *client,
         request->xid = client_next_xid_locked(client);
     }
     client_request_encode(request, &inbox->bytes);
+    client->ordered.acl_changes += request->op == ZK_OP_SET_ACL;
     client->asked.count++;
     client->asked.bytes += size;
     append_inbox_item(inbox, request, asked, size);

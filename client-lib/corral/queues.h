@@ -93,8 +93,10 @@ CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
  * By convention, ordinary items use 100.
  *
  * A put keeps its place among the client's requests. Later requests, and a
- * close within its time limit, wait for an asynchronous put, and fail if the
- * put fails in an outage. Consecutive puts are sent in batches.
+ * close within its time limit, follow an asynchronous put, and fail if the put
+ * fails in an outage. Consecutive puts are sent in batches. Puts that alternate
+ * with other requests are pipelined, and if the servers reject such a put, the
+ * puts that were already sent after it fail with the same code.
  *
  * The item gets the client's default_acl if that is set, and otherwise the ACL
  * of `path/entries`. The call fails with NO_AUTH if it cannot copy that ACL,

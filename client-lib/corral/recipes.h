@@ -32,9 +32,9 @@
  * then keeps waiting in the LOST state, unless its wait_ms is 0.
  *
  * Znodes. A recipe's znodes get the ACL in its options, or else the client's
- * default_acl. Missing parents get default_acl, and are containers, which the
- * servers delete once they are empty. The parents of queues, counters and
- * simple barriers are persistent. */
+ * default_acl (for queue items, see queues.h). Missing parents get default_acl,
+ * and are containers, which the servers delete once they are empty. The parents
+ * of queues, counters and simple barriers are persistent. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 

@@ -556,7 +556,9 @@ static void handle_connection_loss(struct corral *client)
                         atomic_load(&client->alive_since_ms) == 0;
 
     /* Collect the requests that have been submitted so far, so that they share
-     * the outcome of the requests in flight. */
+     * the outcome of the requests in flight. Later requests must not overtake
+     * an ordered call that has to be repeated. */
+    ordered_calls_hold_again(client);
     client_drain_inbox(client);
     if (conn->phase != CONN_UP) {
         /* client_drain_inbox() applied a new host list and has already

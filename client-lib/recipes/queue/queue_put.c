@@ -3,9 +3,13 @@
  * conditional on its known version. If the reply is lost and the multi is sent
  * again, it fails with BAD_VERSION if the first attempt was applied.
  *
- * A producer has only one multi in flight. Items that are put in the meantime
+ * A producer has only one batch in flight. Items that are put in the meantime
  * form the next batch. Consecutive asynchronous puts use the same producer even
- * if their queues differ, so that they stay in order and share batches. */
+ * if their queues differ, so that they stay in order and share batches.
+ *
+ * Puts that alternate with other requests cannot form batches, so they are
+ * pipelined instead. Each of them expects the version that its predecessor
+ * produces, so the receipt still shows which of them were applied. */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/ordered_calls.h"
@@ -17,7 +21,10 @@ enum {
     BATCH_MAX = 1000,
     /* ZooKeeper closes the connection if a request exceeds its limit. */
     ZOOKEEPER_BATCH_MAX = 100,
-    BATCH_BYTES_MAX = 256 * 1024
+    BATCH_BYTES_MAX = 256 * 1024,
+    PIPELINE_MAX = 1000,
+    /* A larger put could be rejected for its size, and fail its successors. */
+    PIPELINED_LEN_MAX = 16 * 1024
 };
 
 /* A pending corral_queue_put() call, which holds a reference to its queue. */
@@ -36,6 +43,7 @@ struct queue_put {
     int priority;
     int code; /* the result, which is CLOSING until it is known */
     bool blocking;
+    bool in_doubt; /* the put was pipelined, and its reply was lost */
 };
 
 static void send_next(struct corral_queue *host);
@@ -50,6 +58,7 @@ void queue_producer_init(struct corral_queue *queue, struct corral *client)
     list_init(&producer->calls);
     list_init(&producer->waiting);
     list_init(&producer->sent);
+    list_init(&producer->pipelined);
 }
 
 static struct queue_put *put_at(struct list *link)
@@ -61,6 +70,27 @@ static void move_put(struct list *link, struct list *to)
 {
     list_remove(link);
     list_push_back(to, link);
+}
+
+static bool receipt_has_expired(const struct queue_producer *producer)
+{
+    return producer->receipt_expirations !=
+           client_expirations(producer->writer.client);
+}
+
+static void delete_receipt(struct queue_producer *producer)
+{
+    struct owned_node receipt = {.path = producer->receipt, .harmless = true};
+
+    if (producer->receipt != NULL && !receipt_has_expired(producer)) {
+        struct reason reason = reason_save();
+
+        owned_node_remove(producer->writer.client, &receipt, true, NULL, NULL);
+        reason_restore(&reason);
+    }
+    mem_free(producer->receipt);
+    producer->receipt = NULL;
+    producer->receipt_exists = false;
 }
 
 /* ---- completion ---------------------------------------------------------- */
@@ -96,6 +126,10 @@ static void complete_puts(struct queue_producer *producer, struct list *puts,
     /* Store all results first, because a callback can destroy a handle. */
     LIST_EACH (puts, at, after) {
         put_at(at)->code = code;
+        if (put_at(at)->in_doubt && code != CORRAL_OK) {
+            put_at(at)->code = CORRAL_CONNECTION_LOSS;
+            delete_receipt(producer); /* Its version is now unknown. */
+        }
     }
     LIST_EACH (puts, at, after) {
         struct queue_put *put = put_at(at);
@@ -179,28 +213,7 @@ static void on_step_done(void *arg, int code)
     recipe_unref(&host->recipe);
 }
 
-/* ---- the receipt --------------------------------------------------------- */
-
-static bool receipt_has_expired(const struct queue_producer *producer)
-{
-    return producer->receipt_expirations !=
-           client_expirations(producer->writer.client);
-}
-
-static void delete_receipt(struct queue_producer *producer)
-{
-    struct owned_node receipt = {.path = producer->receipt, .harmless = true};
-
-    if (producer->receipt != NULL && !receipt_has_expired(producer)) {
-        struct reason reason = reason_save();
-
-        owned_node_remove(producer->writer.client, &receipt, true, NULL, NULL);
-        reason_restore(&reason);
-    }
-    mem_free(producer->receipt);
-    producer->receipt = NULL;
-    producer->receipt_exists = false;
-}
+/* ---- creating the receipt ------------------------------------------------ */
 
 static int send_create_receipt(void *arg, corral_done_fn *done, void *done_arg)
 {
@@ -248,6 +261,7 @@ static void on_receipt_created(void *arg, enum write_outcome outcome,
 static bool is_canceled(const struct queue_put *put)
 {
     return put->call.canceled ||
+           (put->in_doubt && !put->host->producer.receipt_exists) ||
            put->expirations != client_expirations(put->queue->recipe.client);
 }
 
@@ -257,7 +271,10 @@ static void fill_batch(struct queue_producer *producer)
 {
     size_t count = 0, bytes = 0, max = producer->batch_max;
 
-    if (!client_can_replay(producer->writer.client)) {
+    producer->batch_ms = clock_boot_ms();
+    if (put_at(producer->waiting.next)->in_doubt) {
+        max = 1; /* The put must have its own version, as in the pipeline. */
+    } else if (!client_can_replay(producer->writer.client)) {
         max = min_size(max, ZOOKEEPER_BATCH_MAX);
     }
     LIST_EACH (&producer->waiting, at, after) {
@@ -284,6 +301,24 @@ static size_t batch_size(struct queue_producer *producer)
     return count;
 }
 
+static struct corral_op receipt_op(const struct queue_producer *producer)
+{
+    return (struct corral_op){.type = CORRAL_OP_SET,
+                              .path = producer->receipt,
+                              .data = "",
+                              .version = producer->receipt_version +
+                                         producer->pipelined_count};
+}
+
+static struct corral_op put_op(const struct queue_put *put)
+{
+    return (struct corral_op){
+        .type = CORRAL_OP_PUT,
+        .data = put->data,
+        .len = put->len,
+        .create = {.queue = put->queue, .priority = put->priority}};
+}
+
 static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_queue *host = arg;
@@ -296,18 +331,9 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
     size_t count = 1;
     int code;
 
-    ops[0] = (struct corral_op){.type = CORRAL_OP_SET,
-                                .path = producer->receipt,
-                                .data = "",
-                                .version = producer->receipt_version};
+    ops[0] = receipt_op(producer);
     LIST_EACH (&producer->sent, at, after) {
-        const struct queue_put *put = put_at(at);
-
-        ops[count++] = (struct corral_op){
-            .type = CORRAL_OP_PUT,
-            .data = put->data,
-            .len = put->len,
-            .create = {.queue = put->queue, .priority = put->priority}};
+        ops[count++] = put_op(put_at(at));
     }
     code = queue_send_ops(&write, ops, count, done, done_arg);
     mem_free(ops);
@@ -358,11 +384,22 @@ static void on_batch_reply(void *arg, enum write_outcome outcome,
 {
     struct corral_queue *host = arg;
     struct queue_producer *producer = &host->producer;
+    const struct queue_put *first = put_at(producer->sent.next);
     /* If the version check on the receipt has passed, no earlier attempt of
-     * this batch was applied. */
-    bool in_doubt =
-        outcome != WRITE_CERTAIN && queue_first_failed_op(result) == 0;
+     * this batch or of a later put was applied. */
+    bool passed = queue_first_failed_op(result) > 0;
+    bool in_doubt = !passed && (outcome != WRITE_CERTAIN || first->in_doubt);
 
+    if (passed && first->in_doubt) {
+        put_at(producer->sent.next)->in_doubt = false;
+        LIST_EACH (&producer->waiting, at, after) {
+            put_at(at)->in_doubt = false;
+        }
+    }
+    if (result->code == CORRAL_OK && first->queue == host) {
+        producer->verified_ms = producer->batch_ms;
+        producer->verified_acl_changes = first->call.acl_changes;
+    }
     if (result->code == CORRAL_OK ||
         (in_doubt && result->code == CORRAL_BAD_VERSION)) {
         producer->receipt_version++;
@@ -378,6 +415,91 @@ static void on_batch_reply(void *arg, enum write_outcome outcome,
     }
     on_step_done(host, CORRAL_OK);
 }
+
+/* ---- pipelining ---------------------------------------------------------- */
+
+/* Completes the oldest pipelined put. It can be repeated only if all later
+ * requests have failed with it, because they would otherwise overtake it. */
+static void on_pipelined_reply(void *arg, const struct corral_result *result)
+{
+    struct corral_queue *host = arg;
+    struct queue_producer *producer = &host->producer;
+    struct queue_put *put = put_at(producer->pipelined.next);
+    int code = result->code;
+
+    recipe_ref(&host->recipe);
+    producer->busy = true;
+    producer->pipelined_count--;
+    move_put(&put->link, &producer->sent);
+    if (code == CORRAL_CONNECTION_LOSS &&
+        producer->pipeline_losses !=
+            client_losses(host->recipe.client, false)) {
+        /* The remaining replies follow at once, with the same code. */
+        put->in_doubt = true;
+        if (producer->pipelined_count == 0) {
+            requeue_batch(producer);
+        }
+    } else {
+        if (code == CORRAL_OK) {
+            producer->receipt_version++;
+        } else if (producer->receipt_exists) {
+            producer->pipeline_error = code;
+            producer->verified_ms = 0;
+            delete_receipt(producer); /* The later versions are now wrong. */
+        } else if (code == CORRAL_BAD_VERSION) {
+            reason_set(
+                "the put was sent together with an earlier put that failed");
+            code = producer->pipeline_error;
+        }
+        complete_puts(producer, &producer->sent, code);
+    }
+    on_step_done(host, CORRAL_OK);
+}
+
+/* Returns true if later requests may follow the put before its reply. A batch
+ * must have been sent after the call and have succeeded, which shows that the
+ * queue exists and that the handle knows its ACL. */
+static bool may_pipeline(struct corral_queue *host, const struct queue_put *put)
+{
+    const struct queue_producer *producer = &host->producer;
+
+    return put->called_ms < producer->verified_ms &&
+           put->call.acl_changes == producer->verified_acl_changes &&
+           put->queue == host && !put->blocking && !put->in_doubt &&
+           !is_canceled(put) && put->len <= PIPELINED_LEN_MAX &&
+           producer->receipt_exists &&
+           producer->pipelined_count < PIPELINE_MAX &&
+           queue_is_prepared(host, put->called_ms) &&
+           client_is_connected(host->recipe.client) &&
+           corral_state(host->recipe.client) == CORRAL_STATE_CONNECTED &&
+           ordered_call_is_obstacle(host->recipe.client, &put->call);
+}
+
+static void pipeline_puts(struct corral_queue *host)
+{
+    struct queue_producer *producer = &host->producer;
+    struct final_write write = {.client = host->recipe.client,
+                                .policy = WRITE_ONCE,
+                                .expirations = producer->receipt_expirations};
+
+    while (!list_empty(&producer->waiting) &&
+           may_pipeline(host, put_at(producer->waiting.next))) {
+        struct queue_put *put = put_at(producer->waiting.next);
+        struct corral_op ops[] = {receipt_op(producer), put_op(put)};
+
+        host->target.is_checked = true;
+        if (queue_send_ops(&write, ops, 2, on_pipelined_reply, host) !=
+            CORRAL_OK) {
+            return; /* The put's batch will report the error. */
+        }
+        producer->pipeline_losses = client_losses(write.client, false);
+        producer->pipelined_count++;
+        move_put(&put->link, &producer->pipelined);
+        ordered_call_open(write.client, &put->call);
+    }
+}
+
+/* ---- choosing the next step ---------------------------------------------- */
 
 /* Passes the waiting puts to the producer of another handle. */
 static void hand_over(struct queue_producer *producer, struct corral_queue *to)
@@ -398,7 +520,7 @@ static void fail_canceled_puts(void *arg)
            is_canceled(put_at(producer->waiting.next))) {
         move_put(producer->waiting.next, &producer->sent);
     }
-    reason_set("the put was not sent, because the session expired or an "
+    reason_set("the put was canceled, because the session expired or an "
                "earlier write failed in an outage");
     complete_puts(producer, &producer->sent, CORRAL_LOST);
     on_step_done(host, CORRAL_OK);
@@ -417,6 +539,10 @@ static void send_next(struct corral_queue *host)
     const struct queue_put *first;
 
     if (producer->busy) {
+        return;
+    }
+    pipeline_puts(host);
+    if (producer->pipelined_count > 0) {
         return;
     }
     if (receipt_has_expired(producer) ||

@@ -23,15 +23,23 @@ struct queue_target {
     struct corral_stat check;   /* matches while the ACL is unchanged */
     int64_t read_ms;   /* when the znode was read, or 0 if it must be read */
     bool cannot_check; /* the client may not check the znode's stat */
-    bool is_checked;   /* the multi that is being built has the check */
+    bool is_checked; /* the multi that is being built needs no further check */
 };
 
-/* Sends puts in batches, one batch at a time. */
+/* Sends puts in batches, one batch at a time, or pipelines them. */
 struct queue_producer {
     /* The handle's puts whose callbacks are due. Protected by recipe_lock(). */
     struct list calls;
     /* The puts that this producer sends, which can belong to other handles. */
     struct list waiting, sent;
+    struct list pipelined; /* the puts that were sent by pipeline_puts() */
+    int pipelined_count;
+    int pipeline_error; /* the code of the last pipelined put that failed */
+    uint64_t pipeline_losses; /* client_losses() when those puts were sent */
+    /* When the latest batch was started, and the same for the latest
+     * successful batch that began with a put to this handle's queue. */
+    int64_t batch_ms, verified_ms;
+    uint64_t verified_acl_changes; /* from the call of that put */
     struct retry_writer writer;
     char *receipt;                /* the receipt's path, or NULL */
     uint64_t receipt_expirations; /* client_expirations() at its creation */
@@ -90,7 +98,8 @@ bool queue_handle_stale_target(struct corral_queue *queue,
 
 void queue_producer_init(struct corral_queue *queue, struct corral *client);
 
-/* Reports CLOSING to the callbacks of the handle's pending puts. */
+/* Calls the callbacks of the handle's pending puts, with CLOSING unless the
+ * result is known. */
 void queue_abandon_puts(struct corral_queue *queue);
 
 /* Like final_write_multi(), for a multi that contains a put. `blocking` is true

@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import itertools
 import queue
-from typing import Any, Iterator, List, Tuple
+from typing import Any, Callable, Iterator, List, Tuple
 
 from kazoo.security import make_acl, make_digest_acl
 
@@ -23,7 +23,7 @@ from harness.libcorral_queues import proxied
 from harness.proxy import MULTIS
 
 CREATE, DELETE, GET, PUT = 0, 1, 4, 7
-NOT_READ_ONLY = -119
+NODE_EXISTS, NOT_READ_ONLY = -110, -119
 DEADLINE_S = 60
 LOGIN = 'anna:secret'
 CREATOR = ctypes.addressof(
@@ -207,6 +207,102 @@ def test_an_interrupted_multi_is_applied_at_most_once(s: Server) -> None:
                 equal(contents(s.zk, path), numbers(3 if deliver else 1))
 
 
+def alternate(client: Client, jobs: Handle, marks: str,
+              done: Callable[[int], Any], marked: Codes) -> Any:
+    """Makes 200 pairs of a put and a create before any of them is sent. The
+    caller must keep the result until they have completed."""
+    def submit(_: Any) -> None:
+        for i in range(200):
+            put(jobs, str(i), done(i))
+            check('create', client.handle, '%s/%d' % (marks, i), '', 0, None,
+                  marked.of_request, None)
+
+    check('make_path_wait', client.handle, marks)
+    post = ctypes.CFUNCTYPE(None, Handle)(submit)
+    call('post', client.handle, 0, post, None)
+    return post
+
+
+def check_alternation(zk: Kazoo, path: str, marks: str) -> None:
+    zk.sync('/')
+    items = read_items(zk, path)
+    equal([data for _, data in items], numbers(200))
+    stats = [zk.exists_async('%s/%d' % (marks, i)) for i in range(200)]
+    zxids = []
+    for (zxid, _), stat in zip(items, (each.get() for each in stats)):
+        zxids += [zxid, stat.czxid] if stat else [zxid]
+    equal(zxids, sorted(zxids))
+
+
+@each_server
+def test_puts_between_other_requests_are_pipelined(s: Server) -> None:
+    """A callback blocks the client until a later write has been applied."""
+    path, marks, codes, marked = s.path(), s.path(), Codes(), Codes()
+
+    def await_mark(_: Any, code: int) -> None:
+        wait_for(lambda: s.zk.exists(marks + '/150'), 'the later write')
+        codes.codes.put(code)
+
+    blocking = CodeFn(await_mark)
+    with Client(s.hosts) as client:
+        post = alternate(client, client.queue(path), marks,
+                         lambda i: blocking if i == 150 else codes.of_put,
+                         marked)
+        equal(codes.get(200) + marked.get(200), [OK] * 400)
+        del post
+    check_alternation(s.zk, path, marks)
+
+
+@each_server_if_long
+def test_interrupted_pipelined_puts_are_added_once(s: Server) -> None:
+    for no_replay, way in itertools.product((0, 1), ('up', 'down')):
+        with proxied(s.address, no_replay=no_replay) as (client, proxy):
+            path, marks, codes, marked = s.path(), s.path(), Codes(), Codes()
+            proxy.cut_after(20000, way)
+            post = alternate(client, client.queue(path), marks,
+                             lambda _: codes.of_put, marked)
+            equal(codes.get(200), [OK] * 200)
+            equal(min(marked.get(200)),
+                  CONNECTION_LOSS if no_replay or s.kind == 'apache' else OK)
+            del post
+        check_alternation(s.zk, path, marks)
+
+
+@each_server_if_long
+def test_rejected_pipelined_puts_report_the_cause(s: Server) -> None:
+    path, marks, codes, marked = s.path(), s.path(), Codes(), Codes()
+    with Client(s.hosts) as client:
+        def done(i: int) -> Any:
+            if i == 150:  # Take the name that the next item would get.
+                check('create', client.handle,
+                      path + '/entries/entry-100-0000000151', 'x', 1, None,
+                      None, None)
+            return codes.of_put
+
+        post = alternate(client, client.queue(path), marks, done, marked)
+        equal(codes.get(200), [OK] * 150 + [NODE_EXISTS] * 50)
+        equal(marked.get(200), [OK] * 200)
+        del post
+    equal(contents(s.zk, path), numbers(150) + ['x'])
+
+
+def test_a_put_follows_the_clients_own_acl_change() -> None:
+    codes, marked = Codes(), Codes()
+    with Server('corral') as s, Client(s.hosts, LOGIN) as client, \
+            Kazoo(s.hosts, LOGIN) as zk:
+        def done(i: int) -> Any:
+            if i == 150:
+                check('set_acl', client.handle, '/jobs/entries',
+                      Handle(CREATOR), -1, None, None)
+            return codes.of_put
+
+        post = alternate(client, client.queue('/jobs'), '/marks', done, marked)
+        equal(codes.get(200) + marked.get(200), [OK] * 400)
+        del post
+        equal([zk.get_acls('/jobs/entries/entry-100-%010d' % i)[0][0].id.scheme
+               for i in (149, 150, 199)], ['world', 'digest', 'digest'])
+
+
 def test_writes_after_a_put_fail_with_it_in_an_outage() -> None:
     codes = Codes()
     with Server('corral', ('tickTime=200',)) as s, \
@@ -227,6 +323,27 @@ def test_writes_after_a_put_fail_with_it_in_an_outage() -> None:
         wait_for(lambda: put_wait(jobs, 'last') == OK, 'the recovery')
         equal(contents(s.zk, '/jobs'), ['first', 'last'])
         equal(s.zk.exists('/submitted'), None)
+
+
+def test_pipelined_puts_are_in_doubt_after_an_outage() -> None:
+    codes, marked = Codes(), Codes()
+    with Server('corral', ('tickTime=200',)) as s, \
+            proxied(s.address, timeout_ms=2000, renew_session=1) as \
+            (client, proxy):
+        jobs = client.queue('/jobs')
+        proxy.refusing = True
+        proxy.cut_after(5000, 'down')
+        post = alternate(client, jobs, '/marks', lambda _: codes.of_put, marked)
+        results = codes.get(200)
+        marked.get(200)
+        del post
+        added = results.count(OK)
+        equal(results, [OK] * added + [CONNECTION_LOSS] * (200 - added))
+        proxy.allow()
+        wait_for(lambda: put_wait(jobs, 'last') == OK, 'the recovery')
+        items = contents(s.zk, '/jobs')
+        assert added < len(items) - 1, 'no reply was lost'
+        equal(items, numbers(len(items) - 1) + ['last'])
 
 
 def test_reads_continue_after_a_put_on_a_read_only_connection() -> None:
