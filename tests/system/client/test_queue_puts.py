@@ -333,7 +333,8 @@ def test_pipelined_puts_are_in_doubt_after_an_outage() -> None:
         jobs = client.queue('/jobs')
         proxy.refusing = True
         proxy.cut_after(5000, 'down')
-        post = alternate(client, jobs, '/marks', lambda _: codes.of_put, marked)
+        post = alternate(client, jobs, '/marks', lambda _: codes.of_put,
+                         marked)
         results = codes.get(200)
         marked.get(200)
         del post
