@@ -3,13 +3,15 @@
  *
  * Results arrive in order and exactly once. All queued appends form one batch.
  * The log queue has priority, but a slow operation waits at most 50 ms. A
- * checkpoint operation runs concurrently with the log and does not delay it. A
+ * checkpoint operation runs concurrently with the log and does not delay it.
+ * A checkpoint or a read that is not urgent waits for the earlier appends. A
  * barrier waits for both queues and blocks both. Idle tasks run when the disk
  * is idle. Corruption is marked after all other operations. A failed write
  * terminates the process before any other result is delivered. A deferred
  * append does not wake the event loop. A slow inline sync does not block the
  * event loop. */
 #include <event2/event.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,6 +40,7 @@ struct store {
     bool inside;      /* store_run() is running */
     bool beside_held; /* store_run_checkpoint() must block */
     bool beside;      /* a checkpoint operation is running */
+    int append_ms;    /* the duration of a batch of appends */
     uint64_t fail_seq;
     struct call calls[100000];
     size_t count;
@@ -69,6 +72,9 @@ static void write_down(struct store *store, const struct store_op *ops,
 void store_run(struct store *store, const struct store_op *ops, size_t count,
                struct store_result *results)
 {
+    if (store->append_ms > 0 && ops[0].type == STORE_APPEND) {
+        (void)poll(NULL, 0, store->append_ms);
+    }
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     store->inside = true;
     CHECK(pthread_cond_broadcast(&store->go) == 0);
@@ -450,6 +456,29 @@ static void urgent_reads_overtake_everything_except_barriers(void)
     rig_finish(&rig);
 }
 
+/* The urgent read splits the appends into two batches. The first batch outlasts
+ * the time for which a slow operation yields to the log. */
+static void a_slow_op_waits_for_all_earlier_appends(enum store_op_type type)
+{
+    struct rig rig;
+
+    rig_init(&rig);
+    rig.store->append_ms = 60;
+    hold(rig.store);
+    submit(&rig, STORE_APPEND, 1);
+    wait_inside(rig.store);
+    for (uint64_t seq = 2; seq <= 6; seq++) {
+        submit(&rig, STORE_APPEND, seq);
+    }
+    submit(&rig, type, 1);
+    submit_urgent_read(&rig, 1);
+    let_go(rig.store);
+    run_until(&rig, 8);
+    CHECK(rig.store->calls[2].batch == 2);
+    CHECK(rig.store->calls[7].type == type);
+    rig_finish(&rig);
+}
+
 static bool was_tidied(struct store *store)
 {
     bool tidied;
@@ -682,6 +711,8 @@ int main(void)
     log_writes_overtake_slow_operations();
     log_writes_do_not_wait_for_a_checkpoint();
     urgent_reads_overtake_everything_except_barriers();
+    a_slow_op_waits_for_all_earlier_appends(STORE_CHECKPOINT);
+    a_slow_op_waits_for_all_earlier_appends(STORE_READ_LOG);
     a_slow_op_is_not_starved();
     a_barrier_orders_the_operations_of_both_queues();
     the_store_is_notified_when_the_disk_thread_is_idle();
