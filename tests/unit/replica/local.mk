@@ -16,6 +16,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_client_ahead.c \
 	tests/unit/replica/test_authenticate.c \
 	tests/unit/replica/test_advice.c \
+	tests/unit/replica/test_ahead.c \
 	tests/unit/replica/test_audit.c \
 	tests/unit/replica/test_bounds.c \
 	tests/unit/replica/test_budget.c \

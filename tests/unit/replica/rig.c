@@ -117,6 +117,7 @@ static void carry_out(struct rig *rig)
                 break;
             case REPLICA_STORE:
                 rig->asked[effect->store.type]++;
+                rig->urgent_ops += effect->store.urgent;
                 fake_disk_submit(rig->disk, &effect->store);
                 effect->store.payload = NULL; /* now owned by the disk */
                 break;
@@ -200,7 +201,7 @@ bool rig_disk(struct rig *rig)
 {
     struct store_result result;
 
-    if (!fake_disk_next(rig->disk, &result)) {
+    if (rig->disk_hangs || !fake_disk_next(rig->disk, &result)) {
         return false;
     }
     rig_step(rig, &(struct replica_input){.type = REPLICA_STORE_RESULT,

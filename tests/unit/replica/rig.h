@@ -23,7 +23,8 @@ struct rig {
     /* If not NULL, delivers one peer reply while the rig settles. Returns false
      * if none is pending. */
     bool (*on_settle)(struct rig *rig);
-    bool hold; /* effects accumulate until rig_flush() */
+    bool hold;       /* effects accumulate until rig_flush() */
+    bool disk_hangs; /* no disk operation completes */
     struct fake_disk *disk;
     uint64_t data_id; /* the data ID of the disk, or 0 */
     struct replica *replica;
@@ -40,6 +41,7 @@ struct rig {
     bool damaged;
     size_t steps;       /* steps executed so far */
     size_t asked[16];   /* disk operations, by enum store_op_type */
+    size_t urgent_ops;  /* disk operations that may overtake the appends */
     size_t effects_max; /* most effects in one step */
     size_t bytes_max;   /* most bytes sent to clients in one step */
 };

@@ -39,8 +39,8 @@ static void say(struct peer_msg msg)
     peers_say(&peers, OBSERVER, &msg);
 }
 
-/* Connects an empty observer and synchronizes it from the follower. */
-static void synchronize(void)
+/* Connects an empty observer, which then waits for its synchronization. */
+static void request_sync(void)
 {
     struct peer_msg ack = {.type = PEER_ACK_EPOCH};
 
@@ -50,6 +50,12 @@ static void synchronize(void)
     ack.ack_epoch.whole = true;
     say(ack);
     rig_settle(rig);
+}
+
+/* Connects an empty observer and synchronizes it from the follower. */
+static void synchronize(void)
+{
+    request_sync();
     cr_assert_eq(peers.last[PEER_NEW_LEADER].zxid, peers_last(&peers));
     say((struct peer_msg){.type = PEER_ACK_NEW_LEADER,
                           .zxid = peers_last(&peers)});
@@ -76,6 +82,54 @@ Test(replica_observer_master, an_observer_receives_committed_transactions)
     synchronize();
     deliver("/y");
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
+}
+
+Test(replica_observer_master, a_read_of_an_unstored_record_waits_for_the_append)
+{
+    peers_follow(&peers, 3);
+    rig->disk_hangs = true;
+    deliver("/x");
+    rig->asked[STORE_READ_LOG] = rig->urgent_ops = 0;
+    request_sync();
+    cr_assert_eq(rig->asked[STORE_READ_LOG], 1);
+    cr_assert_eq(rig->urgent_ops, 0);
+    rig->disk_hangs = false;
+    rig_settle(rig);
+    cr_assert_eq(peers.last[PEER_NEW_LEADER].zxid, peers_last(&peers));
+    cr_assert_eq(rig->asked[STORE_READ_LOG], 1);
+}
+
+Test(replica_observer_master, a_hung_disk_drops_an_observer_that_needs_the_log)
+{
+    peers_follow(&peers, 3);
+    rig->disk_hangs = true;
+    deliver("/x");
+    peers.peer[OBSERVER].up = peers.peer[OBSERVER].mute = true;
+    request_sync();
+    for (unsigned i = 0; i < 40; i++) {
+        cr_assert(i >= 25 || peers.peer[OBSERVER].up);
+        if (peers.peer[OBSERVER].up) {
+            say((struct peer_msg){.type = PEER_PONG});
+        }
+        peers_pass(&peers, 100);
+    }
+    cr_assert_not(peers.peer[OBSERVER].up);
+    cr_assert(rig->serving);
+}
+
+Test(replica_observer_master, a_hung_disk_drops_no_synchronized_observer)
+{
+    peers_follow(&peers, 3);
+    peers.peer[OBSERVER].up = peers.peer[OBSERVER].mute = true;
+    synchronize();
+    rig->disk_hangs = true;
+    deliver("/x");
+    cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
+    for (unsigned i = 0; i < 40; i++) {
+        say((struct peer_msg){.type = PEER_ACK, .zxid = peers_last(&peers)});
+        peers_pass(&peers, 100);
+        cr_assert(peers.peer[OBSERVER].up);
+    }
 }
 
 Test(replica_observer_master, requests_are_forwarded_with_the_observers_id)
