@@ -50,6 +50,8 @@
     X(SUCCESSOR, "follower: was named successor")                              \
     X(DIVERGED, "learner: tree diverged from the leader's")                    \
     X(COMMITTED_AHEAD, "learner: committed before the local write")            \
+    X(LEADER_AHEAD, "leader: committed without its own disk")                  \
+    X(AHEAD_MEMORY_FULL, "disk: the memory for running ahead was used up")     \
     X(UNCOMMITTED_TAIL_KEPT, "leader: committed the tail of its log")          \
     X(MEMBERS_JOINT, "members: a change began")                                \
     X(MEMBERS_FINAL, "members: a change ended")                                \

@@ -163,6 +163,9 @@ static void on_tick(struct zab *zab, const struct zab_input *input,
     if (input->ahead_memory_max != 0) {
         zab->ahead_memory_max = input->ahead_memory_max;
     }
+    if (zab_ahead_memory_is_full(zab)) {
+        ZAB_MARK(zab, AHEAD_MEMORY_FULL);
+    }
     lag_on_tick(zab);
     health_on_tick(zab, input->checkpoint_blocked);
     advice_on_tick(zab);

@@ -584,8 +584,9 @@ static void deliver(struct servers *s, const struct zab_effect *effect)
         s->broken = "more is delivered than was proposed";
         return;
     }
-    if (!disk_has(&server->disk, &entry)) {
-        s->broken = "delivered before it is on the own disk";
+    if ((entry.number == JOINT || entry.number == FINAL) &&
+        !disk_has(&server->disk, &entry)) {
+        s->broken = "a membership record is delivered before it is stored";
     }
     delivered->items[delivered->count] = entry;
     delivered->count++;

@@ -262,6 +262,23 @@ static void wipe(struct sim *sim, struct prng *prng)
     server_start(sim, server);
 }
 
+/* Stops a disk, often the leader's, for seconds. The server may then crash
+ * while it is far ahead of that disk. */
+static void hang_disk(struct sim *sim, struct prng *prng, struct server *server)
+{
+    uint64_t for_us = draw_spread(prng, 500, 12000) * SIM_MS;
+    bool crashes = sim->options.faults.crash > 0 && prng_below(prng, 2) == 0;
+
+    if (sim_leader(sim) != 0 && prng_below(prng, 2) == 0) {
+        server = server_of(sim, sim_leader(sim));
+    }
+    sim_trace(sim, server->id, "! disk hangs");
+    sim_count(sim, "disk hangs");
+    disk_hold(sim, server, true);
+    sim_schedule(sim, sim->now_us + for_us, EVENT_HANG_END, server->id, crashes,
+                 0);
+}
+
 static void disk_fault(struct sim *sim, struct prng *prng, bool full)
 {
     struct server *server =
@@ -274,6 +291,8 @@ static void disk_fault(struct sim *sim, struct prng *prng, bool full)
         disk_set_low(server->disk, true);
         sim_schedule(sim, sim->now_us + for_us, EVENT_DISK_END, server->id, 0,
                      0);
+    } else if (prng_below(prng, 3) == 0) {
+        hang_disk(sim, prng, server);
     } else {
         sim_trace(sim, server->id, "! disk slow");
         disk_slow(server->disk, sim->now_us + for_us);

@@ -706,6 +706,13 @@ void server_event(struct sim *sim, const struct event *event)
         disk_set_low(server->disk, false);
         return;
     }
+    if (event->kind == EVENT_HANG_END) {
+        if (event->part == 1 && !sim->calm) {
+            server_die(sim, server, true);
+        }
+        disk_hold(sim, server, false);
+        return;
+    }
     if (event->kind == EVENT_START) {
         server_start(sim, server);
         return;

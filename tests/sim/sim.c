@@ -234,6 +234,7 @@ static void dispatch(struct sim *sim, const struct event *event)
         case EVENT_RESUME:
         case EVENT_DISK:
         case EVENT_DISK_END:
+        case EVENT_HANG_END:
         case EVENT_SASL:
         case EVENT_HISTORY:
             server_event(sim, event);

@@ -50,6 +50,8 @@ enum event_kind {
     EVENT_FAULTS,   /* draws the faults of this tick */
     EVENT_FAULT,    /* kind of fault: executes the fault (draw in stamp) */
     EVENT_DISK_END, /* server: its disk is fast again, or has space */
+    /* server: its disk resumes, after a crash of the server if part is 1. */
+    EVENT_HANG_END,
     /* server: the result (part) for a SASL token of a connection (stamp). */
     EVENT_SASL,
     /* server: the answer to a history query (xid in part) of a connection
