@@ -1,6 +1,7 @@
 /* A model of the rules for membership changes and for servers that join an
  * ensemble, have lost their disk or start from an older copy of it
- * (docs/internals/zab.md#members and #the-restart-wait). The README explains why
+ * (docs/internals/zab.md#members and #the-restart-wait). A leader can commit
+ * without its own disk (#running-ahead-of-the-disk). The README explains why
  * each step can be atomic. check.py sets the parameters. */
 
 /* ---- Parameters. A list is a bitmask of server IDs, which start at 0.
@@ -51,6 +52,8 @@
 #define RestartWaits 20
 #define JoinWaits 21
 #define Witnesses 22
+#define CountStored 23
+#define RunningWitnesses 24
 #define RULE(name) (WITHOUT != name)
 
 /* ---- State */
@@ -96,6 +99,7 @@ typedef Machine {
     /* The remaining fields are 0 on a learner. */
     unsigned record : 4;    /* The entry whose lists define a quorum. */
     unsigned committed : 4; /* The last entry that this leader committed. */
+    unsigned ahead : 1;     /* Its disk may lack that entry. */
     unsigned replies : 10;  /* ACK_EPOCH or ACK_NEW_LEADER, by phase. */
     unsigned pongs : 10;    /* Its followers since the disk was emptied. */
 };
@@ -167,11 +171,11 @@ inline load_lists(m, e)
 #define MAJORITY(m, l, s) \
     (2 * (id_count[(l) & (s)] + (!RULE(Leaver) && ((l) & DISK(m)) == 0)) > \
      id_count[l])
-/* quorum_reached() on machine m, for the loaded lists and m's own disk plus the
- * disks in s. */
-#define QUORUM(m, s) \
-    (MAJORITY(m, new_set, (s) | DISK(m)) && \
-     (old_set == 0 || MAJORITY(m, old_set, (s) | DISK(m))))
+/* quorum_reached() on machine m, for the loaded lists and the disks in s. */
+#define IS_QUORUM(m, s) \
+    (MAJORITY(m, new_set, s) && (old_set == 0 || MAJORITY(m, old_set, s)))
+/* The same, for m's own disk plus the disks in s. */
+#define QUORUM(m, s) IS_QUORUM(m, (s) | DISK(m))
 
 /* ---- The restart wait, which never expires in the model. Other servers may
  * restart too, but that only prevents steps. */
@@ -220,10 +224,18 @@ inline end_restart(m)
     :: else
     fi
 }
+
+/* RunningWitnesses: trusted_among() excludes a witness that has restarted. */
+inline restart_witness(m)
+{
+    witnesses = (RULE(RunningWitnesses) && (witnesses & DISK(m)) -> 0 :
+                 witnesses)
+}
 #else
 #define ELECTS(l, s) QUORUM(l, s)
 #define JOIN_WAITS(m, l) false
 #define end_restart(m) skip
+#define restart_witness(m) skip
 #endif
 
 /* ---- Properties */
@@ -363,6 +375,7 @@ inline stop_leading(m)
     machine[m].phase = LEARNER;
     machine[m].record = 0;
     machine[m].committed = 0;
+    machine[m].ahead = 0;
     machine[m].replies = 0;
     machine[m].pongs = 0
 }
@@ -567,14 +580,24 @@ inline find_first_uncommitted(l)
     skip
 }
 
-/* advance_commit_point() */
+/* zab_may_run_ahead(): no membership record is undelivered. A log has at most
+ * one write, so the leader is never ahead by more than one entry. */
+#define MAY_RUN_AHEAD(l, e) (entry[e].kind == WRITE && (e) == machine[l].last)
+
+/* advance_commit_point(). CountStored: the leader stores its log up to the
+ * entry if the quorum needs the leader's disk. */
 inline try_to_commit(l)
 {
     find_first_uncommitted(l);
     load_lists(l, machine[l].record);
     if
     :: QUORUM(l, entry[limit].acks) ->
-        printf("%d commits entry %d\n", l, limit);
+        machine[l].ahead =
+            MAY_RUN_AHEAD(l, limit) &&
+            (!RULE(CountStored) || IS_QUORUM(l, entry[limit].acks));
+        printf("%d commits entry %d, and is ahead of its disk by %d\n", l, limit,
+               machine[l].ahead);
+        GOAL(leader_commits_without_its_disk, machine[l].ahead);
         GOAL(commit_needs_ack_of_emptied_disk,
              emptied < MACHINES && IS_BLANK(emptied) &&
              !QUORUM(l, entry[limit].acks & ~BIT(emptied)));
@@ -664,15 +687,21 @@ inline record_data_id(m, l)
 
 /* Steps down and removes the entry `target` and all later entries. If that
  * entry is a JOINT record, this is TakenBack (withdraw_membership_change()).
- * Otherwise, the leader crashes before it has stored what it has sent. A crash
- * that loses a JOINT record needs no case of its own, because `withdrew` only
- * adds supporters. */
+ * Otherwise, the leader crashes before it has stored what it has sent, or even
+ * what it has committed. A crash that loses a JOINT record needs no case of its
+ * own, because `withdrew` only adds supporters. */
 inline step_down_and_truncate(l)
 {
     printf("%d steps down and loses entry %d\n", l, target);
     machine[l].last = entry[target].parent;
     machine[l].withdrew = entry[target].kind == JOINT;
     GOAL(stored_change_is_withdrawn, machine[l].withdrew && entry[target].acks);
+    if
+    :: machine[l].ahead && target == machine[l].committed ->
+        GOAL(leader_loses_committed_entry, true);
+        restart_witness(l)
+    :: else
+    fi;
     stop_leading(l)
 }
 
@@ -680,6 +709,7 @@ inline step_down_and_truncate(l)
 #define MAY_TRUNCATE(l, e) \
     (entry[e].epoch == machine[l].accepted && \
      (e > machine[l].committed || \
+      (e == machine[l].committed && machine[l].ahead) || \
       (!RULE(KeepCommitted) && entry[e].kind == JOINT && e == machine[l].last)))
 
 /* ---- Losing a disk */

@@ -94,6 +94,7 @@ REPLACED = ['waiting_voter_is_recorded', 'replacement_leads']
 REVERTED = ['committed_entry_is_reverted', 'reverted_server_promises',
             'reverted_server_synchronizes', 'witnesses_end_wait']
 STALE_ACKS = ['commit_needs_ack_of_emptied_disk', 'deposed_leader_commits']
+AHEAD = ['leader_commits_without_its_disk', 'leader_loses_committed_entry']
 
 
 def removal(rule: str, configuration: Configuration,
@@ -106,11 +107,12 @@ def removal(rule: str, configuration: Configuration,
 SEARCHES: List[Search] = [
     Search('basic', BASIC, CHANGES_COMMIT + EMPTIED_LEADS + STALE_ACKS),
     Search('three-epochs', THREE_EPOCHS, CHANGES_COMMIT + STALE_ACKS),
-    Search('write', WRITE, CHANGES_COMMIT + STALE_ACKS),
+    Search('write', WRITE, CHANGES_COMMIT + STALE_ACKS + AHEAD),
     Search('interrupted', INTERRUPTED, CHANGES_COMMIT + STALE_ACKS),
     Search('grow-and-shrink', GROW_AND_SHRINK,
            CHANGES_COMMIT + EMPTIED_LEADS + STALE_ACKS),
-    Search('five-voters', FIVE_VOTERS, ['emptied_server_leads'] + STALE_ACKS),
+    Search('five-voters', FIVE_VOTERS,
+           ['emptied_server_leads'] + STALE_ACKS + AHEAD),
     Search('every-list', EVERY_LIST, CHANGES_COMMIT + STALE_ACKS),
     Search('every-list-of-four', EVERY_LIST_OF_FOUR,
            CHANGES_COMMIT + STALE_ACKS),
@@ -120,9 +122,9 @@ SEARCHES: List[Search] = [
            CHANGES_COMMIT + EMPTIED_LEADS + REPLACED),
     Search('replacement-with-bare-record', BARE_RECORD,
            CHANGES_COMMIT + EMPTIED_LEADS + REPLACED),
-    Search('single-founder', SINGLE_FOUNDER, CHANGES_COMMIT),
-    Search('old-copy', OLD_COPY, REVERTED),
-    Search('old-copy-of-five', OLD_COPY_OF_FIVE, REVERTED),
+    Search('single-founder', SINGLE_FOUNDER, CHANGES_COMMIT + AHEAD),
+    Search('old-copy', OLD_COPY, REVERTED + AHEAD),
+    Search('old-copy-of-five', OLD_COPY_OF_FIVE, REVERTED + AHEAD),
     Search('old-copy-with-change', OLD_COPY_WITH_CHANGE,
            REVERTED + ['all_changes_commit']),
     Search('old-copy-with-every-list', OLD_COPY_WITH_EVERY_LIST,
@@ -149,6 +151,8 @@ SEARCHES: List[Search] = [
     removal('RestartWaits', OLD_COPY),
     removal('JoinWaits', OLD_COPY),
     removal('Witnesses', OLD_COPY),
+    removal('RunningWitnesses', OLD_COPY),
+    removal('CountStored', OLD_COPY),
 
     # These searches break an assumption that the README states.
     Search('single-founder-emptied',
@@ -160,4 +164,4 @@ SEARCHES: List[Search] = [
 ]
 
 # The searches of a run without arguments.
-DEFAULT = ['basic', 'without-BlankWaits']
+DEFAULT = ['basic', 'old-copy', 'without-BlankWaits', 'without-CountStored']
