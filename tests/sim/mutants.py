@@ -17,6 +17,7 @@ three. Exit status 1: one was not found.
 import argparse
 import os
 import random
+import re
 import resource
 import statistics
 import subprocess
@@ -41,6 +42,10 @@ BY_TESTS = {
     113: ('unit-replica', 'replica_resume/*'),
     114: ('unit-replica', 'replica_drain/*'),
     117: ('unit-server', 'membership_addresses/*'),
+    120: ('threads-disk', '*'),
+    **dict.fromkeys((122, 126), ('unit-replica', 'replica_ahead/*')),
+    **dict.fromkeys((119, 121, 123, 124, 125, 127),
+                    ('unit-zab', 'zab_ahead/*')),
     81: ('unit-replica', 'replica_author/*'),
     86: ('unit-history', 'history_access/*'),
     **dict.fromkeys((71, 76, 77, 78, 92, 93),
@@ -89,9 +94,11 @@ def tests(program, which):
     run = subprocess.run([program, '--filter', which],
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          text=True, errors='replace')
-    failed = [line for line in run.stdout.splitlines() if '[FAIL]' in line]
+    # A program without Criterion ignores the filter, and fails in a CHECK.
+    failed = (re.search(r'\[FAIL\] +(\S+)', run.stdout) or
+              re.search(r'event=check_failed .* in=(\S+)', run.stdout))
     return (cpu_s() - before, 'test' if failed else None,
-            failed[0].split()[1] if failed else '')
+            failed[1] if failed else '')
 
 
 def main():
