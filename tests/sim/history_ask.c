@@ -289,7 +289,7 @@ static bool has_privacy(const struct question *q,
         holds_value(q->now, was) || past_is_computed(was->path)) {
         return !withheld;
     }
-    if (subscription.began != 0) {
+    if (q->request.subscription.len > 0) {
         const struct moment *began = past_at(&q->all->past, subscription.began);
 
         if (then >= began || holds_value(began, was)) {
