@@ -43,8 +43,10 @@ def build_verifier(search: Search, megabytes: int, directory: str) -> None:
         directory)
     # Partial order reduction gains nothing, because all steps use global
     # variables. Uncompressed states are faster and hardly larger.
-    run(['gcc', '-O1', '-w', '-DSAFETY', '-DNOFAIR', '-DNOREDUCE', '-DNOCOMP',
-         '-DMEMLIM=%d' % megabytes, '-o', 'pan', 'pan.c'], directory)
+    # A search for a counterexample is too short to repay optimization.
+    run(['gcc', '-O0' if search.violation else '-O1', '-w', '-DSAFETY',
+         '-DNOFAIR', '-DNOREDUCE', '-DNOCOMP', '-DMEMLIM=%d' % megabytes,
+         '-o', 'pan', 'pan.c'], directory)
 
 
 def counterexample(directory: str) -> str:
