@@ -77,7 +77,7 @@ include $(srcdir)/replica/local.mk
 include $(srcdir)/server/import/local.mk
 include $(srcdir)/server/local.mk
 include $(srcdir)/client-lib/local.mk
-include $(srcdir)/client-lib/admin/local.mk
+include $(srcdir)/admin/local.mk
 include $(srcdir)/http/local.mk
 include $(srcdir)/tools/guard/local.mk
 include $(srcdir)/tools/proxy/local.mk

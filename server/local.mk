@@ -63,7 +63,7 @@ server/admin/libserver_a-version.$(OBJEXT): override CPPFLAGS += \
 	-DBUILD_TIME="\"`date -u -d @$${SOURCE_DATE_EPOCH:-\`date +%s\`} \
 	'+%Y-%m-%d %H:%M UTC'`\""
 server_libs = server/libserver.a http/libgateway.a http/libhttp.a \
-	client-lib/admin/libadmin.a \
+	admin/libadmin.a \
 	server/history/libhistory.a $(replica_libs) $(import_libs) $(threads_libs) $(tls_libs) \
 	$(client_libs) $(CJSON_LIBS) $(EVENT_LIBS) $(GSASL_LIBS) \
 	$(GSSAPI_LIBS) -lpthread

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/quota.h"
+#include "admin/quota.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
 

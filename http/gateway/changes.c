@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/history_json.h"
+#include "admin/history_json.h"
 #include "client-lib/history/feed.h"
 #include "http/gateway/gateway_internal.h"
 

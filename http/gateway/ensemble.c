@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/servers.h"
+#include "admin/servers.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {

@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "client-lib/admin/fence_change.h"
-#include "client-lib/admin/password.h"
+#include "admin/fence_change.h"
+#include "admin/password.h"
 #include "client-lib/caller.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/find_conditions.h"
-#include "client-lib/admin/search.h"
+#include "admin/find_conditions.h"
+#include "admin/search.h"
 #include "http/gateway/gateway_internal.h"
 #include "proto/path.h"
 

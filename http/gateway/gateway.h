@@ -8,7 +8,7 @@
 
 #include <corral/corral.h>
 
-#include "client-lib/admin/tls_upgrade.h"
+#include "admin/tls_upgrade.h"
 #include "http/http.h"
 
 struct gateway;

@@ -14,11 +14,11 @@
 #include <stdatomic.h>
 
 #include "base/list.h"
-#include "client-lib/admin/fence_list.h"
-#include "client-lib/admin/json.h"
-#include "client-lib/admin/pagers.h"
-#include "client-lib/admin/redact.h"
-#include "client-lib/admin/reports.h"
+#include "admin/fence_list.h"
+#include "admin/json.h"
+#include "admin/pagers.h"
+#include "admin/redact.h"
+#include "admin/reports.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"

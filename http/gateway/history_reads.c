@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/export_json.h"
-#include "client-lib/admin/history_json.h"
+#include "admin/export_json.h"
+#include "admin/history_json.h"
 #include "client-lib/history/entries.h"
 #include "http/gateway/history_calls.h"
 #include "proto/path.h"

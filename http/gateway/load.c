@@ -2,7 +2,7 @@
  * minute and the last hour. */
 #include <cJSON.h>
 
-#include "client-lib/admin/load_merge.h"
+#include "admin/load_merge.h"
 #include "http/gateway/gateway_internal.h"
 
 static void reply_with_load(struct call *call, const struct reports *reports,

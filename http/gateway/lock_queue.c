@@ -1,7 +1,7 @@
 /* Implements GET /v1/lock, which lists the holders and waiters of a lock. */
 #include <corral/recipes.h>
 
-#include "client-lib/admin/lock_queue.h"
+#include "admin/lock_queue.h"
 #include "client-lib/result.h"
 #include "http/gateway/gateway_internal.h"
 

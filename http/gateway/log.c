@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/history_json.h"
+#include "admin/history_json.h"
 #include "http/gateway/history_calls.h"
 
 enum {

@@ -2,8 +2,8 @@
  * /v1/revert and /v1/undelete. GET returns a plan without applying it. POST
  * rebuilds the same plan from its base zxid and applies it, and the servers
  * verify that the affected znodes have not changed since then. */
-#include "client-lib/admin/history_json.h"
-#include "client-lib/admin/plan_json.h"
+#include "admin/history_json.h"
+#include "admin/plan_json.h"
 #include "http/gateway/history_calls.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* Implements /v1/sessions, which lists the sessions on all servers and
  * terminates a session. */
-#include "client-lib/admin/session_list.h"
+#include "admin/session_list.h"
 #include "http/gateway/gateway_internal.h"
 
 static void fail_sessions_call(struct call *call, int code)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/export_json.h"
+#include "admin/export_json.h"
 #include "client-lib/caller.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/session/server_kind.h"

@@ -2,7 +2,7 @@
 #ifndef CORRAL_SERVER_JOIN_JOIN_H
 #define CORRAL_SERVER_JOIN_JOIN_H
 
-#include "tools/security_options.h"
+#include "admin/security_options.h"
 
 /* The getopt values of the credential options. JOIN_SECURITY is the base to
  * which an enum security_option is added. */

@@ -8,7 +8,5 @@ server_join_sources = \
 	server/join/progress.c \
 	server/join/service.c \
 	server/join/settings.c \
-	server/join/steps.c \
-	tools/config_file.c tools/config_file.h \
-	tools/security_options.c tools/security_options.h
+	server/join/steps.c
 EXTRA_DIST += server/join/README

@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/text_file.h"
-#include "client-lib/admin/recovery.h"
+#include "admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
 #include "proto/recovery.h"

@@ -3,7 +3,7 @@
 #ifndef CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 #define CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 
-#include "client-lib/admin/diagnose.h"
+#include "admin/diagnose.h"
 #include "proto/server_line.h"
 
 struct config;

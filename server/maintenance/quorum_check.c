@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "client-lib/admin/recovery.h"
+#include "admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/quorum.h"
 #include "proto/server_id.h"

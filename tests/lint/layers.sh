@@ -21,7 +21,7 @@ allowed() { # WORD LIST
 # These subdirectories are layers of their own. Any other subdirectory belongs
 # to the layer of its top-level directory.
 nested='io/tls proto/apache server/import/files server/import server/history
-client-lib/admin tools/guard tools/proxy tools/container'
+tools/guard tools/proxy tools/container'
 
 # Sets dir to the layer that contains a header.
 layer_of() { # PATH
@@ -108,10 +108,10 @@ done
 for part in '' /admin /clients /config /disk /log /loop \
     /maintenance /membership /migrate /peers /process /sasl /web; do
     check server$part 'base io io/tls proto proto/apache replica store
-server/history server/import server/import/files http client-lib/admin server' '*'
+server/history server/import server/import/files http admin server' '*'
 done
 check server/join 'base io io/tls proto store server/import server client-lib
-client-lib/admin tools' '*'
+admin' '*'
 check tools/container 'base io/tls server tools/container' '*'
 for topic in '' /auth /compat /guard /history /net /session; do
     check client-lib$topic 'base io io/tls proto client-lib' '*'
@@ -119,16 +119,15 @@ done
 for topic in '' /cache /common /lock /partition /queue; do
     check client-lib/recipes$topic 'base proto client-lib' '*'
 done
-check client-lib/admin 'base io proto client-lib client-lib/admin' '*'
+check admin 'base io proto client-lib admin' '*'
 check http 'base io io/tls proto http' '*'
-check http/gateway 'base io proto client-lib client-lib/admin http' '*'
+check http/gateway 'base io proto client-lib admin http' '*'
 check tools/guard 'base io io/tls proto client-lib tools/guard' '*'
 check tools/proxy 'base io io/tls proto client-lib tools/proxy' '*'
-check tools 'base client-lib tools' '*'
-check tools/bench 'base io io/tls proto client-lib tools' '*'
+check tools/bench 'base io io/tls proto client-lib admin tools' '*'
 for topic in '' /backup /ensemble /history /migrate /nodes /recipes /zkcli; do
     check tools/corral$topic 'znode base io proto proto/apache client-lib
-client-lib/admin http tools/guard tools/proxy tools' '*'
+admin http tools/guard tools/proxy tools' '*'
 done
 check tools/corral/cert 'base io/tls tools' '*'
 check tools/dump 'base proto store tools' '*'
@@ -176,9 +175,8 @@ fi
 for part in server/admin server/clients server/config server/migrate \
     server/peers server/sasl tools/bench tools/corral tools/dump; do
     case $part in
-        server/config) shared=none ;;
-        tools/corral) shared='config_file|security_options|(guard|proxy)/[a-z_]+' ;;
-        tools/*) shared=security_options ;;
+        tools/corral) shared='(guard|proxy)/[a-z_]+' ;;
+        server/config | tools/*) shared=none ;;
         server/admin) shared='config/[a-z]+|loop_input|certificates|view|admin_job'
             shared="$shared|history/status" ;;
         server/migrate) shared='config/[a-z]+|loop_input|certificates|view|admin_job'

@@ -53,9 +53,9 @@ try 1 tools/bench/run.c tools/corral/text.h
 try 0 replica/read/x.c proto/apache/txn.h
 try 1 zab/common.c proto/apache/txn.h
 try 1 server/history/x.c server/loop/loop.h
-try 0 http/gateway/x.c client-lib/admin/json.h
-try 1 client-lib/admin/x.c http/http.h
-try 1 client-lib/session/conn.c client-lib/admin/json.h
+try 0 http/gateway/x.c admin/json.h
+try 1 admin/x.c http/http.h
+try 1 client-lib/session/conn.c admin/json.h
 try 1 tools/guard/x.c tools/corral/cli.h
 try 1 tools/corral/nodes/x.c tools/bench/bench.h
 mkdir "$tree/made" && touch "$tree/made/local.mk"

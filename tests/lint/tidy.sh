@@ -11,7 +11,7 @@ command -v clang-tidy >/dev/null 2>&1 || {
     exit 77
 }
 files=$(find base io proto zab znode session store replica server client-lib \
-    http tools -name '*.c' ! -name '*.pb-c.c' | sort)
+    admin http tools -name '*.c' ! -name '*.pb-c.c' | sort)
 more=$(pkg-config --cflags libcjson libedit 2>/dev/null)
 [ "$how" = long ] ||
     more="$more -Xclang -analyzer-config -Xclang max-nodes=10000"

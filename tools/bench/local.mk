@@ -3,7 +3,6 @@ bin_PROGRAMS += corral-bench
 dist_man_MANS += docs/man/corral-bench.1
 endif
 corral_bench_SOURCES = \
-	tools/security_options.c tools/security_options.h \
 	tools/bench/bench.h \
 	tools/bench/conn.c \
 	tools/bench/gap.c \
@@ -14,5 +13,5 @@ corral_bench_SOURCES = \
 	tools/bench/run.c \
 	tools/bench/servers.c
 corral_bench_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
-corral_bench_LDADD = $(client_libs) $(proto_libs) $(EVENT_LIBS)
+corral_bench_LDADD = admin/libadmin.a $(client_libs) $(proto_libs) $(EVENT_LIBS)
 EXTRA_DIST += tools/bench/README docs/man/corral-bench.1

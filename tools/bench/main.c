@@ -13,7 +13,7 @@
 #include "client-lib/auth/secure.h"
 #include "config.h"
 #include "tools/bench/bench.h"
-#include "tools/security_options.h"
+#include "admin/security_options.h"
 
 static const char usage[] =
     "usage: corral-bench [options] WORKLOAD\n"

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
-#include "client-lib/admin/password.h"
+#include "admin/password.h"
 #include "client-lib/session/server_kind.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

@@ -20,7 +20,7 @@
 
 #include "client-lib/net/failure.h"
 #include "tools/corral/events.h"
-#include "tools/security_options.h"
+#include "admin/security_options.h"
 
 /* Exit statuses and their descriptions. Commands that run another program use
  * statuses of 120 and above, to avoid colliding with that program's

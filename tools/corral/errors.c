@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "client-lib/admin/servers.h"
+#include "admin/servers.h"
 #include "proto/operator_socket.h"
 #include "proto/path.h"
 #include "tools/corral/output.h"

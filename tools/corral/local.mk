@@ -12,8 +12,6 @@ corral_parse_sources = \
 	tools/corral/backup/parents.c tools/corral/backup/parents.h \
 	tools/corral/text.c tools/corral/text.h
 corral_SOURCES = \
-	tools/config_file.c tools/config_file.h \
-	tools/security_options.c tools/security_options.h \
 	$(corral_parse_sources) \
 	tools/corral/args.c \
 	tools/corral/backup/backup.c tools/corral/backup/backup.h \

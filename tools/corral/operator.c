@@ -14,7 +14,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client-lib/admin/operator_link.h"
+#include "admin/operator_link.h"
 #include "client-lib/auth/secure.h"
 #include "io/blocking.h"
 #include "io/unix_socket.h"

@@ -2,7 +2,7 @@
  * of a server on this machine.
  *
  * While cli->operator_link is set, cli->hosts is the address of that server,
- * and client-lib/admin/operator_link.h routes the connections. */
+ * and admin/operator_link.h routes the connections. */
 #ifndef CORRAL_TOOLS_CORRAL_OPERATOR_H
 #define CORRAL_TOOLS_CORRAL_OPERATOR_H
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "base/slice.h"
-#include "client-lib/admin/json.h"
+#include "admin/json.h"
 #include "tools/corral/cli.h"
 
 /* Reports a client error as "corral: what: message: path", including

@@ -3,7 +3,7 @@
 #define CORRAL_TOOLS_CORRAL_PASSWORDS_H
 
 #include "client-lib/net/hosts.h"
-#include "tools/config_file.h"
+#include "admin/config_file.h"
 #include "tools/corral/cli.h"
 
 /* The variable in which a guard tells its command the addresses of its proxy.

@@ -15,7 +15,7 @@
 #include "base/text_file.h"
 #include "client-lib/net/hosts.h"
 #include "client-lib/net/operator_password.h"
-#include "tools/config_file.h"
+#include "admin/config_file.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

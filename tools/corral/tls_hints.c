@@ -9,7 +9,7 @@
 #include "base/array_size.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "tools/security_options.h"
+#include "admin/security_options.h"
 
 static bool has_certificate(const char *directory)
 {

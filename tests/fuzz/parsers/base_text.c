@@ -7,7 +7,7 @@
 #include "base/parse.h"
 #include "base/text_file.h"
 #include "base/utf8.h"
-#include "client-lib/admin/session_list.h"
+#include "admin/session_list.h"
 #include "proto/recovery.h"
 #include "tests/fuzz/parsers/targets.h"
 #include "tools/corral/text.h"

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/parse.h"
-#include "client-lib/admin/members.h"
+#include "admin/members.h"
 #include "client-lib/quota_text.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 #include "proto/address.h"

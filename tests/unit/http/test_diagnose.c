@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/array_size.h"
-#include "client-lib/admin/diagnose.h"
-#include "client-lib/admin/diagnose_config.h"
+#include "admin/diagnose.h"
+#include "admin/diagnose_config.h"
 
 #define APACHE                                                            \
     "Zookeeper version: 3.9.3-c26634f34490bb0ea7a09cc51e05ede3b4e320ee, " \

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "client-lib/admin/failover.h"
+#include "admin/failover.h"
 
 #define ALL_OF_3 "connected_voters\t1, 2, 3\n"
 #define ALL_OF_5 "connected_voters\t1, 2, 3, 4, 5\n"

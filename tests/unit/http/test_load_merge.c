@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "client-lib/admin/load_merge.h"
+#include "admin/load_merge.h"
 
 static const char cannot[] = ""; /* stands for an older server's reply */
 

@@ -1,7 +1,7 @@
 /* Tests the rules that the CLI and the gateway apply to history pages. */
 #include <criterion/criterion.h>
 
-#include "client-lib/admin/pagers.h"
+#include "admin/pagers.h"
 
 Test(history_pager, later_pages_must_come_from_the_same_ensemble)
 {

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "client-lib/admin/members.h"
+#include "admin/members.h"
 #include "tools/corral/names.h"
 
 Test(cli_names, zkcli_aliases_are_recognized_regardless_of_case)

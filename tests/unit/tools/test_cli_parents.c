@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/json.h"
+#include "admin/json.h"
 #include "tools/corral/backup/parents.h"
 
 Test(cli_import_parents, next_sequence_number_is_derived_from_the_stat)

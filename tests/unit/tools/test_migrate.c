@@ -14,7 +14,7 @@
 #include "server/migrate/cluster.h"
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
-#include "tools/security_options.h"
+#include "admin/security_options.h"
 
 #define SERVERS_MAX 5
 #define LAST_ZXID 100

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "client-lib/admin/export_json.h"
+#include "admin/export_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/result.h"

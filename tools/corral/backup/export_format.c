@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "client-lib/admin/export_json.h"
+#include "admin/export_json.h"
 #include "http/gateway/input.h"
 #include "proto/path.h"
 

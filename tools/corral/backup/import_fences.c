@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/export_json.h"
-#include "client-lib/admin/fence_change.h"
+#include "admin/export_json.h"
+#include "admin/fence_change.h"
 #include "proto/path.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/ensemble/fence.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/export_json.h"
+#include "admin/export_json.h"
 #include "client-lib/reason.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/result.h"

@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "client-lib/admin/fence_change.h"
+#include "admin/fence_change.h"
 #include "client-lib/restore_znode.h"
 #include "client-lib/wait.h"
 #include "proto/path.h"

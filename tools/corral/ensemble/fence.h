@@ -2,7 +2,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_FENCE_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_FENCE_H
 
-#include "client-lib/admin/fence_list.h"
+#include "admin/fence_list.h"
 #include "tools/corral/cli.h"
 
 /* Returns path prefixed with the client's chroot. The caller must free the

@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/non_members.h"
+#include "admin/non_members.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/report.h"
 #include "proto/members_text.h"

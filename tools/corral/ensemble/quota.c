@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/quota.h"
+#include "admin/quota.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"

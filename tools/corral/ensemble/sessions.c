@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/session_list.h"
+#include "admin/session_list.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "client-lib/admin/load_merge.h"
+#include "admin/load_merge.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 

@@ -7,7 +7,7 @@
 #include "tools/corral/cli.h"
 
 /* Prints the JSON load report that load_merge() produced
- * (client-lib/admin/load_merge.h). height and width are the terminal's size, or
+ * (admin/load_merge.h). height and width are the terminal's size, or
  * 0 for no limit. The last lines summarize anything unusual. */
 void top_print(const struct cli *cli, struct slice json, size_t height,
                size_t width);

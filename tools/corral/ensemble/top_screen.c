@@ -8,7 +8,7 @@
 
 #include "base/array_size.h"
 #include "base/buf.h"
-#include "client-lib/admin/json.h"
+#include "admin/json.h"
 #include "tools/corral/output.h"
 
 #define WIDTH 80

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/quota.h"
+#include "admin/quota.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/usage_sums.h"
 #include "tools/corral/nodes/search.h"

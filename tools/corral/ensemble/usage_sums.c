@@ -9,7 +9,7 @@
 
 #include "base/heavy_hitters.h"
 #include "base/mem.h"
-#include "client-lib/admin/json.h"
+#include "admin/json.h"
 
 /* Buffer size for an identity. Servers truncate the identities in their samples
  * to fit it. */

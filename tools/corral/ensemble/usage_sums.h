@@ -5,7 +5,7 @@
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_USAGE_SUMS_H
 
 #include "base/map.h"
-#include "client-lib/admin/session_list.h"
+#include "admin/session_list.h"
 
 enum usage_column {
     USAGE_NODES, /* Number of znodes; for an identity, its ephemeral znodes. */

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/history_json.h"
+#include "admin/history_json.h"
 #include "client-lib/history/feed.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"

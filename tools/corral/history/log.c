@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/history_json.h"
-#include "client-lib/admin/plan_json.h"
-#include "client-lib/admin/redact.h"
+#include "admin/history_json.h"
+#include "admin/plan_json.h"
+#include "admin/redact.h"
 #include "client-lib/history/entries.h"
 #include "proto/path.h"
 #include "tools/corral/ensemble/reports.h"

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/history_json.h"
+#include "admin/history_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/history.h"
 #include "proto/history.h"

@@ -6,8 +6,8 @@
 
 #include <corral/history.h>
 
-#include "client-lib/admin/pagers.h"
-#include "client-lib/admin/server_client.h"
+#include "admin/pagers.h"
+#include "admin/server_client.h"
 #include "client-lib/history/moment_text.h"
 #include "proto/operator_socket.h"
 #include "tools/corral/cli.h"

@@ -6,7 +6,7 @@
 #include "base/array_size.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/plan_json.h"
+#include "admin/plan_json.h"
 #include "client-lib/history/entries.h"
 #include "client-lib/history/plan.h"
 #include "proto/path.h"

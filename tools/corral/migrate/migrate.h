@@ -9,7 +9,7 @@
 #define CORRAL_TOOLS_CORRAL_MIGRATE_MIGRATE_H
 
 #include "base/buf.h"
-#include "client-lib/admin/members.h"
+#include "admin/members.h"
 #include "client-lib/net/hosts.h"
 #include "proto/zxid.h"
 #include "tools/corral/cli.h"

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client-lib/admin/json.h"
+#include "admin/json.h"
 #include "client-lib/net/four_letter.h"
 #include "client-lib/net/operator_password.h"
 #include "io/thread.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/find_conditions.h"
-#include "client-lib/admin/find_results.h"
+#include "admin/find_conditions.h"
+#include "admin/find_results.h"
 #include "proto/path.h"
 #include "tools/corral/nodes/search.h"
 #include "tools/corral/output.h"

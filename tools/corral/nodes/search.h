@@ -3,7 +3,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 #define CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 
-#include "client-lib/admin/search.h"
+#include "admin/search.h"
 #include "tools/corral/cli.h"
 
 struct cli_search {

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/pagers.h"
+#include "admin/pagers.h"
 #include "client-lib/recipes/delete_tree.h"
 #include "proto/path.h"
 #include "tools/corral/history/read_at.h"

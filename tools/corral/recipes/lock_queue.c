@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client-lib/admin/lock_queue.h"
+#include "admin/lock_queue.h"
 #include "client-lib/recipes/lock/claim.h"
 #include "client-lib/report.h"
 #include "proto/operator_socket.h"

@@ -1,0 +1,42 @@
+program_libraries += admin/libadmin.a
+admin_libadmin_a_SOURCES = \
+	admin/config_file.c admin/config_file.h \
+	admin/diagnose.c admin/diagnose.h \
+	admin/diagnose_config.c admin/diagnose_config.h \
+	admin/diagnose_lag.c admin/diagnose_lag.h \
+	admin/diagnose_parse.c \
+	admin/diagnose_replacement.c \
+	admin/diagnose_replacement.h \
+	admin/export_json.c admin/export_json.h \
+	admin/failover.c admin/failover.h \
+	admin/fence_change.c admin/fence_change.h \
+	admin/fence_list.c admin/fence_list.h \
+	admin/find_conditions.c admin/find_conditions.h \
+	admin/non_members.c admin/non_members.h \
+	admin/recovery.c admin/recovery.h \
+	admin/redact.c admin/redact.h \
+	admin/find_results.c admin/find_results.h \
+	admin/history_json.c admin/history_json.h \
+	admin/json.c admin/json.h \
+	admin/load_merge.c admin/load_merge.h \
+	admin/lock_queue.c admin/lock_queue.h \
+	admin/members.c admin/members.h \
+	admin/pagers.c admin/pagers.h \
+	admin/password.c admin/password.h \
+	admin/plan_json.c admin/plan_json.h \
+	admin/quota.c admin/quota.h \
+	admin/reports.c admin/reports.h \
+	admin/search.c admin/search.h \
+	admin/security_options.c admin/security_options.h \
+	admin/operator_link.c admin/operator_link.h \
+	admin/tls_probe.c admin/tls_probe.h \
+	admin/tls_upgrade.c admin/tls_upgrade.h \
+	admin/server_client.c admin/server_client.h \
+	admin/servers.c admin/servers.h \
+	admin/servers_json.c \
+	admin/session_list.c admin/session_list.h
+admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
+	$(CJSON_CFLAGS)
+admin_libs = admin/libadmin.a $(client_libs) $(proto_libs) \
+	$(CJSON_LIBS)
+EXTRA_DIST += admin/README
