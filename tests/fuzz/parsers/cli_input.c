@@ -160,6 +160,13 @@ int cli_read_auth_file(struct cli *cli, const char *path)
     UNREACHABLE();
 }
 
+int cli_parse_credentials(struct cli *cli, const char *text)
+{
+    (void)cli;
+    (void)text;
+    UNREACHABLE();
+}
+
 static void run_user_config(struct slice input)
 {
     struct cli cli = {.hosts = CLI_DEFAULT_HOSTS, .timeout_ms = 1};
