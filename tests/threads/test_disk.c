@@ -456,8 +456,9 @@ static void urgent_reads_overtake_everything_except_barriers(void)
     rig_finish(&rig);
 }
 
-/* The urgent read splits the appends into two batches. The first batch outlasts
- * the time for which a slow operation yields to the log. */
+/* The urgent read splits the five queued appends into two batches. The first
+ * batch takes longer than the 50 ms for which a slow operation yields to the
+ * log, so the operation would otherwise run between the two batches. */
 static void a_slow_op_waits_for_all_earlier_appends(enum store_op_type type)
 {
     struct rig rig;
@@ -474,6 +475,8 @@ static void a_slow_op_waits_for_all_earlier_appends(enum store_op_type type)
     submit_urgent_read(&rig, 1);
     let_go(rig.store);
     run_until(&rig, 8);
+    /* Expect append 1, the urgent read, appends 2 and 3, appends 4 to 6, and
+     * finally the slow operation. */
     CHECK(rig.store->calls[2].batch == 2);
     CHECK(rig.store->calls[7].type == type);
     rig_finish(&rig);

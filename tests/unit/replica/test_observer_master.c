@@ -84,6 +84,7 @@ Test(replica_observer_master, an_observer_receives_committed_transactions)
     cr_assert_eq(peers.last[PEER_INFORM].zxid, peers_last(&peers));
 }
 
+/* The read must not be urgent, because an urgent read overtakes the appends. */
 Test(replica_observer_master, a_read_of_an_unstored_record_waits_for_the_append)
 {
     peers_follow(&peers, 3);
@@ -99,6 +100,8 @@ Test(replica_observer_master, a_read_of_an_unstored_record_waits_for_the_append)
     cr_assert_eq(rig->asked[STORE_READ_LOG], 1);
 }
 
+/* The disk counts as hung after three seconds, so the observer must still be
+ * connected after 2.4 seconds, and disconnected after four. */
 Test(replica_observer_master, a_hung_disk_drops_an_observer_that_needs_the_log)
 {
     peers_follow(&peers, 3);

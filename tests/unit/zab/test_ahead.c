@@ -1,6 +1,8 @@
 /* Tests the limits within which a server runs ahead of its disk
- * (docs/internals/zab.md#running-ahead-of-the-disk). A leader has the history
- * 3.1 to 3.5 and the epoch 4. A learner starts with an empty log in epoch 5. */
+ * (docs/internals/zab.md#running-ahead-of-the-disk). A leader starts with the
+ * history 3.1 to 3.5 in epoch 4. A learner starts with an empty log in epoch 5.
+ * After the setup, the disk stores records only in fixture_write() and
+ * fixture_write_all(). */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -90,6 +92,7 @@ Test(zab_ahead, the_applied_zxid_of_a_vote_does_not_count_toward_a_commit)
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
 }
 
+/* The second record exceeds the limit, so the third waits for the disk. */
 Test(zab_ahead, the_leader_stops_committing_once_the_memory_is_used_up)
 {
     lead(3, BIT(2) | BIT(3));
@@ -138,8 +141,9 @@ Test(zab_ahead, a_learner_that_does_not_serve_delivers_only_stored_records)
     cr_assert_eq(f.delivered, Z(5, 1));
 }
 
-/* The other voter rejoins, and acknowledges a record while either voter still
- * counts as a quorum. The leader could lose that record and restart alone. */
+/* The other voter rejoins and acknowledges a record while the oracle still
+ * makes one voter a quorum. If the leader committed that record without storing
+ * it, the leader could lose the record in a crash and then restart alone. */
 Test(zab_ahead, a_leader_that_relies_on_the_oracle_commits_only_stored_records)
 {
     lead(2, BIT(2));
@@ -168,8 +172,9 @@ Test(zab_ahead, a_late_learner_receives_unstored_records_from_the_cache)
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 5)->msg.payloads_count, 3);
 }
 
-/* The follower evicts the stored proposals, and must read them back when they
- * are committed. That read overtakes the last append. */
+/* The follower evicts the stored proposals from its cache, and must read them
+ * from the log when they are committed. That read completes before the last
+ * append, so it does not find the last committed record. */
 Test(zab_ahead, a_log_that_lacks_only_unstored_records_is_not_corrupt)
 {
     follow();
@@ -193,7 +198,8 @@ static void observe(bool via_master)
 
     fixture_init_observer(&f);
     run_to_following(&f, 5);
-    /* An observer that starts with this setting picks a random master. */
+    /* Set these fields after joining, because an observer that starts with them
+     * picks a random master. */
     f.zab->config.fed = f.zab->link.via_observer_master = via_master;
     fixture_link(&f, PEER_LINK_ELECTION, 2, true);
     for (uint64_t id = 2; id <= 3; id++) {
@@ -211,8 +217,9 @@ static void observe(bool via_master)
     set_memory(2 * WINDOW_BYTES);
 }
 
-/* Sends the given part of a send window, and then only heartbeats for ten
- * seconds. Returns true if the observer, whose disk hangs, still serves. */
+/* Sends the given number of records, each a quarter of the send window, and
+ * then only heartbeats for ten seconds. Returns true if the observer, whose
+ * disk hangs, still serves. */
 static bool serves_after_receiving(unsigned quarters)
 {
     for (; quarters > 0; quarters--) {
@@ -228,8 +235,8 @@ static bool serves_after_receiving(unsigned quarters)
     return zab_role(f.zab) != ZAB_LOOKING;
 }
 
-/* The master's send window advances only for ACKs, so the observer receives no
- * commits from which it could tell that it lags. */
+/* Only ACKs advance an observer master's send window. Once that window is full,
+ * the observer receives no further commits, so it could not detect its lag. */
 Test(zab_ahead, an_observer_with_a_hung_disk_leaves_once_its_master_must_stop)
 {
     observe(true);
