@@ -328,8 +328,8 @@ struct corral_options {
      * A path always enables the helper, and "" disables it. NULL means `corral`
      * from PATH if state_file is set, and no helper otherwise. */
     const char *helper;
-    /* The ACL of every znode that the client creates without an explicit ACL,
-     * including the znodes of recipes. NULL selects corral_acl_open. */
+    /* The ACL of each znode that the client or a recipe creates without an ACL.
+     * NULL selects corral_acl_open, except for queue items (see queues.h). */
     const struct corral_acl_list *default_acl;
     int64_t no_replay; /* if not 0, a disconnection fails pending requests */
     /* If not 0, stay on a silent or unhealthy server until the connection times

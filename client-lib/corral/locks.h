@@ -138,8 +138,8 @@ CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
  * still acknowledges the loss, and deletes the znode in the background.
  *
  * If the client's state becomes LOST first, done receives CONNECTION_LOSS. The
- * lock is then no longer held, and the znodes are deleted in the background. In
- * the LOST state, the call fails without a delay. */
+ * lock is then no longer held, and the znodes are deleted in the background. If
+ * the state is already LOST, the call fails immediately. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);

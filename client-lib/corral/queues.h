@@ -92,16 +92,18 @@ CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
  * never adds the item twice. priority ranges from 0 (delivered first) to 999.
  * By convention, ordinary items use 100.
  *
- * A put keeps its place among the client's requests. Later requests, and a
- * close within its time limit, follow an asynchronous put, and fail if the put
- * fails in an outage. Consecutive puts are sent in batches. Puts that alternate
- * with other requests are pipelined, and if the servers reject such a put, the
- * puts that were already sent after it fail with the same code.
+ * A put is executed in order with the client's other requests. Later requests
+ * wait for an asynchronous put, and fail if the put fails in an outage.
+ * corral_close() also waits, up to its time limit. Consecutive puts are sent in
+ * batches. Puts that alternate with other requests are pipelined instead. If
+ * the servers reject a pipelined put, the puts that were already sent after it
+ * fail with the same code.
  *
  * The item gets the client's default_acl if that is set, and otherwise the ACL
- * of `path/entries`. The call fails with NO_AUTH if it cannot copy that ACL,
- * which needs the READ permission, or ADMIN for a digest ACL. With ZooKeeper
- * servers or no_replay, a change of that ACL applies after up to a second.
+ * of `path/entries`. Copying that ACL requires the READ permission, or ADMIN
+ * for a digest ACL. Without the permission, the call fails with NO_AUTH. With
+ * ZooKeeper servers or no_replay, items can still get the old ACL for up to a
+ * second after the ACL has changed.
  *
  * If the client's state becomes LOST, the call fails with either
  * CONNECTION_LOSS (the item may have been added) or CORRAL_LOST (the item was
@@ -174,8 +176,8 @@ CORRAL_API int corral_item_attempt(const struct corral_item *item);
  * An item stays locked during an outage that the session survives, so you can
  * finish it even though corral_item_held() has become false. If the client's
  * state is or becomes LOST, the result is CONNECTION_LOSS, and the library
- * finishes the item in the background if the session survives. That failure is
- * not delayed. */
+ * finishes the item in the background if the session survives. In the LOST
+ * state, the call fails immediately. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
@@ -188,8 +190,8 @@ CORRAL_API int corral_item_finish_wait(struct corral_item *item);
  * handle ends the delay, and corral_interrupt() ends the delay of the blocking
  * form. In both cases, the item is returned and the call succeeds.
  *
- * If the client's state is or becomes LOST, the call fails with CORRAL_LOST
- * without a delay, and the library returns the item in the background. */
+ * If the client's state is or becomes LOST, the call fails immediately with
+ * CORRAL_LOST, and the library returns the item in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);

@@ -131,8 +131,9 @@ such an installation gets full names only on request, or if it has them already.
               port: http
             timeoutSeconds: 5
             failureThreshold: 6
-          # A pod is ready while it can serve clients. A server with a full disk
-          # stays ready, because it still serves reads and keeps sessions alive.
+          # A pod is ready while it can serve clients and its disk responds. A
+          # server with a full disk stays ready, because it still serves reads
+          # and keeps sessions alive.
           readinessProbe:
             httpGet:
               path: /readyz?exclude=disk
