@@ -253,10 +253,25 @@ static enum zk_code check_list(struct read *read,
     return ZK_OK;
 }
 
+static bool has_child(const struct model_view *view,
+                      const struct model_path *parent, struct slice name)
+{
+    const struct model_path *child = NULL;
+
+    while ((child = model_next_child(parent, child, view->zxid)) != NULL) {
+        if (slice_equal(child->name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A page must be sorted, and must contain every child from request->after to
- * the last name on the page. */
+ * the last name on the page. If `locks` is not NULL, the page omits the names
+ * of that znode's children, and reports only whether any names are left. */
 static bool page_matches(const struct model_view *view,
                          const struct zk_page_request *request,
+                         const struct model_path *locks,
                          const struct zk_page_response *page)
 {
     const struct model_path *parent = model_lookup(view, request->path);
@@ -272,6 +287,9 @@ static bool page_matches(const struct model_view *view,
         last = page->names[i];
     }
     while ((child = model_next_child(parent, child, view->zxid)) != NULL) {
+        if (locks != NULL && has_child(view, locks, child->name)) {
+            continue;
+        }
         if (slice_compare(child->name, last) > 0) {
             left++;
         } else if (slice_compare(child->name, request->after) > 0) {
@@ -279,7 +297,9 @@ static bool page_matches(const struct model_view *view,
         }
     }
     return sum == hash_names(page->names, page->names_count) &&
-           left == page->left && (left == 0 || page->names_count > 0) &&
+           (locks == NULL ? left == page->left
+                          : (left > 0) == (page->left > 0)) &&
+           (left == 0 || page->names_count > 0) &&
            model_stat_matches(state_of(view, request->path), &page->stat);
 }
 
@@ -489,10 +509,9 @@ static bool identities_match(const struct model_view *view,
     return response->infos_count == view->ids_count;
 }
 
-static enum zk_code
-check_first_children(struct read *read,
-                     const struct zk_first_children_request *request,
-                     const struct client_reply *reply)
+static enum zk_code check_first_children(
+    struct read *read, const struct zk_first_children_request *request,
+    const struct model_path *locks, const struct client_reply *reply)
 {
     struct zk_page_request first_page = {.path = request->path};
 
@@ -504,8 +523,9 @@ check_first_children(struct read *read,
                    : ZK_NO_AUTH;
     }
     read->differs =
-        reply != NULL && (reply->page.names_count > (size_t)request->count ||
-                          !page_matches(read->view, &first_page, &reply->page));
+        reply != NULL &&
+        (reply->page.names_count > (size_t)request->count ||
+         !page_matches(read->view, &first_page, locks, &reply->page));
     return model_read_code(read->view, request->path);
 }
 
@@ -544,14 +564,32 @@ static enum zk_code check_sample(struct read *read,
     return ZK_OK;
 }
 
-/* The workload creates no queues, so every such request must fail. */
+/* The client must be able to read both QUEUE/entries and QUEUE/taken. */
 static enum zk_code
 check_unlocked_entries(struct read *read,
-                       const struct zk_first_children_request *request)
+                       const struct zk_first_children_request *request,
+                       const struct client_reply *reply)
 {
-    enum zk_code code = check_first_children(read, request, NULL);
+    enum zk_code code = check_first_children(read, request, NULL, NULL);
+    struct slice path = request->path, name = SLICE_LITERAL("/entries");
+    struct buf taken = {0};
 
-    return code == ZK_OK ? ZK_BAD_ARGUMENTS : code;
+    if (code != ZK_OK) {
+        return code;
+    }
+    if (path.len < name.len || path.len > ZK_ENTRIES_PATH_MAX ||
+        !slice_equal(slice_after(path, path.len - name.len), name)) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    buf_append(&taken, slice_make(path.ptr, path.len - name.len));
+    buf_append(&taken, SLICE_LITERAL("/taken"));
+    code = model_read_code(read->view, buf_bytes(&taken));
+    if (code == ZK_OK) {
+        code = check_first_children(
+            read, request, model_lookup(read->view, buf_bytes(&taken)), reply);
+    }
+    buf_deinit(&taken);
+    return code;
 }
 
 static enum zk_code check_operation(struct read *read,
@@ -571,13 +609,15 @@ static enum zk_code check_operation(struct read *read,
         case ZK_OP_MULTI_READ:
             return check_multi_read(read, request, reply);
         case ZK_OP_CHILDREN_PAGE:
-            read->differs = reply != NULL &&
-                            !page_matches(view, &request->page, &reply->page);
+            read->differs = reply != NULL && !page_matches(view, &request->page,
+                                                           NULL, &reply->page);
             return model_read_code(view, path);
         case ZK_OP_FIRST_CHILDREN:
-            return check_first_children(read, &request->first_children, reply);
+            return check_first_children(read, &request->first_children, NULL,
+                                        reply);
         case ZK_OP_UNLOCKED_ENTRIES:
-            return check_unlocked_entries(read, &request->first_children);
+            return check_unlocked_entries(read, &request->first_children,
+                                          reply);
         case ZK_OP_CHILDREN_SAMPLE:
             return check_sample(read, &request->sample, reply);
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:

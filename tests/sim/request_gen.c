@@ -432,6 +432,15 @@ static void draw_first_children(struct request_gen *gen,
     request->first_children.count = GEN_PICK(gen, counts);
 }
 
+static void draw_unlocked_entries(struct request_gen *gen,
+                                  struct client_request *request)
+{
+    draw_first_children(gen, request);
+    if (gen_below(&gen->source, 4) != 0) {
+        request->first_children.path = SLICE_LITERAL(GEN_ROOT "/entries");
+    }
+}
+
 static void draw_sample(struct request_gen *gen, struct client_request *request)
 {
     static const int32_t counts[] = {-1, 0, 1, 2, ZK_SAMPLE_COUNT_MAX};
@@ -702,7 +711,7 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_RESTORE_ZNODE 50, gen_restore_znode
 #define GENERATE_GET_ZNODE 20, draw_path
 #define GENERATE_REPLAY 1, draw_nothing
-#define GENERATE_UNLOCKED_ENTRIES 1, draw_first_children
+#define GENERATE_UNLOCKED_ENTRIES 10, draw_unlocked_entries
 #define GENERATE_CHILDREN_SAMPLE 10, draw_sample
 
 static const struct generator {
