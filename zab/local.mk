@@ -25,6 +25,7 @@ zab_libzab_a_SOURCES = \
 	zab/migrated.c \
 	zab/sync_leader.c \
 	zab/sync_learner.c \
+	zab/sync_method.c \
 	zab/sync_snap.c \
 	zab/timeouts.c \
 	zab/view.c \

@@ -12,6 +12,8 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/net.c tests/unit/zab/net.h \
 	tests/unit/zab/net_effects.c tests/unit/zab/net_internal.h \
 	tests/unit/zab/net_links.c \
+	tests/unit/zab/slow_disk_fixture.h \
+	tests/unit/zab/test_advice.c \
 	tests/unit/zab/test_ahead.c \
 	tests/unit/zab/test_barrier.c \
 	tests/unit/zab/test_boot.c \
