@@ -48,7 +48,9 @@ struct corral_queue_options {
      * If an attempt has ended in a crash, the item's last attempt runs alone.
      * The handle first waits for the items that it has delivered, and then
      * delivers no other item during that attempt. Each wait is limited to one
-     * minute, or to retry_delay_max_ms if that is longer.
+     * hour. The limit is one minute once a take is asynchronous or comes from a
+     * thread that holds an item, because the items may then be waiting for that
+     * take. A larger retry_delay_max_ms raises both limits.
      *
      * To move an item that has a digest ACL, the consumer needs the ADMIN
      * permission on the item, because the servers otherwise hide the password

@@ -33,6 +33,7 @@ struct queue_take {
     bool needs_refresh; /* no refresh has started since it began to wait */
     bool last_attempt;  /* wait_ms has elapsed */
     bool blocking;      /* corral_interrupt() applies to the call */
+    pthread_t thread;   /* the calling thread */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
     int64_t end_ms; /* the latest deadline of the last attempt */
@@ -86,8 +87,13 @@ struct corral_queue {
     /* The number of items that have been admitted (see queue_backoff.h), and
      * that the application has not given up yet. */
     size_t running;
+    pthread_t *holders; /* the thread that has taken each of those items */
+    size_t holders_capacity;
+    /* The application may need another item before it gives up an item. */
+    bool may_batch;
     struct corral_item *isolated; /* runs alone or waits to do so, or NULL */
-    int64_t drain_end_ms; /* the end of the wait for the running items, or 0 */
+    /* The start of the wait for the running items, or 0. */
+    int64_t drain_start_ms;
     struct recipe_timer resume_timer; /* continues the takes after a pause */
     /* The entries that the takes skip until the timer runs. */
     struct queue_set unreadable;

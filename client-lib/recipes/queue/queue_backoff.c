@@ -11,7 +11,8 @@
 enum {
     DEFAULT_DELAY_MS = 5000,
     FAILING_ITEMS_MIN = 3, /* the number of items that pause the handle */
-    DEFAULT_ISOLATION_MS = 60000,
+    ISOLATION_MS = 3600000,
+    BATCH_ISOLATION_MS = 60000,
     DEFAULT_MAX_FACTOR = 6, /* retry_delay_max_ms / retry_delay_ms */
     DOUBLINGS_MAX = 31,
     UNREADABLE_RETRY_MS = 30000,
@@ -111,28 +112,63 @@ const char *queue_backoff_pause_reason(const struct corral_queue *queue)
 
 /* ---- isolation ----------------------------------------------------------- */
 
+static int isolation_limit_ms(const struct corral_queue *queue)
+{
+    int limit_ms = queue->may_batch ? BATCH_ISOLATION_MS : ISOLATION_MS;
+
+    return queue->options.retry_delay_max_ms > limit_ms
+               ? queue->options.retry_delay_max_ms
+               : limit_ms;
+}
+
+/* Returns the index of a thread in queue->holders, or queue->running if the
+ * thread holds no item. */
+static size_t find_holder(const struct corral_queue *queue, pthread_t thread)
+{
+    size_t i = 0;
+
+    while (i < queue->running &&
+           pthread_equal(queue->holders[i], thread) == 0) {
+        i++;
+    }
+    return i;
+}
+
+void queue_backoff_note_take(const struct queue_take *take)
+{
+    struct corral_queue *queue = take->queue;
+
+    if (queue->may_batch ||
+        (take->blocking &&
+         find_holder(queue, take->thread) == queue->running)) {
+        return;
+    }
+    queue->may_batch = true;
+    if (queue->isolated != NULL && queue->running > 0) {
+        resume_after(queue, isolation_limit_ms(queue));
+    }
+}
+
 /* Returns true if the isolated item must wait for the running items. The limit
  * belongs to the handle, so that it also applies to a series of short takes. */
 static bool must_drain(struct corral_queue *queue, int limit_ms)
 {
     int64_t now_ms = clock_boot_ms();
 
-    if (queue->drain_end_ms == 0) {
-        queue->drain_end_ms = now_ms + limit_ms;
+    if (queue->drain_start_ms == 0) {
+        queue->drain_start_ms = now_ms;
     }
-    if (queue->running == 0 || now_ms >= queue->drain_end_ms) {
+    if (queue->running == 0 || now_ms >= queue->drain_start_ms + limit_ms) {
         return false;
     }
-    resume_after(queue, queue->drain_end_ms - now_ms);
+    resume_after(queue, queue->drain_start_ms + limit_ms - now_ms);
     return true;
 }
 
 enum admission queue_backoff_admit(struct corral_item *item)
 {
     struct corral_queue *queue = item->queue;
-    int limit_ms = queue->options.retry_delay_max_ms > DEFAULT_ISOLATION_MS
-                       ? queue->options.retry_delay_max_ms
-                       : DEFAULT_ISOLATION_MS;
+    int limit_ms = isolation_limit_ms(queue);
 
     if (queue->isolated != NULL && queue->isolated != item) {
         return ADMISSION_REFUSED;
@@ -145,8 +181,10 @@ enum admission queue_backoff_admit(struct corral_item *item)
         }
         resume_after(queue, limit_ms);
     }
-    queue->drain_end_ms = 0;
-    queue->running++;
+    queue->drain_start_ms = 0;
+    queue->holders = mem_grow(queue->holders, &queue->holders_capacity,
+                              queue->running + 1, sizeof(queue->holders[0]));
+    queue->holders[queue->running++] = item->holder = item->take->thread;
     item->running = true;
     return ADMISSION_GRANTED;
 }
@@ -154,11 +192,16 @@ enum admission queue_backoff_admit(struct corral_item *item)
 void queue_backoff_dismiss(struct corral_item *item)
 {
     struct corral_queue *queue = item->queue;
-    bool was_last = item->running && --queue->running == 0;
+    bool was_last = item->running && queue->running == 1;
 
-    item->running = false;
+    if (item->running) {
+        size_t i = find_holder(queue, item->holder);
+
+        queue->holders[i] = queue->holders[--queue->running];
+        item->running = false;
+    }
     if (was_last) {
-        queue->drain_end_ms = 0;
+        queue->drain_start_ms = 0;
     }
     if (queue->isolated == item) {
         queue->isolated = NULL;

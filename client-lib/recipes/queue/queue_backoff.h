@@ -5,8 +5,10 @@
  * because the fault is then probably the consumer's. It also pauses around the
  * last attempt of an item whose consumer has crashed before. That item is
  * *isolated*: it is admitted when the running items have ended, and no other
- * item is admitted until it has ended. Both waits are limited, because the
- * application may need another item before it gives up the items it holds. */
+ * item is admitted until it has ended. Both waits are limited, because a job
+ * may hang. The limit is short if the application may need another item before
+ * it gives up the items it holds, which is assumed once a take is asynchronous
+ * or comes from a thread that holds an item. */
 #ifndef CORRAL_RECIPES_QUEUE_BACKOFF_H
 #define CORRAL_RECIPES_QUEUE_BACKOFF_H
 
@@ -24,6 +26,9 @@ void queue_backoff_count_finish(struct corral_queue *queue);
 
 /* Returns the reason why the takes must not lock entries, or NULL. */
 const char *queue_backoff_pause_reason(const struct corral_queue *queue);
+
+/* Shortens the isolations if a new take may be part of a batch. */
+void queue_backoff_note_take(const struct queue_take *take);
 
 enum admission {
     ADMISSION_GRANTED, /* the item is running, and may be delivered */

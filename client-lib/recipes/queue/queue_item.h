@@ -49,9 +49,10 @@ struct corral_item {
     /* The czxid of the lock znode, or 0 if the server cannot check it. */
     _Atomic int64_t lock_czxid;
     bool session_ended;
-    bool unlocking; /* the lock znode is being deleted */
-    bool unsettled; /* the item is included in queue->unsettled_items */
-    bool running;   /* the item is included in queue->running */
+    bool unlocking;   /* the lock znode is being deleted */
+    bool unsettled;   /* the item is included in queue->unsettled_items */
+    bool running;     /* the item is included in queue->running */
+    pthread_t holder; /* the thread that has taken the item, if it is running */
 
     int attempt;
     /* The entry's counters as last seen, and the values to be written. */

@@ -546,6 +546,7 @@ static void handle_take(void *arg)
     struct corral_queue *queue = take->queue;
     int code = queue_check_session(queue->recipe.client);
 
+    queue_backoff_note_take(take);
     list_push_back(&queue->takes_waiting, &take->link);
     if (take->wait_ms >= 0) {
         take->due_ms = clock_boot_ms() + take->wait_ms;
@@ -575,6 +576,7 @@ static int start_take(struct corral_queue *queue, int wait_ms, bool blocking,
     take = MEM_NEW(struct queue_take);
     take->queue = queue;
     take->blocking = blocking;
+    take->thread = pthread_self();
     take->wait_ms = wait_ms;
     take->due_ms = INT64_MAX;
     take->done = done;
@@ -642,6 +644,7 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 void queue_consumer_deinit(struct corral_queue *queue)
 {
     mem_free(queue->local_attempts);
+    mem_free(queue->holders);
     queue_set_clear(&queue->failing);
     queue_set_clear(&queue->unreadable);
     queue_view_reset(&queue->view);

@@ -95,6 +95,26 @@ def test_a_last_attempt_after_a_crash_runs_alone(s: Any) -> None:
         equal(queue.failures, [OK])
 
 
+def test_only_a_batch_ends_an_isolation_after_a_minute() -> None:
+    named_tests.require_long()
+    s = servers('corral')
+    with Client(s.hosts) as client:
+        def after_crash(path: str) -> Queue:
+            queue = Queue(client, path, *'zab', max_attempts=2)
+            check('item_finish_wait', queue.take('z', 1))
+            crash(s, path, queue.take('a', 1))
+            return queue
+
+        threaded, batching = after_crash(s.path()), after_crash(s.path())
+        long_job = threaded.take('a', 2)
+        waiting = start(threaded.take_error, 65000)
+        batching.take('a', 2)
+        equal(batching.take_error(120000), OK)
+        equal(waiting.result(60), TIMEOUT)
+        check('item_finish_wait', long_job)
+        check('item_finish_wait', threaded.take('b', 1))
+
+
 @each_server
 def test_a_last_attempt_without_a_crash_does_not_run_alone(s: Any) -> None:
     with Client(s.hosts) as client:
