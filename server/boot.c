@@ -415,6 +415,7 @@ int boot_open(const struct config *config, struct membership *membership,
     }
     config_format_shared(config, standalone_line, &shared);
     settings.shared_settings = buf_bytes(&shared);
+    settings.known_id_max = membership_highest_known_id(config);
     format_import_dir(config, *store, &import_dir);
     settings.import_dir = buf_bytes(&import_dir);
     settings.applying_zxid =

@@ -10,11 +10,14 @@
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)
 
 /* Returns the highest ID that a joining server must not take, because a removed
- * server with that ID would receive data again. An observer counts only if it
- * has connected, so that failed joins do not use up the IDs. */
+ * server with that ID would receive data again. An observer that was added
+ * after this server started counts only if it has connected, so that repeated
+ * failures to join do not use up the IDs. */
 static uint64_t highest_used_id(const struct replica *r)
 {
-    uint64_t highest = r->members.voter_id_max;
+    uint64_t highest = r->members.voter_id_max > r->config.known_id_max
+                           ? r->members.voter_id_max
+                           : r->config.known_id_max;
 
     /* A join never chooses SERVER_NUMBER_MAX. */
     for (uint64_t id = highest + 1; id < SERVER_NUMBER_MAX; id++) {

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -115,6 +116,28 @@ struct member_list known_addresses_read(const char *data_dir,
                                         struct arena *arena)
 {
     return parse_addresses(read_known_addresses(data_dir, arena), arena);
+}
+
+uint64_t membership_highest_known_id(const struct config *config)
+{
+    struct arena *arena = arena_create(4096);
+    const struct member_list lists[] = {
+        known_addresses_read(config->data_dir, arena),
+        members_from_lines(config->configured, config->configured_count,
+                           arena)};
+    uint64_t highest = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        for (size_t k = 0; k < lists[i].count; k++) {
+            uint64_t id = lists[i].items[k].id;
+
+            if (id > highest && id < SERVER_NUMBER_MAX) {
+                highest = id;
+            }
+        }
+    }
+    arena_destroy(arena);
+    return highest;
 }
 
 static void write_known_addresses(const char *data_dir, const struct buf *text)

@@ -227,5 +227,9 @@ void members_save(struct server_members *members, bool caught_up);
 
 /* Appends the server.N lines of zoo.cfg or of its dynamicConfigFile to out. */
 void membership_format_configured(const struct config *config, struct buf *out);
+/* Returns the highest ID among those lines and in CONFIG_ADDRESSES_FILE, which
+ * also lists the removed servers. Ignores the IDs that a join never chooses.
+ * This function waits for the disk. */
+uint64_t membership_highest_known_id(const struct config *config);
 
 #endif

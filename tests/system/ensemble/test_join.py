@@ -446,6 +446,20 @@ def test_the_id_of_a_removed_observer_is_not_reused(_: str) -> None:
         equal(Joiner(e).start().wait_voter(), 4)
 
 
+def test_a_stopped_removed_server_is_known_after_a_restart(_: str) -> None:
+    with ensemble('checkpointRecords=1\n').running() as e:
+        one, removed = e.servers[0], Joiner(e).start()
+        equal(removed.wait_voter(), 3)
+        removed.signal(signal.SIGKILL)
+        one.corral('server', 'remove', '3')
+        # A restart reads only the records that follow the checkpoint.
+        for _write in range(10):
+            one.corral('set', '/', 'x')
+        one.stop()
+        one.start().wait_serving()
+        equal(Joiner(e).start().wait_voter(), 4)
+
+
 def test_a_running_removed_server_is_known_after_a_restart(_: str) -> None:
     with Ensemble(servers=2, observers=1, config=SMALL).running() as e:
         one, removed = e.servers[0], e.servers[2]
