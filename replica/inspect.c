@@ -87,6 +87,13 @@ static uint64_t count_syncs(const struct ring *barriers)
     return count;
 }
 
+int64_t inspect_backup_time_ms(const struct replica *replica)
+{
+    return replica->backup_time_ms > replica->config.backup_time_ms
+               ? replica->backup_time_ms
+               : replica->config.backup_time_ms;
+}
+
 void inspect_server(const struct replica *replica,
                     struct inspect_server *server)
 {
@@ -125,7 +132,7 @@ void inspect_server(const struct replica *replica,
                            replica->tree, replica->config.administrators),
         .root_open = replica->config.restricts_root &&
                      replica->service.serving && access_root_is_open(replica),
-        .backup_time_ms = replica->backup_time_ms,
+        .backup_time_ms = inspect_backup_time_ms(replica),
         .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),

@@ -125,6 +125,8 @@ struct inspect_server {
 };
 void inspect_server(const struct replica *replica,
                     struct inspect_server *server);
+/* Returns only inspect_server.backup_time_ms, which is much cheaper. */
+int64_t inspect_backup_time_ms(const struct replica *replica);
 
 /* Returns the memory used for all clients by waiting frames, queued replies,
  * watches and credentials. inspect_conn_memory() returns the part that closing

@@ -19,6 +19,7 @@
 #include "server/config/config.h"
 #include "server/config/memory.h"
 #include "server/config/sharing.h"
+#include "server/disk/archive.h"
 #include "server/import/files/directory.h"
 #include "server/log/audit.h"
 #include "server/maintenance/own_data.h"
@@ -378,6 +379,7 @@ int boot_open(const struct config *config, struct membership *membership,
     struct buf members_text = {0}, own_address = {0}, password = {0};
     struct buf shared = {0}, import_dir = {0};
     const struct server_line *standalone_line = NULL;
+    struct archive_counts archive;
     struct start_plan plan;
     int err = 0;
 
@@ -416,6 +418,8 @@ int boot_open(const struct config *config, struct membership *membership,
     config_format_shared(config, standalone_line, &shared);
     settings.shared_settings = buf_bytes(&shared);
     settings.known_id_max = membership_highest_known_id(config);
+    archive_get_counts(&archive);
+    settings.backup_time_ms = archive.backup_time_ms;
     format_import_dir(config, *store, &import_dir);
     settings.import_dir = buf_bytes(&import_dir);
     settings.applying_zxid =

@@ -3,6 +3,7 @@
 #include "server/disk/archive.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,10 +15,17 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/parse.h"
 #include "base/portable.h"
+#include "base/text_file.h"
 #include "io/thread.h"
 #include "server/config/config.h"
+#include "server/replace_file.h"
 #include "store/archive.h"
+
+/* The file in dataDir that keeps the times of the last loss and of the last
+ * backup, so that a restart neither hides a gap nor reports it again. */
+#define TIMES_FILE "archive-times"
 
 enum {
     POLL_INTERVAL_MS = 1000,
@@ -29,6 +37,7 @@ enum {
     STALL_MS = 120000,
     EXPIRE_EVERY_S = 3600,
     DAY_S = 86400,
+    TIMES_FILE_MAX = 64,
 };
 
 static struct {
@@ -40,7 +49,8 @@ static struct {
     bool stopping;    /* protected by the mutex */
     char failure[80]; /* protected by the mutex; see archive_counts */
     atomic_uint_fast64_t waiting, lost;
-    atomic_int_fast64_t lost_time_ms;
+    atomic_int_fast64_t lost_time_ms, backup_time_ms;
+    int64_t saved_lost_ms, saved_backup_ms; /* the contents of TIMES_FILE */
     atomic_int_fast64_t progress_ms; /* when the last operation returned */
 } state = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
@@ -96,9 +106,61 @@ static int check_directory(struct archive *archive)
     return err;
 }
 
+/* Parses the next field of TIMES_FILE. Returns 0 if it is invalid. */
+static int64_t parse_time(struct slice *text)
+{
+    uint64_t ms;
+
+    return parse_uint(slice_trim(parse_field(text, ' ')), 10, INT64_MAX, &ms)
+               ? (int64_t)ms
+               : 0;
+}
+
+static void load_times(void)
+{
+    char *path = text_printf("%s/" TIMES_FILE, state.config->data_dir);
+    struct buf bytes = {0};
+
+    if (text_file_read_raw(path, TIMES_FILE_MAX, &bytes) == 0) {
+        struct slice text = buf_bytes(&bytes);
+
+        state.saved_lost_ms = parse_time(&text);
+        state.saved_backup_ms = parse_time(&text);
+        atomic_store(&state.lost_time_ms, state.saved_lost_ms);
+        atomic_store(&state.backup_time_ms, state.saved_backup_ms);
+    }
+    buf_deinit(&bytes);
+    mem_free(path);
+}
+
+/* Writes TIMES_FILE if it is outdated. After a failure, the next poll tries
+ * again. */
+static void save_times(void)
+{
+    const struct stat like = {
+        .st_mode = 0644, .st_uid = geteuid(), .st_gid = getegid()};
+    int64_t lost_ms = atomic_load(&state.lost_time_ms);
+    int64_t backup_ms = atomic_load(&state.backup_time_ms);
+    struct buf text = {0};
+    char *path;
+
+    if (lost_ms == state.saved_lost_ms && backup_ms == state.saved_backup_ms) {
+        return;
+    }
+    path = text_printf("%s/" TIMES_FILE, state.config->data_dir);
+    buf_printf(&text, "%" PRId64 " %" PRId64 "\n", lost_ms, backup_ms);
+    if (replace_file(path, &text, &like) == 0) {
+        state.saved_lost_ms = lost_ms;
+        state.saved_backup_ms = backup_ms;
+    }
+    buf_deinit(&text);
+    mem_free(path);
+}
+
 static void record_loss(void)
 {
     atomic_store(&state.lost_time_ms, clock_wall_ms());
+    save_times();
     atomic_fetch_add(&state.lost, 1);
 }
 
@@ -179,7 +241,9 @@ static void *archive_thread_main(void *arg)
         }
         record_result(&archive, err);
         delete_expired_files(&archive, &expired_s);
+        save_times();
     } while (!wait_for_stop());
+    save_times();
     return NULL;
 }
 
@@ -191,6 +255,7 @@ void archive_start(const struct config *config)
     state.on = true;
     state.stopping = false;
     state.config = config;
+    load_times();
     atomic_store(&state.progress_ms, clock_monotonic_ms());
     CHECK(portable_cond_init_monotonic(&state.stop) == 0);
     thread_start(&state.thread, archive_thread_main, NULL);
@@ -210,6 +275,13 @@ void archive_stop(void)
     state.on = false;
 }
 
+void archive_note_backup(int64_t time_ms)
+{
+    if (time_ms > atomic_load(&state.backup_time_ms)) {
+        atomic_store(&state.backup_time_ms, time_ms);
+    }
+}
+
 void archive_get_counts(struct archive_counts *counts)
 {
     bool stalled =
@@ -220,6 +292,7 @@ void archive_get_counts(struct archive_counts *counts)
     counts->waiting = atomic_load(&state.waiting);
     counts->lost = atomic_load(&state.lost);
     counts->lost_time_ms = atomic_load(&state.lost_time_ms);
+    counts->backup_time_ms = atomic_load(&state.backup_time_ms);
     CHECK(pthread_mutex_lock(&state.mutex) == 0);
     (void)snprintf(counts->failure, sizeof(counts->failure), "%s",
                    stalled ? "archiveDir is not responding" : state.failure);

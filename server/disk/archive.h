@@ -14,12 +14,18 @@ struct config;
 void archive_start(const struct config *config);
 void archive_stop(void);
 
+/* Records when the latest backup that this server has sent began. The archive
+ * thread saves the time. Only the event loop's thread may call this. */
+void archive_note_backup(int64_t time_ms);
+
 struct archive_counts {
     bool on;
     uint64_t waiting; /* log segments that are not archived yet */
     /* segments skipped as corrupt, or after prolonged archive failures */
     uint64_t lost;
-    int64_t lost_time_ms; /* the wall-clock time of the last loss, or 0 */
+    /* The wall-clock times of the last loss and of the last backup, or 0. With
+     * archiveDir, they survive a restart. */
+    int64_t lost_time_ms, backup_time_ms;
     /* why archiving fails, without any path, or "" if it works */
     char failure[80];
 };

@@ -23,6 +23,7 @@
 #include "server/boot.h"
 #include "server/clients/clients.h"
 #include "server/config/config.h"
+#include "server/disk/archive.h"
 #include "server/disk/disk.h"
 #include "server/disk/history_thread.h"
 #include "server/log/event_log.h"
@@ -283,6 +284,8 @@ static void on_disk_done(void *arg, struct store_result *results, size_t count)
         loop_input(loop, &input);
         store_result_release_blobs(&results[i]);
     }
+    /* A backup ends with the result of its last read. */
+    archive_note_backup(inspect_backup_time_ms(loop->replica));
 }
 
 static bool charge_subscriptions(struct loop *loop, uint64_t id, size_t bytes)

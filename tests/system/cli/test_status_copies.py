@@ -81,12 +81,18 @@ def test_a_gap_fails_the_status_until_the_next_backup() -> None:
                      and server.metrics()['zk_archive_lost'] != '0', 'a gap',
                      60)
         archive.mkdir()
+        server.stop()
+        server.start().wait_serving()
         assert 'has a gap' in server.corral('status', '--wait', '1m')
         assert 'take a new backup' in server.corral('status', status=1)
         assert status(server)['archive_gap']
         other.corral('backup', backup)
         assert 'gap' not in server.corral('-s', e.hosts, 'status')
         server.corral('backup', backup)
+        expect_archive(server, '')
+        server.stop()
+        server.start().wait_serving()
+        assert 'gap' not in server.corral('status', '--wait', '1m')
         expect_archive(server, '')
 
 
