@@ -8,6 +8,7 @@ static void store_grant(uint8_t *to, struct history_grant grant)
 {
     bytes_store64(to, grant.start);
     bytes_store64(to + 8, grant.proof);
+    bytes_store16(to + 16, grant.address);
 }
 
 struct slice history_grant_encode(struct history_grant grant,
@@ -25,7 +26,8 @@ struct history_grant history_grant_decode(struct slice bytes)
         return (struct history_grant){0};
     }
     return (struct history_grant){bytes_load64(bytes.ptr),
-                                  bytes_load64(bytes.ptr + 8)};
+                                  bytes_load64(bytes.ptr + 8),
+                                  bytes_load16(bytes.ptr + 16)};
 }
 
 struct slice

@@ -188,8 +188,10 @@ struct history_grant {
     /* A hash of the client's certificate name in the upper 16 bits, and an HMAC
      * in the others. */
     uint64_t proof;
+    /* A hash of the IP address from which the subscription began. */
+    uint16_t address;
 };
-#define HISTORY_GRANT_SIZE ((size_t)16)
+#define HISTORY_GRANT_SIZE ((size_t)18)
 
 /* The `subscription` field, which accompanies every query of a change feed. */
 struct history_subscription {

@@ -15,10 +15,11 @@
  * In the cursors of releases up to 0.4.0, NAMES also covers the passwords.
  *
  * Once a server has issued a grant (proto/history.h), the cursor has the form
- * CLUSTER EPOCH PASSWORDS NAMES START PROOF-ZXID, without the spaces and with
- * no field omitted. CLUSTER is cut to eight digits, so that the part before the
- * hyphen has the 64 digits that release 0.7.0 accepts. That release takes them
- * for the ID of another ensemble, and tells the subscriber to reload. */
+ * CLUSTER ADDRESS EPOCH PASSWORDS NAMES START PROOF-ZXID, without the spaces
+ * and with no field omitted. CLUSTER is cut to four digits, so that the part
+ * before the hyphen has the 64 digits that release 0.7.0 accepts. That release
+ * takes them for the ID of another ensemble, and tells the subscriber to
+ * reload. */
 #include "client-lib/history/feed.h"
 
 #include <inttypes.h>
@@ -37,8 +38,8 @@
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
 enum { CLUSTER_DIGITS = 2 * CLUSTER_ID_SIZE, EPOCH_DIGITS = 16 };
-enum { SHORT_CLUSTER_DIGITS = 8, GRANT_FIELD_DIGITS = 16 };
-_Static_assert(SHORT_CLUSTER_DIGITS + EPOCH_DIGITS + 2 * TAG_DIGITS +
+enum { SHORT_CLUSTER_DIGITS = 4, GRANT_FIELD_DIGITS = 16 };
+_Static_assert(SHORT_CLUSTER_DIGITS + EPOCH_DIGITS + 3 * TAG_DIGITS +
                        2 * GRANT_FIELD_DIGITS ==
                    CLUSTER_DIGITS_MAX,
                "a cursor with a grant is recognized by its length");
@@ -158,6 +159,7 @@ static void parse_cursor_with_grant(struct feed *feed, const char *cursor)
 {
     memcpy(feed->cluster, cursor, SHORT_CLUSTER_DIGITS);
     cursor += SHORT_CLUSTER_DIGITS;
+    feed->grant.address = (uint16_t)take_hex_field(&cursor, TAG_DIGITS);
     feed->epoch_tag = take_hex_field(&cursor, EPOCH_DIGITS);
     feed->passwords_tag = (uint16_t)take_hex_field(&cursor, TAG_DIGITS);
     feed->tag = (uint16_t)take_hex_field(&cursor, TAG_DIGITS);
@@ -286,9 +288,10 @@ static void format_cursor_without_grant(struct feed *feed)
 static void format_cursor_with_grant(struct feed *feed)
 {
     (void)snprintf(feed->id, sizeof(feed->id),
-                   "%.*s%016" PRIx64 "%04x%04x%016" PRIx64 "%016" PRIx64
+                   "%.*s%04x%016" PRIx64 "%04x%04x%016" PRIx64 "%016" PRIx64
                    "-%016" PRIx64,
-                   (int)SHORT_CLUSTER_DIGITS, feed->cluster, feed->epoch_tag,
+                   (int)SHORT_CLUSTER_DIGITS, feed->cluster,
+                   (unsigned)feed->grant.address, feed->epoch_tag,
                    (unsigned)feed->passwords_tag, (unsigned)feed->names_tag,
                    feed->grant.start, feed->grant.proof, (uint64_t)feed->zxid);
 }

@@ -97,12 +97,25 @@ static uint16_t certificate_tag(const struct history_client_query *question)
     return (uint16_t)crc;
 }
 
+uint16_t cursor_tags_hash_address(const struct history_client_query *question)
+{
+    uint32_t crc = 0;
+
+    for (size_t i = 0; i < question->auth_count; i++) {
+        if (slice_equal_text(question->auth[i].scheme, "ip")) {
+            crc = crc32c(crc, question->auth[i].id);
+        }
+    }
+    return (uint16_t)crc;
+}
+
 struct history_grant
 cursor_tags_make_grant(const struct history_client_query *question,
                        struct slice path, zxid_t start)
 {
-    struct history_grant grant = {start, (uint64_t)certificate_tag(question)
-                                             << GRANT_MAC_BITS};
+    struct history_grant grant = {.start = start,
+                                  .proof = (uint64_t)certificate_tag(question)
+                                           << GRANT_MAC_BITS};
     uint64_t tag = epoch_table_find_tag(question->epochs, start);
     /* This message is longer than those of write_keyed_table(), so the epoch
      * tables in a reply cannot supply a proof. */

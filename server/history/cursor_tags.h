@@ -16,6 +16,8 @@ void cursor_tags_add(const struct history_client_query *question,
                      zxid_t since_zxid, struct arena *arena,
                      struct zk_history_response *response);
 
+/* Returns the hash of the client's IP address for history_grant.address. */
+uint16_t cursor_tags_hash_address(const struct history_client_query *question);
 /* Returns the grant that proves that the client has been following the path
  * since `start`. The grant proves nothing if the server has no key for the
  * epoch of `start`. */

@@ -411,6 +411,11 @@ bool history_answer_query(struct history *history,
 
     query_context_init(&query, &history->sources, question);
     dispatch_query(history, &query);
+    if (query.address_matters) {
+        set_rejection(&query, ZK_HISTORY_UNKNOWN,
+                      "the subscription began at another IP address and an ACL "
+                      "uses the ip scheme, so continuing could skip changes");
+    }
     refuse_partial_view(&query);
     if (query.awaited != NULL && !query.awaits_summary) {
         /* The summary provides the total for the progress. The zxids alone do

@@ -143,6 +143,24 @@ bool query_exceeds_work_limit(struct query_context *query, unsigned pages)
     return query_total_work(query) > pages * PAGE_WORK;
 }
 
+/* Returns true if the client's IP address decides whether the ACL lets the
+ * client read. */
+static bool read_depends_on_address(const struct history_client_query *question,
+                                    const struct zk_acl *acl, size_t count)
+{
+    bool depends = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (slice_equal_text(acl[i].id.scheme, "ip")) {
+            depends |= (acl[i].perms & ZK_PERM_READ) != 0;
+        } else if (acl_allows(&acl[i], 1, ZK_PERM_READ, question->auth,
+                              question->auth_count)) {
+            return false;
+        }
+    }
+    return depends;
+}
+
 bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                       size_t count, enum zk_perm perm)
 {
@@ -151,6 +169,8 @@ bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
     query->work += WORK_PER_BUDGET_UNIT *
                    acl_check_cost(count, acl_stored_bytes(acl, count),
                                   question->auth_count);
+    query->address_matters |= query->address_changed && perm == ZK_PERM_READ &&
+                              read_depends_on_address(question, acl, count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }
 

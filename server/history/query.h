@@ -99,6 +99,11 @@ struct query_context {
     /* The zxid since which the client is known to have been following the
      * requested path, or ZK_HISTORY_NOW. */
     zxid_t followed_since;
+    /* True if the client's subscription began at another IP address. */
+    bool address_changed;
+    /* True if an ACL may therefore have given another result at that address.
+     */
+    bool address_matters;
     struct arena *arena;
     struct zk_history_entry *entries;
     size_t entries_capacity, bytes;
@@ -260,9 +265,9 @@ void page_set_cursor(struct query_context *query,
 
 /* ---- query_subscription.c */
 
-/* Sets query->followed_since, and adds a renewed grant to the response if the
- * request has a subscription. Returns false if the subscription belongs to
- * other credentials. */
+/* Sets query->followed_since and query->address_changed, and adds a renewed
+ * grant to the response if the request has a subscription. Returns false if the
+ * subscription belongs to other credentials. */
 bool query_accept_subscription(struct query_context *query);
 
 /* ---- query_log.c, query_state.c, query_changes.c */

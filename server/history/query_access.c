@@ -168,8 +168,8 @@ bool access_allowed_then_and_now(struct query_context *query,
                                  const struct historical_node *node,
                                  enum zk_perm perm)
 {
-    return access_allowed_by_acl(query, ref.chapter, node->acl, perm) &&
-           access_allowed_by_fences(query, ref, perm) &&
+    return access_allowed_by_fences(query, ref, perm) &&
+           access_allowed_by_acl(query, ref.chapter, node->acl, perm) &&
            access_allowed_now(query, ref.path, perm) &&
            acl_at_deletion_allows(query, ref, node->czxid, perm);
 }

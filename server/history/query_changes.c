@@ -51,20 +51,22 @@ static bool report_change(struct query_context *query, struct node_ref ref,
 {
     bool removes =
         change.kind == ZK_HISTORY_DELETED || change.kind == ZK_HISTORY_EXPIRED;
-    bool reads = access_allowed_by_acl(query, ref.chapter, change.node.acl,
-                                       ZK_PERM_READ);
-    bool read = change.kind != ZK_HISTORY_ACL_SET
-                    ? reads
-                    : access_allowed_by_acl(query, ref.chapter,
-                                            change.acl_before, ZK_PERM_READ);
-    bool readable;
+    bool read, reads, readable;
 
-    /* Skip the change if the client could read the znode neither before nor
-     * after it, or if a subtree ACL denied access before the transaction. If
+    /* Skip the change if a subtree ACL denied access before the transaction. If
      * the transaction lifts that restriction, an APPEARED entry covers the
-     * change. */
-    if ((!read && !reads) ||
-        !access_allowed_by_fences(query, ref_before_txn(ref), ZK_PERM_READ)) {
+     * change. This check is first, so that the ACL of a hidden znode cannot set
+     * query->address_matters. */
+    if (!access_allowed_by_fences(query, ref_before_txn(ref), ZK_PERM_READ)) {
+        return true;
+    }
+    reads = access_allowed_by_acl(query, ref.chapter, change.node.acl,
+                                  ZK_PERM_READ);
+    read = change.kind != ZK_HISTORY_ACL_SET
+               ? reads
+               : access_allowed_by_acl(query, ref.chapter, change.acl_before,
+                                       ZK_PERM_READ);
+    if (!read && !reads) {
         return true;
     }
     if (read != reads) {

@@ -57,6 +57,7 @@ bool query_accept_subscription(struct query_context *query)
         history_subscription_decode(request->subscription);
     struct slice path = request->path;
     zxid_t since = ZK_HISTORY_NOW;
+    uint16_t address = cursor_tags_hash_address(question);
 
     if (cursor_tags_certificate_differs(question, subscription.grant)) {
         return false;
@@ -71,14 +72,20 @@ bool query_accept_subscription(struct query_context *query)
         since = earlier(since, subscription.grant.start);
     }
     query->followed_since = since;
+    query->address_changed =
+        subscription.grant.start != 0 && subscription.grant.address != address;
     /* Move the start up to the subscriber's position, so that the grant's key
      * stays recent and a leaked cursor reveals as little as possible. */
     if (request->subscription.len > 0) {
-        query->response.grant = history_grant_encode(
-            cursor_tags_make_grant(
-                question, path,
-                earlier(question->now, later(since, request->zxid))),
-            query->arena);
+        struct history_grant grant = cursor_tags_make_grant(
+            question, path,
+            earlier(question->now, later(since, request->zxid)));
+
+        /* Keep the first address, because it has determined which znodes the
+         * subscriber knows. */
+        grant.address =
+            query->address_changed ? subscription.grant.address : address;
+        query->response.grant = history_grant_encode(grant, query->arena);
     }
     return true;
 }

@@ -26,7 +26,7 @@ Request = Tuple[str, Fields]
 READS_PAST = 'administrators=ip:127.0.0.1\n'
 
 
-def subscription(grant: bytes = bytes(16)) -> bytes:
+def subscription(grant: bytes = bytes(18)) -> bytes:
     """Returns a request's subscription, which relies on the grant alone."""
     return grant + struct.pack('>qi', NOW, 0)
 

@@ -27,8 +27,10 @@ class Proxy:
     discards what the client sends. allow() ends both refuse() and hold()."""
 
     def __init__(self, target: Tuple[str, int],
-                 address: Tuple[str, int] = ('127.0.0.1', 0)) -> None:
+                 address: Tuple[str, int] = ('127.0.0.1', 0),
+                 source: Optional[str] = None) -> None:
         self.target = target
+        self.source = None if source is None else (source, 0)
         self.listener = socket.create_server(
             address,
             family=socket.AF_INET6 if ':' in address[0] else socket.AF_INET)
@@ -95,7 +97,7 @@ class Proxy:
 
     def _serve(self, client: socket.socket) -> None:
         try:
-            server = socket.create_connection(self.target, 30)
+            server = socket.create_connection(self.target, 30, self.source)
         except OSError:
             client.close()
             return

@@ -148,7 +148,8 @@ static void run_cursor(char *text)
 
             append_hex(&again, history_grant_encode(grant, arena));
             CHECK(query.cluster == NULL &&
-                  strncmp(text + 32, buf_text(&again), 32) == 0);
+                  strncmp(text + 32, buf_text(&again), 32) == 0 &&
+                  strncmp(text + 4, buf_text(&again) + 32, 4) == 0);
         } else {
             check_cursor_without_grant(text, query.cluster);
         }

@@ -22,6 +22,7 @@ from harness.corral_web import Web
 from harness.ensemble import Ensemble, Member
 from harness.fenced import hashed
 from harness.programs import BUILD, CORRAL
+from harness.proxy import Proxy
 from harness.tls_dir import certificates, tls_ensemble
 
 NO_AUTH = 6  # the exit status
@@ -289,6 +290,34 @@ def test_other_identities_require_a_reload() -> None:
             for second in options:
                 cli('subscribe', '--once', *second, '--from', cursor, '/',
                     status=0 if first == second else UNKNOWN)
+
+
+def test_another_address_requires_a_reload_only_under_ip_acls() -> None:
+    with CorralServer() as server, contextlib.closing(
+            Proxy(server.address, source='127.0.0.2')) as proxy:
+        here, moved = Cli(server.hosts), Cli(proxy.hosts)
+        here('create', '/app')
+        here('create', '/app/shared', '', 'world:anyone:r,ip:127.0.0.1:cdrwa')
+        for path in '/app/local', '/other', '/app/hidden':
+            here('create', path, '', 'ip:127.0.0.1:cdrwa')
+        operator(server, 'subtree-acl', 'set', '/app/hidden',
+                 'digest:%s:cdrwa' % hashed(ANNA))
+        cursor = last_id(once(here, '/app'))
+        for path in '/app', '/app/shared', '/other':
+            write(here, path, 'a')
+        write(login(server.hosts, ANNA), '/app/hidden', 'b')
+        events = once(moved, '--from', cursor, '/app')
+        equal(values(events), ['a', 'a'])
+        write(here, '/app/local', 'c')
+        for start in cursor, last_id(events):
+            status, _, error = moved.result('subscribe', '--once', '--from',
+                                            start, '/app')
+            assert status == UNKNOWN and b'another IP address' in error, error
+            equal(values(once(here, '--from', start, '/app'))[-1], 'c')
+        cursor = last_id(once(moved, '--state', '/app'))
+        write(here, '/app/local', 'd')
+        equal(values(once(moved, '--from', cursor, '/app')), [])
+        here('subscribe', '--once', '--from', cursor, '/app', status=UNKNOWN)
 
 
 def test_a_certificate_is_an_identity_for_the_past_and_for_cursors() -> None:
