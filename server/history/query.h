@@ -101,8 +101,7 @@ struct query_context {
     zxid_t followed_since;
     /* True if the client's subscription began at another IP address. */
     bool address_changed;
-    /* True if an ACL may therefore have given another result at that address.
-     */
+    /* True if an ACL may have given another result at that address. */
     bool address_matters;
     struct arena *arena;
     struct zk_history_entry *entries;
