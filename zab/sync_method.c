@@ -65,8 +65,7 @@ static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
  * change without an election, a learner that was already synchronized simply
  * continues from the last proposal sent to it. */
 void sync_choose_method(struct zab *zab, size_t peer,
-                        const struct peer_msg *ack_epoch,
-                        struct zab_effects *effects)
+                        const struct peer_msg *ack_epoch)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
@@ -87,10 +86,5 @@ void sync_choose_method(struct zab *zab, size_t peer,
             learner->snap.needed ? zab->log.checkpoint : common;
         learner->sync.acked = learner->sync.sent;
         learner->sync.batch_start = learner->sync.sent;
-    }
-    /* Wait for discovery to finish, because no learner's log may be truncated
-     * before a quorum has promised our epoch. */
-    if (zab->phase != ZAB_PHASE_DISCOVERY) {
-        sync_start(zab, peer, effects);
     }
 }

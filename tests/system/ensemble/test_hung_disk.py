@@ -56,7 +56,8 @@ def metric(member: Member, name: str) -> int:
 
 def is_ready(member: Member) -> bool:
     """Runs the readiness probe of the Helm chart."""
-    url = 'http://%s:%d/readyz?exclude=disk' % (member.host, member.http_port())
+    url = 'http://%s:%d/readyz?exclude=disk' % (member.host,
+                                                member.http_port())
     try:
         with urllib.request.urlopen(url, timeout=20):
             return True
