@@ -1,10 +1,10 @@
 /* The ACL tab of a znode, and the ACL editor that it shares with
  * fences.js. */
 import { api, apiPath } from "./api.js";
-import { messageOf, runAndReportErrors, showToast } from "./dialogs.js";
+import { runAndReportErrors, showToast } from "./dialogs.js";
 import { button, h, labelCells, setChildren } from "./dom.js";
+import { Panel } from "./panel.js";
 import { escapeInvisible, fromBase64 } from "./text.js";
-import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Permission} Permission */
 
@@ -20,37 +20,30 @@ const HINT = "This ACL applies only to this znode and is not inherited by its "
     + `children. ${ACL_HELP} A digest ID has the form USER:HASH.`;
 
 /**
- * Loads the ACL of a znode and returns a panel for editing it.
+ * Returns a panel that shows and edits the ACL of a znode.
  * @param {string} path
- * @returns {Promise<HTMLElement>}
  */
-export async function accessPanel(path) {
-    const element = h("div", { class: "access" });
-    const panel = { element };
-    const load = async () => {
-        unsaved.remove(panel);
-        try {
-            const { acl, tag } = await api.getWithEtag(apiPath("acl", path));
-            const save = async () => {
-                await api.call(apiPath("acl", path), { method: "PUT", tag,
-                    body: JSON.stringify(acl) });
-                showToast("ACL saved.");
-                await load();
-            };
+export function accessPanel(path) {
+    /** @type {Panel} */
+    const panel = new Panel(path, "acl", async (signal) => {
+        const { acl, stat, tag } = await api.getWithEtag(apiPath("acl", path), { signal });
+        const save = async () => {
+            await api.call(apiPath("acl", path), { method: "PUT", tag,
+                body: JSON.stringify(acl) });
+            showToast("ACL saved.");
+            await panel.reset();
+        };
 
-            setChildren(element,
-                aclEditor(acl, { note: () => unsaved.add(path, "acl", panel), buttons: [
-                button(null, "Save", () => runAndReportErrors(save),
-                    { class: "primary" }),
-                button(null, "Cancel", () => runAndReportErrors(load)),
-            ] }), h("p", { class: "hint" }, HINT));
-        } catch (error) {
-            setChildren(element, h("p", { class: "empty" }, messageOf(error)));
-        }
-    };
+        panel.drawForm(`${stat.czxid} ${stat.aversion}`, () => [
+            aclEditor(acl, { note: () => panel.markEdited(), buttons: [
+                button(null, "Save", () => runAndReportErrors(save), { class: "primary" }),
+                button(null, "Cancel", () => panel.reset())] }),
+            h("p", { class: "hint" }, HINT)]);
+    });
 
-    await load();
-    return element;
+    panel.element.classList.add("access");
+    panel.reset();
+    return panel.element;
 }
 
 /**

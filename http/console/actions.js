@@ -7,6 +7,7 @@ import { createWithFences, escapesHiddenFence } from "./copy_fences.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
+import { keepLineEndings, storedText } from "./shown.js";
 import { escapeInvisible, pluralize } from "./text.js";
 
 /**
@@ -23,13 +24,13 @@ export function createNode(parent) {
             ttl: "TTL (deleted after one hour without changes or children)" }),
         h("label", { class: "check" }, h("input", { type: "checkbox",
             name: "sequential" }), "Sequential (append a sequence number to the name)"),
-        h("label", {}, h("span", {}, "Data"), h("textarea", { name: "data",
-            rows: 4, spellcheck: "false" })),
+        h("label", {}, h("span", {}, "Data"), keepLineEndings(h("textarea",
+            { name: "data", rows: 4, spellcheck: "false" }))),
     ], "Create", async (form) => {
         const kind = formValue(form, "kind");
         const made = await api.json(apiPath("node",
             join(parent, formValue(form, "name"))), { method: "POST",
-            body: formValue(form, "data"), query: {
+            body: storedText(form.data), query: {
                 container: kind === "container",
                 ttl: kind === "ttl" && 3600000,
                 sequential: formValue(form, "sequential") !== "",

@@ -1,5 +1,8 @@
 /* Client for the HTTP API (docs/reference/http-api.md). It holds the state that all pages
  * share: the CSRF token, the credentials and the selected ensemble. */
+import { ApiError, readLines, readText, request } from "./request.js";
+
+export { ApiError };
 
 /**
  * @typedef {object} Stat
@@ -21,22 +24,6 @@
 /** @typedef {{name: string, servers: string}} Ensemble */
 /** @typedef {{user: string, password: string, kind?: string}} Login */
 
-/** An error response from the API, or a failure to reach the server. */
-export class ApiError extends Error {
-    /**
-     * @param {number} status the HTTP status, or 0 if there was no response
-     * @param {string} name the error code, such as "NO_NODE"
-     * @param {string} message
-     * @param {boolean} [partial] true if a part of the request was applied
-     */
-    constructor(status, name, message, partial = false) {
-        super(message);
-        this.status = status;
-        this.partial = partial;
-        this.name = name;
-    }
-}
-
 /**
  * Returns true if a request failed because the servers are unavailable.
  * @param {unknown} error
@@ -53,9 +40,25 @@ export function isForbidden(error) {
     return error instanceof ApiError && error.name === "NO_AUTH";
 }
 
-/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal, login?: Login | null}} Options */
+/** @typedef {{method?: string, query?: Record<string, string | number | boolean>, body?: BodyInit, tag?: string, signal?: AbortSignal, login?: Login | null, timeout?: number}} Options */
 
 const LOGIN = "corral-login";
+// How long a request may receive nothing before it fails. A write needs time
+// for its upload, and a traversal of a subtree or of the history can be silent
+// while it makes progress.
+const READ_MS = 15000, WRITE_MS = 60000, TRAVERSAL_MS = 600000;
+const TRAVERSALS = ["count", "diff", "du", "export", "find", "revert", "tree",
+    "undelete", "undo"];
+
+/**
+ * Returns the default timeout of a request.
+ * @param {string} call
+ * @param {string} method
+ */
+function timeoutOf(call, method) {
+    return TRAVERSALS.includes(call.split("/")[1]) ? TRAVERSAL_MS
+        : method === "GET" ? READ_MS : WRITE_MS;
+}
 
 class Api {
     constructor() {
@@ -124,7 +127,7 @@ class Api {
     async call(call, options = {}, again = false) {
         const query = new URLSearchParams();
         const headers = this.headers(options.login);
-        let response;
+        const { method = "GET", body, signal } = options;
 
         for (const [name, value] of Object.entries(options.query ?? {})) {
             if (value !== false) {
@@ -138,17 +141,9 @@ class Api {
             /* Apply the write only if the resource still has this ETag. */
             headers["If-Match"] = options.tag;
         }
-        try {
-            response = await fetch(`v1${call}?${query}`,
-                { method: options.method ?? "GET", headers,
-                    body: options.body, signal: options.signal });
-        } catch (error) {
-            if (options.signal?.aborted) {
-                throw error;
-            }
-            throw new ApiError(0, "NO_ANSWER",
-                "cannot reach the server that hosts this console");
-        }
+        const response = await request(`v1${call}?${query}`,
+            { method, headers, body, signal }, options.timeout ?? timeoutOf(call, method));
+
         if (response.ok) {
             return response;
         }
@@ -185,18 +180,19 @@ class Api {
     async json(call, options) {
         const response = await this.call(call, options);
 
-        return response.status === 204 ? null : response.json();
+        return response.status === 204 ? null : JSON.parse(await readText(response));
     }
 
     /**
      * Fetches a JSON resource and adds its ETag as the property "tag", for use
      * in a later conditional write.
      * @param {string} call
+     * @param {Options} [options]
      */
-    async getWithEtag(call) {
-        const response = await this.call(call);
+    async getWithEtag(call, options) {
+        const response = await this.call(call, options);
 
-        return { ...await response.json(), tag: response.headers.get("ETag") };
+        return { ...JSON.parse(await readText(response)), tag: response.headers.get("ETag") };
     }
 
     /**
@@ -225,35 +221,6 @@ async function parseApiError(response) {
     } catch {
         return new ApiError(response.status, "HTTP",
             `the request failed with HTTP status ${response.status}`);
-    }
-}
-
-/**
- * Yields the lines of a response body as they arrive.
- * @param {Response} response
- * @returns {AsyncGenerator<string>}
- */
-export async function* readLines(response) {
-    const reader = /** @type {ReadableStream<Uint8Array>} */ (response.body)
-        .getReader();
-    const decoder = new TextDecoder();
-    let rest = "";
-
-    try {
-        for (;;) {
-            const { done, value } = await reader.read();
-
-            if (done) {
-                return;
-            }
-            const lines = (rest + decoder.decode(value, { stream: true }))
-                .split("\n");
-
-            rest = /** @type {string} */ (lines.pop());
-            yield* lines;
-        }
-    } finally {
-        await reader.cancel().catch(() => { });
     }
 }
 

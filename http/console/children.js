@@ -10,6 +10,7 @@ import { menu } from "./menu.js";
 import { Rows } from "./rows.js";
 import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
     from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {import("./api.js").ChildNode} ChildNode */
 /** @typedef {"name" | "bytes" | "children" | "mtime" | "owner"} Column */
@@ -18,8 +19,6 @@ import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
 const ROW = 32, ROW_NARROW = 44;
 // The size of a page. Only the first page is loaded unless the user asks for all.
 const PAGE = 10000;
-// The pause after a reload, as a multiple of the time that the reload took.
-const PAUSE_FACTOR = 5;
 // The filter field is hidden if there are fewer children than this.
 const FILTER_FROM = 12;
 
@@ -64,7 +63,6 @@ export class Children {
         this.shown = [];
         this.left = 0;
         this.loadsAll = false;
-        this.loads = 0; // Identifies the latest load.
         /** @type {Column} */
         this.column = "name";
         this.down = false;
@@ -74,9 +72,10 @@ export class Children {
          */
         this.chosen = new Set();
         this.height = isNarrow() ? ROW_NARROW : ROW;
-        this.timer = 0;
-        // The znode's pzxid when the latest reload was requested.
-        this.pzxid = NaN;
+        // Identify what the list and the bar display. Unchanged parts are not
+        // redrawn, because that would move the focus and close menus.
+        this.listDrawn = "";
+        this.barDrawn = "";
         this.rows = new Rows(this.height, (index) => this.renderRow(this.shown[index]),
             { class: "children" });
         this.head = h("div", { class: "row head", role: "row" });
@@ -88,53 +87,38 @@ export class Children {
         this.list = h("div", { class: "child-list" }, this.bar, this.head,
             this.rows.element, this.note);
         this.element = h("div", {}, this.line.element, this.list);
+        this.updater = new Updater(this.element, (signal) => this.load(signal),
+            { paced: true, fail: (error) => {
+                this.all = [];
+                this.listDrawn = "";
+                this.draw();
+                setChildren(this.note, messageOf(error));
+            } });
     }
 
-    /** Schedules a reload. Reloads are rate-limited, so that a large list
-     * that changes constantly causes little load. */
-    refresh() {
-        if (this.timer === 0) {
-            this.timer = window.setTimeout(async () => {
-                const began = Date.now(), { pzxid } = this;
+    /** @param {AbortSignal} signal */
+    async load(signal) {
+        /** @type {ChildNode[]} */
+        let children = [];
+        let page;
 
-                await this.load();
-                this.timer = window.setTimeout(() => {
-                    this.timer = 0;
-                    if (this.pzxid !== pzxid) {
-                        /* The children changed during the reload or the pause. */
-                        this.refresh();
-                    }
-                }, PAUSE_FACTOR * (Date.now() - began));
-            }, 0);
-        }
-    }
+        do {
+            page = await api.json(apiPath("children", this.path), { signal, query:
+                { stat: true, limit: PAGE, after: children[children.length - 1]?.name ?? false } });
+            children = children.concat(page.children);
+        } while (this.loadsAll && page.left > 0 && page.children.length > 0);
+        /* Include the current minute, because the rows display ages. */
+        const wanted = JSON.stringify([children, page.left, new Date().getMinutes()]);
 
-    async load() {
-        const load = ++this.loads;
-
-        try {
-            /** @type {ChildNode[]} */
-            let children = [];
-            let page;
-
-            do {
-                page = await api.json(apiPath("children", this.path), { query: { stat: true,
-                    limit: PAGE, after: children[children.length - 1]?.name ?? false } });
-                if (load !== this.loads) {
-                    return;
-                }
-                children = children.concat(page.children);
-            } while (this.loadsAll && page.left > 0 && page.children.length > 0);
+        if (wanted !== this.listDrawn) {
             const names = new Set(children.map(({ name }) => name));
 
-            this.chosen.forEach((name) =>
-                names.has(name) || this.chosen.delete(name));
+            this.chosen.forEach((name) => names.has(name) || this.chosen.delete(name));
+            this.listDrawn = wanted;
             this.all = children;
             this.left = page.left;
             this.draw();
             this.line.show([...names]);
-        } catch (error) {
-            setChildren(this.note, messageOf(error));
         }
     }
 
@@ -176,7 +160,7 @@ export class Children {
         } children by name. `, button(null, "Load all", () => {
             this.loadsAll = true;
             setChildren(this.note, "Loading…");
-            this.load();
+            this.updater.refresh();
         })];
     }
 
@@ -193,6 +177,10 @@ export class Children {
             this.bar.prepend(this.filter);
         }
         this.filter.hidden = this.all.length < FILTER_FROM;
+        if (this.barDrawn === JSON.stringify(paths)) {
+            return;
+        }
+        this.barDrawn = JSON.stringify(paths);
         while (this.bar.lastChild !== this.filter) {
             this.bar.lastChild?.remove();
         }

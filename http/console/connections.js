@@ -1,12 +1,15 @@
 /* Lists one server's client connections and their ephemeral znodes. It uses
  * the AdminServer commands, which do not require an administrator. */
-import { h, labelCells, setChildren } from "./dom.js";
+import { h, labelCells, patchChildren, setChildren } from "./dom.js";
 import { pathLinks as links } from "./paths.js";
+import { readText, request } from "./request.js";
 import { filterByText, formatCount, pluralize } from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {{session_id: string, remote_socket_address: string, session_timeout?: number, outstanding_requests?: number, packets_received?: number, avg_latency?: number}} Connection */
 
 const SHOWN = 500;
+const POLL_MS = 5000, TIMEOUT_MS = 15000;
 const TITLES = ["Client", "Session", "Timeout", "Requests", "Outstanding",
     "Ephemeral znodes"];
 
@@ -15,12 +18,13 @@ const TITLES = ["Client", "Session", "Timeout", "Requests", "Outstanding",
  * unavailable. Session IDs are returned as strings, because a JavaScript number
  * cannot hold 64 bits.
  * @param {string} name
+ * @param {AbortSignal} signal
  * @returns {Promise<any>}
  */
-async function runAdminCommand(name) {
-    const response = await fetch(`commands/${name}`);
+async function runAdminCommand(name, signal) {
+    const response = await request(`commands/${name}`, { signal }, TIMEOUT_MS);
 
-    return response.ok ? JSON.parse((await response.text())
+    return response.ok ? JSON.parse((await readText(response))
         .replace(/("session_id" *: *)(-?\d+)/gu, '$1"$2"')) : null;
 }
 
@@ -33,27 +37,19 @@ function hexId(id) {
 }
 
 /**
- * Returns the connection list, or null if the console is not served by a server
- * that provides the AdminServer commands.
- * @param {string} wanted the initial filter text
- * @returns {Promise<HTMLElement | null>}
- */
-export async function loadConnectionList(wanted) {
-    const [all, dump] = await Promise.all([runAdminCommand("connections"),
-        runAdminCommand("dump")]);
-
-    return all === null ? null : connectionTable([...all.connections,
-        ...all.secure_connections ?? []], dump?.session_id_to_ephemeral_paths ?? {},
-        wanted);
-}
-
-/**
- * Returns a filterable table of connections.
- * @param {Connection[]} all
- * @param {Record<string, string[]>} ephemerals paths by session ID
+ * Returns a filterable table of connections. It stays empty if the console is
+ * not served by a server that provides the AdminServer commands.
  * @param {string} wanted the initial filter text
  */
-function connectionTable(all, ephemerals, wanted) {
+export function connectionList(wanted) {
+    /** @type {Connection[]} */
+    let all = [];
+    /**
+     * The paths of the ephemeral znodes, by session ID.
+     * @type {Record<string, string[]>}
+     */
+    let ephemerals = {};
+    const title = h("h2");
     const filter = h("input", { type: "search", placeholder:
         "Filter by address, session or path", "aria-label": "Filter", value: wanted,
     oninput: () => draw() });
@@ -64,7 +60,8 @@ function connectionTable(all, ephemerals, wanted) {
             (one) => [one.remote_socket_address], ({ session_id: id }) =>
                 [hexId(id), ...ephemerals[id] ?? []]);
 
-        setChildren(body, found.slice(0, SHOWN).map((one) =>
+        patchChildren(title, `${pluralize(all.length, "connection")} to this server`);
+        patchChildren(body, found.slice(0, SHOWN).map((one) =>
             connectionRow(one, ephemerals[one.session_id] ?? [])));
         setChildren(left, found.length > SHOWN
             ? `${formatCount(found.length - SHOWN)} more not shown. Use the filter to `
@@ -72,12 +69,23 @@ function connectionTable(all, ephemerals, wanted) {
             : found.length === 0 && filter.value !== ""
                 ? "No connections match the filter." : "");
     };
+    const list = h("div", { hidden: true }, title, filter,
+        h("div", { class: "wide" }, h("table", {}, h("thead", {}, h("tr", {},
+            TITLES.map((text) => h("th", {}, text)))), body)), left);
+    const element = h("div", {}, list);
 
-    draw();
-    return h("div", {}, h("h2", {},
-        `${pluralize(all.length, "connection")} to this server`),
-        filter, h("div", { class: "wide" }, h("table", {}, h("thead", {}, h("tr", {},
-            TITLES.map((title) => h("th", {}, title)))), body)), left);
+    new Updater(element, async (signal) => {
+        const reply = await runAdminCommand("connections", signal);
+        const dump = reply && await runAdminCommand("dump", signal);
+
+        all = [...reply?.connections ?? [], ...reply?.secure_connections ?? []];
+        ephemerals = dump?.session_id_to_ephemeral_paths ?? {};
+        list.hidden = reply === null;
+        draw();
+    }, { interval: POLL_MS, paced: true, fail: () => {
+        list.hidden = true;
+    } }).restart();
+    return element;
 }
 
 /**
@@ -86,7 +94,8 @@ function connectionTable(all, ephemerals, wanted) {
  */
 function connectionRow(one, paths) {
     return labelCells(TITLES,
-        h("tr", {}, h("th", { scope: "row" }, one.remote_socket_address),
+        h("tr", { "data-key": JSON.stringify([one.remote_socket_address, paths]) },
+        h("th", { scope: "row" }, one.remote_socket_address),
         h("td", {}, h("span", { class: "mono" }, hexId(one.session_id))),
         h("td", {}, one.session_timeout === undefined ? ""
             : `${one.session_timeout / 1000} s`),

@@ -4,9 +4,9 @@ import { button, h, setChildren } from "./dom.js";
 /** @typedef {import("./dom.js").Child} Child */
 
 /**
- * The textarea contents of cancelled dialogs, by title. They are restored when
- * the dialog is reopened.
- * @type {Map<string, string>}
+ * The textareas of cancelled dialogs, by title. They are reused when the dialog
+ * is reopened, so that their text is not lost.
+ * @type {Map<string, HTMLTextAreaElement>}
  */
 const unsent = new Map();
 
@@ -37,7 +37,7 @@ export function showDialog(title, fields, action, act, kind = "", ready = undefi
                 submit));
         /** @type {HTMLDialogElement} */
         const dialog = h("dialog", { "aria-label": title }, form);
-        const area = form.querySelector("textarea");
+        const empty = form.querySelector("textarea"), area = unsent.get(title) ?? empty;
         /** @type {T | null} */
         let result = null;
 
@@ -45,8 +45,8 @@ export function showDialog(title, fields, action, act, kind = "", ready = undefi
         ready?.then(() => {
             submit.disabled = false;
         });
-        if (area !== null) {
-            area.value = unsent.get(title) ?? area.value;
+        if (area !== null && area !== empty) {
+            empty?.replaceWith(area);
         }
         form.addEventListener("submit", async (event) => {
             event.preventDefault();
@@ -77,7 +77,7 @@ export function showDialog(title, fields, action, act, kind = "", ready = undefi
         });
         dialog.addEventListener("close", () => {
             if (area !== null && dialog.returnValue !== "sent") {
-                unsent.set(title, area.value);
+                unsent.set(title, area);
             }
             dialog.remove();
             resolve(result);

@@ -54,36 +54,59 @@ export function setChildren(element, ...children) {
     append(element, children);
 }
 
-/**
- * Updates shown to match wanted, replacing only the subtrees that differ.
- * @param {Node} shown
- * @param {Node} wanted
- */
-function replaceDifferences(shown, wanted) {
-    const children = [...wanted.childNodes];
+/** @param {Node} node */
+function keyOf(node) {
+    return node instanceof HTMLElement ? node.dataset.key : undefined;
+}
 
-    if (shown.childNodes.length === children.length &&
-        shown.cloneNode().isEqualNode(wanted.cloneNode())) {
-        children.forEach((child, i) => replaceDifferences(shown.childNodes[i], child));
-    } else {
-        shown.parentNode?.replaceChild(wanted, shown);
+/**
+ * Returns the node to display: shown, after updating it to match wanted, or
+ * wanted itself if the two differ in more than their children.
+ * @param {Node | undefined} shown
+ * @param {Node} wanted
+ * @returns {Node}
+ */
+function patchNode(shown, wanted) {
+    if (shown instanceof Element && shown.matches("details.lazy") &&
+        shown.firstChild?.isEqualNode(wanted.firstChild)) {
+        return shown; /* Keep a list that loads its own contents when expanded. */
     }
+    if (shown === undefined || !shown.cloneNode().isEqualNode(wanted.cloneNode())) {
+        return wanted;
+    }
+    patchList(shown, [...wanted.childNodes]);
+    return shown;
+}
+
+/**
+ * @param {Node} parent
+ * @param {Node[]} wanted the new children
+ */
+function patchList(parent, wanted) {
+    const shown = [...parent.childNodes];
+    const byKey = new Map(shown.map((child) => [keyOf(child), child]));
+    const children = new Set(wanted.map((child, i) => patchNode(
+        keyOf(child) !== undefined ? byKey.get(keyOf(child))
+            : shown.length === wanted.length ? shown[i] : undefined, child)));
+
+    shown.filter((child) => !children.has(child)).forEach((child) => child.remove());
+    [...children].forEach((child, i) => {
+        if (parent.childNodes[i] !== child) {
+            parent.insertBefore(child, parent.childNodes[i] ?? null);
+        }
+    });
 }
 
 /**
  * Updates the children of an element in place. Unchanged parts keep their
- * listeners, focus and text selection, which suits periodic redrawing.
+ * listeners, focus and text selection, which suits periodic redrawing. If the
+ * listeners in an element depend on data, its attribute "data-key" must identify
+ * that data.
  * @param {Element} element
  * @param {...(Child | Child[])} children
  */
 export function patchChildren(element, ...children) {
-    const wanted = [...h("div", {}, ...children).childNodes];
-
-    if (element.childNodes.length === wanted.length) {
-        wanted.forEach((child, i) => replaceDifferences(element.childNodes[i], child));
-    } else {
-        element.replaceChildren(...wanted);
-    }
+    patchList(element, [...h("div", {}, ...children).childNodes]);
 }
 
 /**

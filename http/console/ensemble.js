@@ -87,7 +87,7 @@ export class Ensemble {
         }
         health.closely = true;
         health.listeners.add(this.listener);
-        health.poll();
+        health.updater.refresh();
         this.load.show().then(() => this.draw());
         this.draw();
     }
@@ -95,7 +95,6 @@ export class Ensemble {
     hide() {
         health.closely = false;
         health.listeners.delete(this.listener);
-        this.load.hide();
     }
 
     draw() {

@@ -3,11 +3,11 @@
 import { ACL_HELP, aclEditor, describeEntry } from "./access.js";
 import { api, ApiError, apiPath, isForbidden, linkTo, linkToSessions }
     from "./api.js";
-import { field, formValue, messageOf, runAndReportErrors, showDialog, showToast }
-    from "./dialogs.js";
-import { button, h, icon, labelCells, setChildren } from "./dom.js";
+import { field, formValue, messageOf, showDialog, showToast } from "./dialogs.js";
+import { button, h, icon, labelCells, patchChildren, setChildren } from "./dom.js";
 import { logInHint } from "./login.js";
 import { escapeInvisible, formatAge, formatCount, pluralize } from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {import("./api.js").Permission} Permission */
 /**
@@ -22,6 +22,8 @@ import { escapeInvisible, formatAge, formatCount, pluralize } from "./text.js";
  */
 /** @typedef {{missing: number, servers: {server: string, problem: string | null}[], fences: Fence[]}} Report */
 
+// Counting the denied requests opens a session on every server.
+const POLL_MS = 5000;
 const TITLES = ["Subtree", "Mode", "Allowed clients", "Denied requests", ""];
 const NO_PERMISSION = "Only a superuser can view and change subtree ACLs. To log in as "
     + "a superuser, paste the contents of the operator.auth file from a server’s data "
@@ -45,12 +47,13 @@ export function coversPath(subtree, path) {
  * Returns a badge for each subtree ACL that covers a path. The list is empty
  * unless the user is a superuser.
  * @param {string} path
+ * @param {AbortSignal} signal
  * @returns {Promise<HTMLElement[]>}
  */
-export async function fenceBadges(path) {
+export async function fenceBadges(path, signal) {
     /** @type {Report | null} */
     const report = api.superuser
-        ? await api.json(apiPath("fences", path)).catch(() => null) : null;
+        ? await api.json(apiPath("fences", path), { signal }).catch(() => null) : null;
 
     return (report?.fences ?? []).filter((fence) => coversPath(fence.path, path))
         .map((fence) => h("a", { class: "badge", href: "#fences" }, icon("fence"),
@@ -100,27 +103,22 @@ export class Fences {
                 + "subtree ACL and the znode’s own ACL. In dry-run mode, requests are "
                 + "counted instead of denied."),
             this.body);
+        this.updater = new Updater(this.body, async (signal) => this.draw(
+            await api.json("/fences", { query: { refused: true }, signal })),
+        { interval: POLL_MS, fail: (error) => setChildren(this.body, isForbidden(error)
+            ? logInHint(NO_PERMISSION) : h("p", { class: "empty" }, messageOf(error))) });
     }
 
-    async show() {
-        try {
-            this.draw(await api.json("/fences", { query: { refused: true } }));
-        } catch (error) {
-            setChildren(this.body, isForbidden(error)
-                ? logInHint(NO_PERMISSION)
-                : h("p", { class: "empty" }, messageOf(error)));
-        }
+    show() {
+        return this.updater.restart();
     }
-
-    hide() { }
 
     /** @param {Report} report */
     draw({ fences, servers, missing }) {
-        setChildren(this.body,
+        patchChildren(this.body,
             !api.superuser ? logInHint(NO_PERMISSION) : h("div", { class: "bar" },
                 button("plus", "New subtree ACL…", () => this.edit(null),
-                    { class: "primary" }),
-                button("refresh", "Refresh", () => this.show())),
+                    { class: "primary" })),
             servers.filter(({ problem }) => problem !== null).map((one) =>
                 h("p", { class: "notice" },
                     `The counts exclude ${escapeInvisible(one.server)}: ${one.problem}.`)),
@@ -136,7 +134,7 @@ export class Fences {
 
     /** @param {Fence} fence */
     renderRow(fence) {
-        return labelCells(TITLES, h("tr", {},
+        return labelCells(TITLES, h("tr", { "data-key": JSON.stringify(fence) },
             h("th", { scope: "row" }, h("a", { class: "path",
                 href: linkTo(fence.path) }, escapeInvisible(fence.path))),
             h("td", {}, h("div", {}, h("b", {}, fence.trial ? "Dry run" : "Enforced"),
@@ -161,7 +159,7 @@ export class Fences {
     async finishDialog(asked, done) {
         if (await asked !== null) {
             showToast(done);
-            await runAndReportErrors(() => this.show());
+            await this.updater.refresh();
         }
     }
 

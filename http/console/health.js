@@ -1,8 +1,9 @@
 /* Polls the ensemble's health and summarizes it for an operator. Each server
  * is queried directly, so this also works without a quorum. */
-import { api, ApiError } from "./api.js";
+import { api } from "./api.js";
 import { messageOf } from "./dialogs.js";
 import { escapeInvisible, formatCount, pluralize } from "./text.js";
+import { Updater } from "./updater.js";
 
 /**
  * The status of one server. Unknown values are null.
@@ -165,11 +166,14 @@ class Health {
         this.ensemble = "";
         /** @type {Set<(health: Health) => void>} */
         this.listeners = new Set();
-        this.timer = 0;
         // Poll more often, because the Ensemble page is open.
         this.closely = false;
-        this.looking = false;
-        document.addEventListener("visibilitychange", () => this.poll());
+        this.updater = new Updater(document.body, (signal) => this.fetchReport(signal),
+            { volatile: true, fail: (error) => {
+                this.report = null;
+                this.publish({ state: "unknown", help: [],
+                    text: `Cannot check the servers: ${messageOf(error)}.` });
+            } });
     }
 
     /**
@@ -178,21 +182,9 @@ class Health {
      */
     publish(verdict) {
         this.verdict = verdict;
+        this.updater.interval = this.closely || this.report === null ||
+            verdict.state === "bad" ? FAST_POLL_MS : POLL_MS;
         this.listeners.forEach((listener) => listener(this));
-    }
-
-    async poll() {
-        clearTimeout(this.timer);
-        if (this.looking) {
-            return;
-        }
-        this.looking = true;
-        if (!document.hidden) {
-            await this.fetchReport();
-        }
-        this.looking = false;
-        this.timer = window.setTimeout(() => this.poll(),
-            this.closely || this.verdict.state === "bad" ? FAST_POLL_MS : POLL_MS);
     }
 
     /**
@@ -229,36 +221,28 @@ class Health {
         this.epoch = epoch;
     }
 
-    async fetchReport() {
-        try {
-            const ensemble = api.selection;
-            /** @type {Report} */
-            const report = await api.json("/ensemble");
+    /** @param {AbortSignal} signal */
+    async fetchReport(signal) {
+        const ensemble = api.selection;
+        /** @type {Report} */
+        const report = await api.json("/ensemble", { signal });
 
-            if (ensemble !== this.ensemble) {
-                this.ensemble = ensemble;
-                this.elections = [];
-                this.epoch = null;
-            }
-            for (const server of report.servers) {
-                /* A server that is down cannot report its ID, so use the
-                 * last known ID. */
-                const { server: address, number } = server;
-
-                server.number = number ?? this.numbers.get(address) ?? null;
-                this.numbers.set(address, server.number);
-            }
-            this.recordElection(report);
-            this.report = report;
-            this.publish(assessHealth(report));
-        } catch (error) {
-            this.report = null;
-            this.publish(error instanceof ApiError && error.status === 0
-                ? { state: "bad", text: "Cannot reach the server that hosts this console.",
-                    help: ["If other servers are running, open the console on one of them."] }
-                : { state: "unknown", text: `Cannot check the servers: ${messageOf(error)}.`,
-                    help: [] });
+        if (ensemble !== this.ensemble) {
+            this.ensemble = ensemble;
+            this.elections = [];
+            this.epoch = null;
         }
+        for (const server of report.servers) {
+            /* A server that is down cannot report its ID, so use the last known
+             * ID. */
+            const { server: address, number } = server;
+
+            server.number = number ?? this.numbers.get(address) ?? null;
+            this.numbers.set(address, server.number);
+        }
+        this.recordElection(report);
+        this.report = report;
+        this.publish(assessHealth(report));
     }
 }
 

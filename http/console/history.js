@@ -1,10 +1,12 @@
 /* Code shared by the history views: reads the change log, and renders
  * authors, times and error messages. */
-import { api, ApiError, apiPath, isForbidden, linkToSessions } from "./api.js";
+import { api, ApiError, apiPath, isForbidden, isUnavailable, linkToSessions }
+    from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { h, setChildren } from "./dom.js";
+import { button, h, setChildren } from "./dom.js";
 import { logInHint } from "./login.js";
 import { escapeInvisible, formatAge, formatDate } from "./text.js";
+import { Updater } from "./updater.js";
 
 /**
  * The state of a znode at one point in time.
@@ -46,6 +48,29 @@ export class Log {
         /** @type {string | false} */
         this.next = false;
         this.ended = false;
+        this.interrupted = false; // An outage prevented reading the first page.
+        /**
+         * The zxid of the newest change in the first page, "" if that page was
+         * empty, or null if it has not been read.
+         * @type {string | null}
+         */
+        this.newest = null;
+    }
+
+    /**
+     * Returns true if a change was recorded after the first page was read.
+     * @param {AbortSignal} signal
+     */
+    async hasNewer(signal) {
+        const { newest } = this;
+
+        if (newest === null) {
+            return false;
+        }
+        const { changes } = await api.json(apiPath("log", this.path),
+            { query: { ...this.query, values: false, limit: 1, wait: WAIT_MS }, signal });
+
+        return changes.length > 0 && BigInt(changes[0].zxid) > BigInt(newest);
     }
 
     /**
@@ -61,18 +86,45 @@ export class Log {
                 const { changes, next } = await api.json(apiPath("log", this.path),
                     { query: { ...this.query, next: this.next, wait: WAIT_MS } });
 
+                this.newest = this.newest ?? changes[0]?.zxid ?? "";
                 this.next = next ?? false;
                 this.ended = next === null;
                 return changes;
             } catch (error) {
                 if (!(error instanceof ApiError) || error.name !== "OPERATION_TIMEOUT" ||
                     !status.isConnected) {
+                    this.interrupted = this.newest === null && isUnavailable(error);
                     throw error;
                 }
                 setChildren(status, `Waiting for the server: ${error.message}`);
             }
         }
     }
+}
+
+/**
+ * Returns an element that announces newer changes. A list of changes is not
+ * reloaded automatically, because it would move while the user is reading it.
+ * @param {{log: Log, reload: () => Promise<void>}} list
+ */
+export function newerChangesNotice(list) {
+    const notice = h("p", { class: "notice", hidden: true }, "There are newer changes. ",
+        button(null, "Refresh", () => {
+            notice.hidden = true;
+            list.reload();
+        }));
+    const element = h("div", {}, notice);
+
+    /* The list itself reports why the history cannot be read. */
+    new Updater(element, async (signal) => {
+        const { log } = list;
+
+        if (log.interrupted) {
+            await list.reload();
+        }
+        notice.hidden = !await log.hasNewer(signal) || log !== list.log;
+    }, { paced: true, fail: () => { } }).restart();
+    return element;
 }
 
 /** Returns the status element for Log.nextPage(). */

@@ -1,48 +1,34 @@
-/* Live updates. One server-sent event stream watches all displayed znodes.
- * The stream is closed while the tab is hidden, because browsers allow only
- * six connections per server. */
-import { api, readLines } from "./api.js";
+/* Watches the displayed znodes through one server-sent event stream, so that
+ * their views are reloaded without waiting for the next interval. The stream is
+ * closed while the tab is hidden, because browsers allow only six connections
+ * per server. */
+import { api } from "./api.js";
+import { readLines, request } from "./request.js";
 
 const RETRY_MS = 2000;
 // The debounce delay, so that expanding ten znodes reopens the stream only
 // once.
 const WAIT_MS = 150;
+// The server sends a keep-alive comment every 15 seconds.
+const TIMEOUT_MS = 40000;
 // The maximum query length in bytes. It also keeps the number of parameters
 // below 1,000.
 const QUERY_MAX = 6000;
 
-/** @typedef {{type: "created" | "deleted" | "changed" | "children", path: string}} Change */
-
 export class Live {
     /**
-     * @param {(change: Change) => void} onchange
-     * @param {(paths: string[]) => void} onbegun
-     *     called with newly watched paths, which may have changed since they
-     *     were read
-     * @param {() => void} onlost called when everything must be reloaded
-     * @param {(up: boolean) => void} onstate
-     *     called when the stream connects or fails
+     * @param {(path: string | null) => void} onchange called with the path of a
+     *     changed znode, or with null if any znode may have changed
+     * @param {() => void} onlost called when the stream or its session fails
      */
-    constructor(onchange, onbegun, onlost, onstate) {
+    constructor(onchange, onlost) {
         this.onchange = onchange;
-        this.onbegun = onbegun;
         this.onlost = onlost;
-        this.onstate = onstate;
         /** @type {string[]} */
         this.paths = [];
-        /**
-         * The paths that the current stream watches.
-         * @type {Set<string>}
-         */
-        this.known = new Set();
-        /** @type {AbortController | null} */
-        this.stream = null;
+        this.stream = new AbortController();
         this.timer = 0;
-        this.missed = false;
-        document.addEventListener("visibilitychange", () => {
-            this.missed = this.missed || document.hidden;
-            this.scheduleReconnect(0);
-        });
+        document.addEventListener("visibilitychange", () => this.scheduleReconnect(0));
     }
 
     /**
@@ -67,89 +53,49 @@ export class Live {
     }
 
     async run() {
-        const stream = new AbortController(), before = this.stream;
+        const stream = new AbortController();
 
+        this.stream.abort();
         this.stream = stream;
         if (!document.hidden && this.paths.length > 0) {
-            try {
-                await this.readStream(stream, () => before?.abort());
-            } catch {
-                /* The stream is reopened below. */
-            }
-            if (this.stream === stream) {
-                this.missed = true;
-                this.onstate(false);
+            /* Ignore errors, because the stream is reopened below. */
+            await this.readStream(stream.signal).catch(() => { });
+            if (!stream.signal.aborted) {
+                this.onlost();
                 this.scheduleReconnect(RETRY_MS);
             }
         }
-        before?.abort();
     }
 
     /**
      * Opens the stream and dispatches its events until it closes.
-     * @param {AbortController} stream
-     * @param {() => void} ready called once the watches are established
+     * @param {AbortSignal} signal
      */
-    async readStream(stream, ready) {
+    async readStream(signal) {
         const query = new URLSearchParams();
-        const watched = new Set();
         let length = 0, event = "";
 
         for (const path of this.paths) {
             length += new URLSearchParams({ path }).toString().length + 1;
             if (length < QUERY_MAX) {
                 query.append("path", path);
-                watched.add(path);
             }
         }
         if (api.ensembles.length > 1) {
             query.set("ensemble", api.ensemble);
         }
-        const response = await fetch(`v1/watch?${query}`,
-            { headers: api.headers(), signal: stream.signal });
+        const response = await request(`v1/watch?${query}`,
+            { headers: api.headers(), signal }, TIMEOUT_MS);
 
-        if (response.status === 403) {
-            /* A new subtree ACL denies access, so reload to find what is
-             * still readable. */
-            this.onlost();
-        }
-        if (!response.ok) {
-            throw new Error(`status ${response.status}`);
-        }
         for await (const line of readLines(response)) {
             if (line.startsWith("event: ")) {
                 event = line.slice(7).trim();
-            } else if (line === "" && event !== "") {
-                if (event === "ready") {
-                    ready();
-                }
-                this.handleStatusEvent(event, watched);
-                event = "";
-            } else if (line.startsWith("data: ") && event === "change") {
-                this.onchange(JSON.parse(line.slice(6)));
-            }
-        }
-    }
-
-    /**
-     * Handles the "lost" and "ready" events of the stream.
-     * @param {string} event
-     * @param {Set<string>} watched
-     */
-    handleStatusEvent(event, watched) {
-        if (event === "lost") {
-            this.missed = true;
-            this.onstate(false);
-        } else if (event === "ready") {
-            const fresh = [...watched].filter((path) => !this.known.has(path));
-
-            this.known = watched;
-            this.onstate(true);
-            if (this.missed) {
-                this.missed = false;
+            } else if (line.startsWith("data: ") && event === "lost") {
                 this.onlost();
-            } else {
-                this.onbegun(fresh);
+            } else if (line.startsWith("data: ")) {
+                /* The event "ready" has no path. It follows a period in which
+                 * changes were not reported. */
+                this.onchange(JSON.parse(line.slice(6)).path ?? null);
             }
         }
     }

@@ -8,6 +8,7 @@ import { h, labelCells, patchChildren, setChildren } from "./dom.js";
 import { health } from "./health.js";
 import { adminOnlyHint } from "./login.js";
 import { escapeInvisible, formatAge, formatCount, formatSize } from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {{count: number, p50_ms: number | null, p99_ms: number | null}} Times */
 /** @typedef {{time: number, period_ms: number, requests: number, connections: number, reads: Times, writes: Times}} Point */
@@ -217,9 +218,9 @@ export class Load {
         this.responding = new Set();
         this.ensemble = ""; // The ensemble to which the points belong.
         this.asked = false; // A request for this ensemble has completed.
-        // A request counter, used to discard outdated responses.
-        this.shown = 0;
-        this.timer = 0;
+        this.updater = new Updater(this.element, async (signal) => this.draw(
+            await api.json("/load", { query: { history: true }, signal })),
+        { interval: POLL_MS, volatile: true, fail: (error) => this.drawFailure(error) });
     }
 
     /** Returns true if at least one server has provided load metrics. */
@@ -228,36 +229,13 @@ export class Load {
     }
 
     async show() {
-        const shown = ++this.shown;
-
-        clearTimeout(this.timer);
         if (this.ensemble !== api.selection) {
             this.ensemble = api.selection;
             this.asked = false;
             this.points.clear();
             this.drawCharts();
         }
-        if (!document.hidden) {
-            const result = await api.json("/load", { query: { history: true } })
-                .catch((error) => error);
-
-            if (shown === this.shown) {
-                this.asked = true;
-                if (result instanceof Error) {
-                    this.drawFailure(result);
-                } else {
-                    this.draw(result);
-                }
-            }
-        }
-        if (shown === this.shown) {
-            this.timer = window.setTimeout(() => this.show(), POLL_MS);
-        }
-    }
-
-    hide() {
-        this.shown++;
-        clearTimeout(this.timer);
+        await this.updater.restart();
     }
 
     drawCharts() {
@@ -279,12 +257,13 @@ export class Load {
 
     /**
      * Reports that no new metrics are available, and keeps the charts.
-     * @param {Error | null} error null if no server responded
+     * @param {unknown} error null if no server responded
      */
     drawFailure(error) {
         /* The Ensemble page already explains why the servers are unavailable. */
         const outage = error === null || isUnavailable(error);
 
+        this.asked = true;
         this.responding.clear();
         patchChildren(this.summary, this.known && h("h2", {}, "Load"),
             !outage ? h("p", { class: "hint" },
@@ -301,6 +280,7 @@ export class Load {
         const problems = silent.map(({ server, problem }) => h("li", {},
             `${escapeInvisible(server)}: ${escapeInvisible(problem ?? "")}.`));
 
+        this.asked = true;
         if (silent.length === report.servers.length) {
             this.drawFailure(null);
             if (!this.known && health.verdict.state !== "bad") {

@@ -29,9 +29,11 @@ console_files = \
 	http/console/main.js \
 	http/console/menu.js \
 	http/console/node.js \
+	http/console/panel.js \
 	http/console/paths.js \
 	http/console/plans.js \
 	http/console/quota.js \
+	http/console/request.js \
 	http/console/rows.js \
 	http/console/saving.js \
 	http/console/search.js \
@@ -43,6 +45,7 @@ console_files = \
 	http/console/timeline.js \
 	http/console/tree.js \
 	http/console/unsaved.js \
+	http/console/updater.js \
 	http/console/usage.js
 EXTRA_DIST += $(console_files) http/console/embed.sh http/console/README
 http/console_files.c: $(console_files) http/console/embed.sh

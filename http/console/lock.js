@@ -1,15 +1,13 @@
 /* Shows the holders and waiters of a lock above the list of its znode's
  * children. */
 import { api, apiPath, linkToSessions } from "./api.js";
-import { messageOf } from "./dialogs.js";
-import { h, labelCells, setChildren } from "./dom.js";
+import { h, labelCells, patchChildren } from "./dom.js";
 import { asText, escapeInvisible, formatAge, fromBase64 } from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {{name: string, data?: string | null, data_base64?: string, holds: boolean, session: string | null, age_ms: number | null, connected: boolean | null, address: string | null}} Place */
 
 const SHOWN = 20;
-// The pause after a reload, as a multiple of the time that the reload took.
-const PAUSE_FACTOR = 5;
 const TITLES = ["Lock state", "Owner", "Requested", "Session", "Address"];
 /* Matches the names of the lock znodes that kazoo, Curator and Corral
  * create. A kazoo lease is named by a bare ID. */
@@ -19,52 +17,32 @@ export class LockQueue {
     /** @param {string} path the path of the lock's znode */
     constructor(path) {
         this.path = path;
-        this.stale = false;
-        this.reading = false;
+        this.isLock = false;
         this.element = h("div", { class: "line" });
+        this.updater = new Updater(this.element, (signal) => this.load(signal),
+            { paced: true });
+        this.updater.restart();
     }
 
     /**
      * Reloads the wait queue if the children look like those of a lock.
      * @param {string[]} names the current children of the znode
      */
-    async show(names) {
-        if (!names.some((name) => LOCK_NODE_NAME.test(name)) &&
-            !(names.includes("leases") && names.includes("locks"))) {
-            setChildren(this.element);
-            return;
-        }
-        this.stale = true;
-        if (this.reading) {
-            return;
-        }
-        this.reading = true;
-        while (this.stale) {
-            const began = Date.now();
-
-            this.stale = false;
-            await this.read();
-            await new Promise((resolve) => {
-                window.setTimeout(resolve, PAUSE_FACTOR * (Date.now() - began));
-            });
-        }
-        this.reading = false;
+    show(names) {
+        this.isLock = names.some((name) => LOCK_NODE_NAME.test(name)) ||
+            names.includes("leases") && names.includes("locks");
+        this.updater.invalidate();
     }
 
-    async read() {
-        try {
-            const { line } = await api.json(apiPath("lock", this.path),
-                { query: { addresses: true } });
-
-            this.draw(line);
-        } catch (error) {
-            setChildren(this.element, h("p", { class: "hint" }, messageOf(error)));
-        }
+    /** @param {AbortSignal} signal */
+    async load(signal) {
+        this.draw(!this.isLock ? [] : (await api.json(apiPath("lock", this.path),
+            { query: { addresses: true }, signal })).line);
     }
 
     /** @param {Place[]} line */
     draw(line) {
-        setChildren(this.element, line.length > 0 && h("div", { class: "wide" },
+        patchChildren(this.element, line.length > 0 && h("div", { class: "wide" },
             h("table", {}, h("thead", {}, h("tr", {}, TITLES.map((title) =>
                 h("th", {}, title)))),
                     h("tbody", {}, line.slice(0, SHOWN).map(contenderRow)))),

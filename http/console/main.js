@@ -1,6 +1,6 @@
-/* The console's entry point: routing, login, ensemble selection, live
- * updates and keyboard shortcuts. */
-import { api, ApiError, apiPath, isUnavailable, linkTo, parentOf } from "./api.js";
+/* The console's entry point: routing, login, ensemble selection,
+ * watches and keyboard shortcuts. */
+import { api, ApiError, isUnavailable, linkTo, parentOf } from "./api.js";
 import { DeletedNodes } from "./deleted_nodes.js";
 import { deleted } from "./deletion.js";
 import { closeDialogs, field, formValue, messageOf, selectField, showDialog,
@@ -18,9 +18,8 @@ import { Sessions } from "./sessions.js";
 import { Tree } from "./tree.js";
 import { escapeInvisible } from "./text.js";
 import { unsaved } from "./unsaved.js";
+import { cancelHiddenLoads, outdatedBanner, startUpdates } from "./updater.js";
 import { Usage } from "./usage.js";
-
-/** @typedef {import("./live.js").Change} Change */
 
 const THEME = "corral-theme";
 
@@ -57,14 +56,12 @@ const names = h("span", { class: "ensembles" });
 const who = button("person", "Log in", logInOrOut, { id: "login" });
 const left = button("pencil", "", openUnsaved, { class: "unsaved", hidden: true,
     title: "Go to unsaved changes" });
-const live = new Live(onChange, onWatchesStarted, onEventsLost, (up) => {
-    connected = up;
-    showHealth();
-    if (!up) {
-        health.poll();
+const live = new Live((path) => {
+    tree.updater.invalidate();
+    if (path === null || path === node.path) {
+        node.updater.invalidate();
     }
-});
-let connected = false; // The live update stream is connected.
+}, () => health.updater.invalidate());
 // Whether the initial load has succeeded, and whether it is in progress.
 let begun = false, entering = false;
 
@@ -78,7 +75,7 @@ unsaved.onchange = () => {
     tree.draw();
 };
 
-/** @type {Record<string, {show: (wanted?: string) => unknown, hide: () => void, element: HTMLElement}>} */
+/** @type {Record<string, {show: (wanted?: string) => unknown, hide?: () => void, element: HTMLElement}>} */
 const PAGES = { deleted: deletedNodes, ensemble, fences, sessions, usage };
 
 // The URL fragment, icon and label of each link in the header.
@@ -140,7 +137,7 @@ function showPage() {
     for (const [name, other] of Object.entries(PAGES)) {
         other.element.hidden = name !== hash;
         if (name !== hash) {
-            other.hide();
+            other.hide?.();
         }
     }
     for (const link of document.querySelectorAll("nav.pages a")) {
@@ -149,6 +146,7 @@ function showPage() {
     }
     document.body.classList.toggle("at-page", page !== undefined);
     document.body.dataset.page = page === undefined ? "" : hash;
+    cancelHiddenLoads();
     setTitle(page?.element.getAttribute("aria-label") ?? "Znodes", page && wanted);
     /* The initial load shows the page again when it finishes. Wait for that
      * instead of scanning the subtree twice. */
@@ -183,84 +181,13 @@ async function route() {
     updateWatches();
 }
 
-/* ---- Live updates ---- */
-
-/* The pause between reloads, so that a burst of changes causes only a few. */
-const SETTLE_MS = 200;
-/**
- * The paths that need to be reloaded.
- * @type {Set<string>}
- */
-const stale = new Set();
-let reading = false;
-
-/** @param {Change} change */
-function onChange({ type, path }) {
-    stale.add(type === "created" || type === "deleted" ? parentOf(path) : path);
-    if (path === node.path) {
-        stale.add(path);
-    }
-    if (!reading) {
-        reading = true;
-        setTimeout(readStale, type === "changed" ? 0 : SETTLE_MS / 4);
-    }
-}
-
-async function readStale() {
-    const paths = [...stale];
-
-    stale.clear();
-    await Promise.all(paths.map((path) => tree.refresh(path)));
-    if (paths.includes(node.path)) {
-        await node.refresh();
-    }
-    setTimeout(() => {
-        reading = false;
-        if (stale.size > 0) {
-            reading = true;
-            readStale();
-        }
-    }, SETTLE_MS);
-}
-
-/**
- * Reloads any newly watched znodes that changed before their watch was set.
- * @param {string[]} paths
- */
-async function onWatchesStarted(paths) {
-    for (const path of paths) {
-        const item = tree.find(path);
-
-        if (path === node.path || item?.open) {
-            const now = await api.json(apiPath("node", path),
-                { query: { nodata: true } }).catch(() => null);
-            const shown = node.content?.stat;
-
-            /* A read that is still in progress may predate the watch. */
-            if (path === node.path && (node.loading ||
-                now?.stat.mzxid !== shown?.mzxid || now?.stat.pzxid !== shown?.pzxid)) {
-                node.refresh();
-            }
-            if (item !== null &&
-                now?.stat.pzxid !== (item.open ? item.pzxid : item.stat?.pzxid)) {
-                tree.refresh(path);
-            }
-        }
-    }
-}
-
-function onEventsLost() {
-    tree.refreshAll();
-    node.refresh();
-}
-
 /* ---- Ensemble health ---- */
 
 function showHealth() {
     const { state, text, help } = health.verdict;
 
     dot.className = `dot ${state}`;
-    dot.title = `${text}${connected ? "" : " Live updates are disconnected."}`;
+    dot.title = text;
     dot.setAttribute("aria-label", dot.title);
     alarm.hidden = state !== "bad";
     if (state === "bad") {
@@ -495,7 +422,8 @@ async function start() {
                 { title: "Switch between light and dark theme", class: "theme" }),
             button(null, "?", showShortcuts, { title: "Keyboard shortcuts",
                 class: "help" })),
-        alarm, h("main", {}, tree.element, node.element, ensemble.element,
+        outdatedBanner, alarm,
+        h("main", {}, tree.element, node.element, ensemble.element,
             deletedNodes.element, fences.element, sessions.element, usage.element),
         deleted.element, h("div", { id: "toasts" }));
     takeLoginLink();
@@ -505,7 +433,8 @@ async function start() {
     entering = true;
     showPage();
     showHealth();
-    health.poll();
+    startUpdates();
+    health.updater.restart();
     node.showError("Connecting…");
     await loadOrPromptLogin();
     if (!begun && !usage.element.hidden) {

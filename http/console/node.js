@@ -20,6 +20,7 @@ import { escapeInvisible, formatAge, formatCount, formatDate, formatSize, plural
     from "./text.js";
 import { Timeline } from "./timeline.js";
 import { unsaved } from "./unsaved.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {import("./api.js").Content} Content */
 
@@ -42,17 +43,11 @@ export class Node {
         this.ontab = () => { }; // Called when the user selects a tab.
         /** @type {Content | null} */
         this.content = null;
-        // The sequence numbers of the latest read that has started and of the
-        // latest read that has finished. Responses can arrive in any order.
-        this.readStarted = 0;
-        this.readFinished = 0;
         // Access was denied, so do not watch the znode: a subtree ACL would
         // deny the watch too.
         this.forbidden = false;
         this.data = this.dataPanelFor("/");
         this.children = new Children("/", go);
-        /** @type {Timeline | null} */
-        this.timeline = null;
         this.health = h("div");
         this.facts = h("span", { class: "facts" });
         this.fences = h("span", { class: "facts" });
@@ -63,9 +58,11 @@ export class Node {
         this.body = h("div", { class: "side" });
         // The tab and path for which the body was last rendered.
         this.drawn = "";
-        this.renders = 0; // Identifies the latest rendering of the body.
+        this.details = h("div");
         this.element = h("section", { class: "node", "aria-label": "Znode" },
             this.head, this.body);
+        this.updater = new Updater(this.element, (signal) => this.load(signal),
+            { fail: (error) => this.drawFailure(error) });
     }
 
     /**
@@ -76,7 +73,7 @@ export class Node {
      */
     dataPanelFor(path) {
         return /** @type {Data | undefined} */ (unsaved.find(path, "data")) ??
-            new Data(() => this.read());
+            new Data(() => this.updater.refresh());
     }
 
     /**
@@ -85,76 +82,64 @@ export class Node {
      *     null for the default tab; if omitted, the selected tab is kept
      */
     async show(path, tab) {
+        const isNew = path !== this.content?.path;
+
         if (path !== this.path) {
             this.path = path;
-            this.data = this.dataPanelFor(path);
-            this.children = new Children(path, this.go);
+            this.reset();
             this.wanted = this.wanted === "children" ? null : this.wanted;
             /* Disable the header while it still belongs to the previous
              * znode. */
             this.head.toggleAttribute("inert", true);
         }
         this.wanted = tab === undefined ? this.wanted : tab;
-        await this.read();
-
-        const badges = await fenceBadges(path);
-
-        if (path === this.path) {
-            setChildren(this.fences, badges);
+        if (isNew) {
+            await this.updater.restart();
+        } else {
+            this.draw();
+            await this.updater.refresh();
         }
     }
 
-    /** Returns true while the latest read is waiting for its response. */
-    get loading() {
-        return this.readFinished < this.readStarted;
-    }
+    /** @param {AbortSignal} signal */
+    async load(signal) {
+        const { path, content } = this, call = apiPath("node", path);
+        /* The data can be large, so read it only if the stat has changed. */
+        const unchanged = content !== null && JSON.stringify(content.stat) === JSON.stringify(
+            (await api.json(call, { query: { nodata: true }, signal })).stat);
 
-    /**
-     * Records that a read has finished. Returns false if the result is obsolete,
-     * because a later read has finished or the user has opened another znode.
-     * @param {number} read the sequence number of the read
-     * @param {string} path
-     */
-    finishRead(read, path) {
-        this.readFinished = Math.max(this.readFinished, read);
-        return read === this.readFinished && path === this.path;
-    }
+        if (!unchanged) {
+            const latest = await api.getWithEtag(call, { signal });
 
-    async read() {
-        const { path } = this, read = ++this.readStarted;
-
-        try {
-            const content = await api.getWithEtag(apiPath("node", path));
-
-            if (!this.finishRead(read, path)) {
-                return;
-            }
             this.forbidden = false;
-            this.content = content;
-            this.data.show(content);
-            await this.draw();
-        } catch (error) {
-            const known = this.content?.path === path;
+            this.content = latest;
+            this.data.show(latest);
+            this.children.updater.invalidate();
+        }
+        this.draw();
 
-            if (!this.finishRead(read, path)) {
-                return;
-            }
-            this.forbidden = isForbidden(error);
-            if (this.forbidden) {
-                this.showError("You do not have permission to read this path.",
-                    logInHint("The znode’s ACL or a subtree ACL denies access. Log in as "
-                        + "a user who has the Read permission."));
-            } else if (!(known && isUnavailable(error))) {
-                /* Show the error. During an outage, this branch is skipped
-                 * so that content that is already loaded stays visible. */
-                const gone = error instanceof ApiError && error.name === "NO_NODE";
+        const badges = await fenceBadges(path, signal);
 
-                this.showError(gone ? "This znode does not exist."
-                    : isUnavailable(error) ? "Cannot load this znode because the "
-                        + "ensemble is unavailable." : messageOf(error),
-                    gone && new Timeline(path, () => this.read(),
-                        restoreHint(path)).element);
-            }
+        if (!signal.aborted) {
+            patchChildren(this.fences, badges);
+        }
+    }
+
+    /** @param {unknown} error why the znode could not be loaded */
+    drawFailure(error) {
+        const { path } = this;
+
+        this.forbidden = isForbidden(error);
+        if (this.forbidden) {
+            this.showError("You do not have permission to read this path.",
+                logInHint("The znode’s ACL or a subtree ACL denies access. Log in as "
+                    + "a user who has the Read permission."));
+        } else if (error instanceof ApiError && error.name === "NO_NODE") {
+            this.showError("This znode does not exist.",
+                new Timeline(path, () => this.updater.refresh(), restoreHint(path)).element);
+        } else {
+            this.showError(isUnavailable(error) ? "Cannot load this znode because the "
+                + "ensemble is unavailable." : messageOf(error));
         }
     }
 
@@ -178,11 +163,6 @@ export class Node {
             this.drawn = "";
             setChildren(this.body, kept.element);
         }
-    }
-
-    /** Reloads the znode after it or its children have changed. */
-    async refresh() {
-        await this.read();
     }
 
     /** Returns the breadcrumb navigation for the current path. */
@@ -269,7 +249,7 @@ export class Node {
 
     /** @param {Content} content */
     drawFacts({ path, stat }) {
-        setChildren(this.facts, stat.owner !== null && h("span", { class: "badge" },
+        patchChildren(this.facts, stat.owner !== null && h("span", { class: "badge" },
             icon("clock"), "ephemeral, owned by session ",
             h("a", { href: linkToSessions(stat.owner) }, stat.owner)),
         path !== "/" && ` version ${formatCount(stat.version)}`,
@@ -284,7 +264,7 @@ export class Node {
         const much = { children: formatCount(stat.children),
             data: stat.bytes > 0 ? formatSize(stat.bytes) : "" };
 
-        setChildren(this.tabs, Object.entries(TABS).map(([side, text]) =>
+        patchChildren(this.tabs, Object.entries(TABS).map(([side, text]) =>
             (!OF_PARENTS.includes(side) || stat.children > 0) && h("button", {
                 type: "button", role: "tab", id: `side-${side}`,
                 "aria-selected": String(side === this.activeTab), onclick: () => {
@@ -303,7 +283,7 @@ export class Node {
         create?.toggleAttribute("hidden", stat.owner !== null);
     }
 
-    async draw() {
+    draw() {
         const { content } = this;
 
         if (content === null) {
@@ -323,37 +303,25 @@ export class Node {
         this.drawTabs(content);
         this.drawHealth();
         this.head.toggleAttribute("inert", false);
-        await this.drawBody(content);
+        this.drawBody(content);
     }
 
     /**
      * Renders the active tab without replacing a form that may be in use.
      * @param {Content} content
      */
-    async drawBody(content) {
-        const wanted = `${this.activeTab} ${content.path}`;
+    drawBody({ path, stat }) {
+        const wanted = `${this.activeTab} ${path}`;
 
-        if (this.activeTab === "children" && this.children.pzxid !== content.stat.pzxid) {
-            this.children.pzxid = content.stat.pzxid;
-            this.children.refresh();
-        }
-        if (wanted === this.drawn && this.activeTab === "history") {
-            this.timeline?.checkForNewer(content.stat);
-        }
-        if (wanted !== this.drawn || this.activeTab === "details") {
+        patchChildren(this.details, statTable(stat));
+        if (wanted !== this.drawn) {
             this.drawn = wanted;
-
-            const render = ++this.renders;
-            const side = await this.renderTab(content);
-
-            if (render === this.renders && wanted === this.drawn) {
-                setChildren(this.body, side);
-            }
+            setChildren(this.body, this.renderTab(path));
         }
     }
 
-    /** @param {Content} content */
-    async renderTab({ path, stat }) {
+    /** @param {string} path */
+    renderTab(path) {
         const kept = unsaved.find(path, this.activeTab);
 
         if (kept !== undefined) {
@@ -361,18 +329,18 @@ export class Node {
         }
         switch (this.activeTab) {
             case "acl":
-                return await accessPanel(path);
+                return accessPanel(path);
             case "quota":
-                return await quotaPanel(path);
+                return quotaPanel(path);
             case "children":
+                this.children.updater.refresh();
                 return this.children.element;
             case "sizes":
                 return sizesPanel(path);
             case "history":
-                this.timeline = new Timeline(path, () => this.read());
-                return this.timeline.element;
+                return new Timeline(path, () => this.updater.refresh()).element;
             case "details":
-                return statTable(stat);
+                return this.details;
             default:
                 return this.data.element;
         }

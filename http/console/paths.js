@@ -26,7 +26,7 @@ export function pathLinks(all) {
  */
 export function collapsedList(number, look) {
     /** @type {HTMLDetailsElement} */
-    const details = h("details", { ontoggle: async () => {
+    const details = h("details", { class: "lazy", ontoggle: async () => {
         if (details.open && details.childNodes.length === 1) {
             details.append(...await look());
         }

@@ -1,40 +1,35 @@
 /* The Quota tab of a znode, which shows and edits the limits of its subtree. */
 import { api, ApiError, apiPath } from "./api.js";
-import { field, formValue, messageOf, runAndReportErrors, showToast }
-    from "./dialogs.js";
-import { button, h, setChildren } from "./dom.js";
+import { field, formValue, runAndReportErrors, showToast } from "./dialogs.js";
+import { button, h, patchChildren } from "./dom.js";
+import { Panel } from "./panel.js";
 import { formatCount, formatSize } from "./text.js";
-import { unsaved } from "./unsaved.js";
 
 /** @type {[string, string][]} */
 const LIMITS = [["hard_count", "Hard limit (znodes)"],
     ["hard_bytes", "Hard limit (bytes)"], ["count", "Soft limit (znodes)"],
     ["bytes", "Soft limit (bytes)"]];
 
-/**
- * @param {string} path
- * @returns {Promise<HTMLElement>}
- */
-export async function quotaPanel(path) {
-    const element = h("div", { class: "quota" });
-    const panel = { element };
-    const load = async () => {
-        unsaved.remove(panel);
-        try {
-            drawQuotaForm(element, path, await fetchQuota(path), load);
-        } catch (error) {
-            setChildren(element, h("p", { class: "empty" }, messageOf(error)));
-        }
-    };
-
+/** @param {string} path */
+export function quotaPanel(path) {
     if (path === "/") {
-        setChildren(element, h("p", { class: "empty" },
-            "A quota cannot be set on the root znode."));
-        return element;
+        return h("p", { class: "empty" }, "A quota cannot be set on the root znode.");
     }
-    element.addEventListener("input", () => unsaved.add(path, "quota", panel));
-    await load();
-    return element;
+    const usage = h("div");
+    /** @type {Panel} */
+    const panel = new Panel(path, "quota", async (signal) => {
+        const quota = await fetchQuota(path, signal);
+
+        patchChildren(usage, quota.used_count !== undefined && renderUsage(quota));
+        panel.drawForm(JSON.stringify([quota.path, LIMITS.map(([key]) => quota[key])]),
+            () => [usage, renderForm(panel, quota), h("p", { class: "hint" },
+                "A quota applies to this znode and all of its descendants. Exceeding a "
+                + "soft limit only logs a warning.")]);
+    });
+
+    panel.element.classList.add("quota");
+    panel.reset();
+    return panel.element;
 }
 
 /**
@@ -55,42 +50,46 @@ export async function fetchQuota(path, signal) {
 }
 
 /**
- * Renders the quota's usage and the form that edits its limits.
- * @param {HTMLElement} element
- * @param {string} path
+ * Renders the form that edits the limits.
+ * @param {Panel} panel
  * @param {Record<string, number>} limits
- * @param {() => Promise<void>} load reloads the panel, discarding edits
  */
-function drawQuotaForm(element, path, limits, load) {
-    const limited = limits.used_count !== undefined;
-    const form = h("form", { onsubmit: (/** @type {Event} */ event) => {
-        event.preventDefault();
-        runAndReportErrors(async () => {
-            const body = LIMITS.map(([key]) => [key, formValue(form, key)])
-                .filter(([, value]) => value !== "")
-                .map(([key, value]) => [key, Number(value)]);
+function renderForm(panel, limits) {
+    const call = apiPath("quota", panel.path);
+    const save = async () => {
+        const body = LIMITS.map(([key]) => [key, formValue(form, key)])
+            .filter(([, value]) => value !== "")
+            .map(([key, value]) => [key, Number(value)]);
 
-            await api.call(apiPath("quota", path), { method: "PUT",
-                body: JSON.stringify(Object.fromEntries(body)) });
-            showToast("Quota saved.");
-            await load();
-        });
-    } }, LIMITS.map(([key, label]) => field(label, key, { type: "number", min: 0,
+        await api.call(call, { method: "PUT",
+            body: JSON.stringify(Object.fromEntries(body)) });
+        showToast("Quota saved.");
+        await panel.reset();
+    };
+    const remove = async () => {
+        await api.call(call, { method: "DELETE" });
+        await panel.reset();
+    };
+    /** @type {HTMLFormElement} */
+    const form = h("form", { oninput: () => panel.markEdited(),
+        onsubmit: (/** @type {Event} */ event) => {
+            event.preventDefault();
+            runAndReportErrors(save);
+        } }, LIMITS.map(([key, label]) => field(label, key, { type: "number", min: 0,
         placeholder: "No limit", value: limits[key] })),
     h("div", { class: "bar" }, h("button", { class: "primary" }, "Save"),
-        button(null, "Cancel", () => runAndReportErrors(load)),
-        limited && button("trash", "Remove", () => runAndReportErrors(async () => {
-            await api.call(apiPath("quota", path), { method: "DELETE" });
-            await load();
-        }), { class: "danger" })));
+        button(null, "Cancel", () => panel.reset()),
+        limits.used_count !== undefined &&
+            button("trash", "Remove", () => runAndReportErrors(remove), { class: "danger" })));
 
-    setChildren(element, limited && h("div", { class: "use" },
-        usageMeter("Znodes", limits.used_count, limits.hard_count ?? limits.count,
-            formatCount),
-        usageMeter("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes,
-            formatSize)),
-    form, h("p", { class: "hint" }, "A quota applies to this znode and all of its "
-        + "descendants. Exceeding a soft limit only logs a warning."));
+    return form;
+}
+
+/** @param {Record<string, number>} quota */
+function renderUsage(quota) {
+    return h("div", { class: "use" },
+        usageMeter("Znodes", quota.used_count, quota.hard_count ?? quota.count, formatCount),
+        usageMeter("Data", quota.used_bytes, quota.hard_bytes ?? quota.bytes, formatSize));
 }
 
 /**

@@ -1,13 +1,14 @@
 /* The Sessions page, which lists the sessions of all servers with their
  * ephemeral znodes, and lets an administrator close a session. */
 import { api, ApiError, linkTo } from "./api.js";
-import { loadConnectionList } from "./connections.js";
+import { connectionList } from "./connections.js";
 import { messageOf, showDialog, showToast } from "./dialogs.js";
-import { button, h, labelCells, setChildren } from "./dom.js";
+import { button, h, labelCells, patchChildren, setChildren } from "./dom.js";
 import { adminOnlyHint } from "./login.js";
 import { collapsedList, UNFOLDED } from "./paths.js";
 import { escapeInvisible, filterByText, formatAge, formatCount, pluralize }
     from "./text.js";
+import { Updater } from "./updater.js";
 
 /**
  * A client session. Unknown values are null.
@@ -28,6 +29,8 @@ import { escapeInvisible, filterByText, formatAge, formatCount, pluralize }
 /** @typedef {{whole: boolean, missing: number, servers: {server: string, problem: string | null}[], sessions: Session[]}} Report */
 
 const SHOWN = 500, NODES_SHOWN = 2000;
+// Listing the sessions opens a session on every server.
+const POLL_MS = 5000;
 /**
  * The title and the sort key of each column.
  * @type {[string, ((one: Session) => number | string)][]}
@@ -73,31 +76,30 @@ export class Sessions {
         this.body = h("div");
         this.element = h("section", { class: "page", "aria-label": "Sessions" },
             h("h1", {}, "Sessions"), this.body);
+        this.updater = new Updater(this.body, async (signal) => {
+            this.report = await api.json("/sessions", { signal });
+            this.draw();
+        }, { interval: POLL_MS, fail: (error) => this.drawFailure(error) });
     }
 
     /**
      * Loads and shows the sessions.
      * @param {string} [client] the filter text
      */
-    async show(client) {
+    show(client) {
         this.filter.value = client ?? this.filter.value;
-        try {
-            this.report = await api.json("/sessions");
-            this.draw();
-        } catch (error) {
-            if (!(error instanceof ApiError)) {
-                throw error;
-            }
-            this.report = null;
-            setChildren(this.body, error.status === 403
-                ? adminOnlyHint("list and close the sessions of all servers")
-                : h("p", { class: "hint" }, "Cannot list the sessions of all "
-                    + `servers: ${messageOf(error)}.`),
-            await loadConnectionList(this.filter.value));
-        }
+        return this.updater.restart();
     }
 
-    hide() { }
+    /** @param {unknown} error why the sessions could not be listed */
+    drawFailure(error) {
+        this.report = null;
+        setChildren(this.body, error instanceof ApiError && error.status === 403
+            ? adminOnlyHint("list and close the sessions of all servers")
+            : h("p", { class: "hint" },
+                `Cannot list the sessions of all servers: ${messageOf(error)}.`),
+        connectionList(this.filter.value));
+    }
 
     draw() {
         const { report } = this;
@@ -115,14 +117,15 @@ export class Sessions {
         if (!this.body.contains(this.filter)) {
             setChildren(this.body, h("p", { class: "hint" }), this.filter, h("div"));
         }
-        setChildren(/** @type {Element} */ (this.body.firstElementChild),
+        patchChildren(/** @type {Element} */ (this.body.firstElementChild),
             `${pluralize(report.sessions.length, "session")} on ${report.whole
                 ? "all servers" : "the servers that responded"}.`,
             silent.map((one) => ` ${escapeInvisible(one.server)}: ${one.problem}.`),
             report.missing > 0 && ` The list excludes ${
                 pluralize(report.missing, "server")} with no known client address.`);
-        setChildren(/** @type {Element} */ (this.body.lastElementChild),
-            h("div", { class: "wide" }, h("table", { class: "sessions" },
+        patchChildren(/** @type {Element} */ (this.body.lastElementChild),
+            h("div", { class: "wide", "data-key": "table" },
+                h("table", { class: "sessions" },
                 h("thead", {}, h("tr", {}, TITLES.map((title, i) => h("th", {},
                     title !== "" && h("button", { type: "button", "aria-sort":
                         i === this.column ? "ascending" : null, onclick: () => {
@@ -147,7 +150,8 @@ export class Sessions {
 
     /** @param {Session} one */
     renderRow(one) {
-        return labelCells(TITLES, h("tr", {},
+        return labelCells(TITLES, h("tr", { "data-key": JSON.stringify(
+            [one.session, one.address, one.ids, one.ephemerals]) },
             h("th", { scope: "row" }, escapeInvisible(clientAddress(one) || "–")),
             h("td", {}, formatIdentities(one)),
             h("td", {}, h("span", { class: "mono" }, one.session)),

@@ -113,3 +113,50 @@ export function prettyJsonMapping(text) {
 
     return new TextMapping(value + rest.value, [...letters, ...rest.parts]);
 }
+
+/**
+ * The mapping of each textarea that was passed to keepLineEndings().
+ * @type {WeakMap<HTMLTextAreaElement, TextMapping>}
+ */
+const mappings = new WeakMap();
+
+/**
+ * Makes an empty textarea remember the line endings of pasted text, which the
+ * browser converts to LF. Returns the textarea.
+ * @param {HTMLTextAreaElement} area
+ */
+export function keepLineEndings(area) {
+    const mapping = plainMapping("");
+    /** @type {string[]} */
+    let pasted = [];
+
+    area.addEventListener("paste", (event) => {
+        pasted = plainMapping(event.clipboardData?.getData("text/plain") ?? "").parts;
+    });
+    area.addEventListener("input", (event) => {
+        const end = area.selectionEnd;
+
+        mapping.applyEdit(area.value, end);
+        if (/** @type {InputEvent} */ (event).inputType === "insertFromPaste") {
+            const start = end - pasted.length;
+
+            /* Replace only line endings, in case the browser altered the text. */
+            mapping.parts = mapping.parts.map((part, i) =>
+                mapping.value[i] === "\n" && /^[\r\n]/u.test(pasted[i - start] ?? "")
+                    ? pasted[i - start] : part);
+        }
+    });
+    mappings.set(area, mapping);
+    return area;
+}
+
+/**
+ * Returns the text of a textarea, with the line endings that keepLineEndings()
+ * has recorded.
+ * @param {HTMLTextAreaElement} area
+ */
+export function storedText(area) {
+    const mapping = mappings.get(area);
+
+    return mapping?.value === area.value ? mapping.text : area.value;
+}

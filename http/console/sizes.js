@@ -3,15 +3,17 @@
 import { api, apiPath, linkTo, nameOf } from "./api.js";
 import { percentBar } from "./chart.js";
 import { messageOf } from "./dialogs.js";
-import { button, h, icon, setChildren } from "./dom.js";
+import { button, h, icon, patchChildren, setChildren } from "./dom.js";
 import { escapeInvisible, formatAge, formatCount, formatDate, formatSize, pluralize }
     from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {{path: string, nodes: number, data_bytes: number, memory_bytes: number}} Sum */
 /** @typedef {{path: string, kind: string | null, stat: import("./api.js").Stat | null}} Found */
 
 const SUMS_SHOWN = 100, FOUND_MAX = 500;
-const DRAW_MS = 300;
+const DRAW_MS = 300, POLL_MS = 10000;
+const INCOMPLETE = "the connection was closed before all znodes were visited";
 const HOUR = 3600000, DAY = 24 * HOUR;
 /**
  * The title and CSS classes of each column. Narrow screens hide class "less".
@@ -95,7 +97,8 @@ function unreadableNote(unreadable) {
  * @returns {HTMLElement}
  */
 export function sizesPanel(path) {
-    let running = new AbortController();
+    /** @type {Record<string, string>} */
+    let query = {};
     const body = h("div");
     const everything = button("close", "Clear", () => {
         form.reset();
@@ -114,73 +117,65 @@ export function sizesPanel(path) {
         h("option", { value }, text)))),
     h("button", { type: "submit" }, icon("search"), h("span", {}, "Find")),
     everything);
-    const refresh = async () => {
-        const query = queryOf(form);
-        const any = Object.keys(query).length > 0;
+    /** @type {Updater} */
+    const updater = new Updater(body, (signal) => {
+        /* Show partial results only while there are no complete ones. */
+        const progress = updater.loaded === null && updater.error === null ? body : h("div");
 
-        running.abort();
-        running = new AbortController();
-
-        const { signal } = running;
-
-        everything.hidden = !any;
-        try {
-            await (any ? showMatches(path, query, body, signal)
-                : showUsage(path, body, signal));
-        } catch (error) {
-            if (!signal.aborted) {
-                setChildren(body, h("p", { class: "error" }, `${messageOf(error)}.`));
-            }
-        }
+        return (Object.keys(query).length > 0 ? findMatches(path, query, progress, signal)
+            : measureChildren(path, progress, signal))
+            .then((result) => patchChildren(body, result));
+    }, { interval: POLL_MS, paced: true, fail: (error) =>
+        setChildren(body, h("p", { class: "error" }, `${messageOf(error)}.`)) });
+    const refresh = () => {
+        query = queryOf(form);
+        everything.hidden = Object.keys(query).length === 0;
+        updater.restart();
     };
 
     refresh();
-    return h("div", { class: "sizes" }, form, body);
+    return h("div", { class: "sizes" }, form, body, updater.age);
 }
 
 /**
- * Streams the space usage of each child's subtree into a table.
+ * Returns a table of the space usage of each child's subtree.
  * @param {string} path
- * @param {Element} body
+ * @param {Element} progress receives the partial results
  * @param {AbortSignal} signal
  */
-async function showUsage(path, body, signal) {
+async function measureChildren(path, progress, signal) {
     /** @type {Sum[]} */
     const children = [];
     let drawn = Date.now();
 
-    setChildren(body, h("p", { class: "hint" }, "Counting…"));
+    setChildren(progress, h("p", { class: "hint" }, "Counting…"));
     for await (const line of api.streamJson(apiPath("du", path), { signal })) {
         if (line.visited !== undefined) {
-            drawUsage(body, children, line, unreadableNote(line.unreadable));
-            return;
+            return renderUsage(children, line, unreadableNote(line.unreadable));
         }
         children.push(line);
         if (Date.now() - drawn > DRAW_MS) {
-            if (!body.isConnected) {
-                return; /* The user has left this tab. */
-            }
-            drawUsage(body, children, null, "");
+            setChildren(progress, renderUsage(children, null, ""));
             drawn = Date.now();
         }
     }
+    throw new Error(INCOMPLETE);
 }
 
 /**
  * Renders the space usage table, largest subtree first.
- * @param {Element} body
  * @param {Sum[]} children
  * @param {Sum | null} whole the total, or null while still counting
  * @param {string} note
  */
-function drawUsage(body, children, whole, note) {
+function renderUsage(children, whole, note) {
     /** @type {(key: "nodes" | "data_bytes" | "memory_bytes") => number} */
     const sum = (key) => children.reduce((much, one) => much + one[key], 0);
     const all = whole?.memory_bytes ?? sum("memory_bytes");
     const sorted = [...children].sort((a, b) => b.memory_bytes - a.memory_bytes);
     const own = (whole?.data_bytes ?? 0) - sum("data_bytes");
 
-    setChildren(body, h("p", { class: "hint" }, whole === null
+    return [h("p", { class: "hint" }, whole === null
         ? `Counting… ${formatCount(sum("nodes"))} znodes so far.`
         : `This subtree contains ${pluralize(whole.nodes, "znode")} with ${
             formatSize(whole.data_bytes)} of data, and uses about ${
@@ -193,32 +188,35 @@ function drawUsage(body, children, whole, note) {
             formatSize(one.data_bytes), formatCount(one.nodes)])))),
     sorted.length > SUMS_SHOWN && h("p", { class: "hint" }, `${
         formatCount(sorted.length - SUMS_SHOWN)} more not shown, each using at most ${
-        formatSize(sorted[SUMS_SHOWN].memory_bytes)}.`));
+        formatSize(sorted[SUMS_SHOWN].memory_bytes)}.`)];
 }
 
 /**
+ * Returns a table of the znodes that match a query.
  * @param {string} path
  * @param {Record<string, string>} query
- * @param {Element} body
+ * @param {Element} progress receives the partial results
  * @param {AbortSignal} signal
  */
-async function showMatches(path, query, body, signal) {
-    const state = h("p", { class: "hint", role: "status" }, "Searching…");
-    const rows = h("tbody");
+async function findMatches(path, query, progress, signal) {
+    const rows = h("tbody"), matches = table(FOUND_TITLES, rows);
+    const status = (/** @type {string} */ text) =>
+        h("p", { class: "hint", role: "status" }, text);
 
-    setChildren(body, state, table(FOUND_TITLES, rows));
+    setChildren(progress, status("Searching…"), matches);
     for await (const line of api.streamJson(apiPath("find", path),
         { signal, query: { ...query, limit: FOUND_MAX } })) {
-        if (line.visited === undefined) {
-            rows.append(foundRow(line, path));
-        } else {
-            setChildren(state, line.limited
+        if (line.visited !== undefined) {
+            return [status((line.limited
                 ? `Showing the first ${formatCount(line.nodes)} matches. Use “corral find” `
                 + "to list all of them."
                 : `Found ${pluralize(line.nodes, "match", "matches")} in ${
-                    pluralize(line.visited, "znode")}.`, unreadableNote(line.unreadable));
+                    pluralize(line.visited, "znode")}.`) + unreadableNote(line.unreadable)),
+            matches];
         }
+        rows.append(foundRow(line, path));
     }
+    throw new Error(INCOMPLETE);
 }
 
 /**

@@ -4,7 +4,7 @@ import { api, apiPath, linkTo, linkToDeleted } from "./api.js";
 import { messageOf, runAndReportErrors } from "./dialogs.js";
 import { button, h, setChildren } from "./dom.js";
 import { gapText, hidesAuthors, historyErrorNotice, isDeletion, loadingNotice, Log,
-    previousZxid, renderAuthor, renderTime } from "./history.js";
+    newerChangesNotice, previousZxid, renderAuthor, renderTime } from "./history.js";
 import { adminOnlyHint } from "./login.js";
 import { aclDifference, dataDifference, revert, undelete, undo } from "./plans.js";
 import { escapeInvisible } from "./text.js";
@@ -65,40 +65,23 @@ export class Timeline {
         this.ondone = ondone;
         this.otherwise = otherwise;
         this.below = h("input", { type: "checkbox", onchange: () => this.reload() });
-        this.newer = h("p", { class: "notice", hidden: true },
-            "There are newer changes. ", button(null, "Refresh", () => this.reload()));
+        this.log = new Log(path, {});
         this.list = h("ol");
         this.end = h("div");
         this.element = h("div", { class: "timeline" },
             otherwise === null && h("div", { class: "bar" },
                 h("label", {}, this.below, " Include descendants"),
                 h("a", { href: linkToDeleted(path) }, "Deleted znodes in this subtree")),
-            this.newer, this.list, this.end);
-        this.log = new Log(path, {});
+            newerChangesNotice(this), this.list, this.end);
         /** @type {Change[]} */
         this.changes = [];
         this.reload();
-    }
-
-    /**
-     * Shows a notice if the znode has newer changes. The list is not reloaded
-     * automatically, because it would move while the user is reading it.
-     * @param {import("./api.js").Stat} stat the znode's current Stat
-     */
-    checkForNewer({ czxid, version, aversion }) {
-        const last = this.changes.find(({ type, path }) => type !== "gap" &&
-            path === this.path)?.stat;
-
-        this.newer.hidden = last === undefined || last.czxid > czxid ||
-            last.czxid === czxid && last.version >= version &&
-                last.aversion >= aversion;
     }
 
     reload() {
         this.log = new Log(this.path,
             { values: true, limit: PAGE, recursive: this.below.checked });
         this.changes = [];
-        this.newer.hidden = true;
         setChildren(this.list);
         return this.loadMore();
     }

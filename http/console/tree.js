@@ -1,19 +1,48 @@
 /* The navigation tree. Children are loaded one page at a time when a znode
  * is expanded, and only the visible rows are rendered. */
-import { api, apiPath, isForbidden, join, nameOf, parentOf } from "./api.js";
+import { api, apiPath, isForbidden, isUnavailable, join, nameOf, parentOf }
+    from "./api.js";
 import { runAndReportErrors } from "./dialogs.js";
 import { h, icon, isNarrow, nodeIcon } from "./dom.js";
 import { Rows } from "./rows.js";
 import { escapeInvisible, formatCount } from "./text.js";
 import { unsaved } from "./unsaved.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {import("./api.js").Stat} Stat */
 /** @typedef {{stat: Stat, left: number, children: import("./api.js").ChildNode[]}} Page */
 
 // Row heights in pixels. Narrow screens use taller rows for touch input.
 const ROW = 28, ROW_NARROW = 42;
-const PAGE = 300;
+const PAGE = 300, PAGE_MAX = 10000;
 const NEW_MS = 3000; // How long a changed row stays highlighted.
+
+/**
+ * Throws the error unless it concerns only the requested znode.
+ * @param {unknown} error
+ * @param {AbortSignal} [signal]
+ */
+function rethrowOutage(error, signal) {
+    if (signal?.aborted || isUnavailable(error)) {
+        throw error;
+    }
+}
+
+/**
+ * Returns the stat of a znode, or null if it is missing or unreadable.
+ * @param {string} path
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Stat | null>}
+ */
+async function fetchStat(path, signal) {
+    try {
+        return (await api.json(apiPath("node", path),
+            { query: { nodata: true }, signal })).stat;
+    } catch (error) {
+        rethrowOutage(error, signal);
+        return null;
+    }
+}
 
 /** A znode that has been loaded into the tree. */
 class Item {
@@ -33,7 +62,7 @@ class Item {
         // The name at which the loaded pages end. Children that were fetched
         // individually can be beyond this name.
         this.after = "";
-        this.pzxid = NaN; // The znode's pzxid when the children were last reloaded.
+        this.listing = ""; // Identifies the result of the latest reload.
         this.loading = false;
         // The sequence numbers of the latest reload that has started and of the
         // latest reload that has finished. Responses can arrive in any order.
@@ -83,14 +112,27 @@ export class Tree {
                 "aria-activedescendant": "selected",
                 onkeydown: (/** @type {KeyboardEvent} */ event) =>
                     this.handleKey(event) });
-        this.rows.onseen = (first, last) => this.readMore(first, last);
+        /**
+         * The rows in the viewport.
+         * @type {Row[]}
+         */
+        this.visible = [];
+        this.rows.onseen = (first, last) => {
+            this.visible = this.shown.slice(first, last + 1);
+            this.readMore();
+        };
         this.element = this.rows.element;
+        /* The znode's page reports errors. */
+        this.updater = new Updater(this.element, (signal) => this.update(signal),
+            { paced: true, fail: () => { } });
     }
 
     /** Discards all loaded znodes and reloads the root, for example after
      * switching to another ensemble or user. */
     async reset() {
         this.root = new Item("/", null, 0);
+        this.visible = [];
+        this.updater.restart();
         this.draw();
         await this.expand(this.root);
     }
@@ -118,25 +160,72 @@ export class Tree {
     }
 
     /**
-     * Reloads an item's children, fetching at least as many as were loaded
-     * before and at least one page.
+     * Fetches as many children as were loaded before, and at least one page. A
+     * complete list may grow, so that it stays complete.
      * @param {Item} item
+     * @param {AbortSignal} [signal]
      */
-    async load(item) {
-        const limit = Math.min(10000, Math.max(PAGE, item.children.length + 20));
+    async fetchLoadedChildren(item, signal) {
+        const wanted = Math.max(PAGE, item.left === 0 ? item.children.length + 20
+            : item.children.filter(({ path }) => nameOf(path) <= item.after).length);
+        let page = await this.fetchChildren(item,
+            { limit: Math.min(PAGE_MAX, wanted) }, signal);
+
+        while (page.left > 0 && page.children.length > 0 && page.children.length < wanted) {
+            const { children } = page;
+
+            page = await this.fetchChildren(item, { after: children[children.length - 1].name,
+                limit: Math.min(PAGE_MAX, wanted - children.length) }, signal);
+            page.children = children.concat(page.children);
+        }
+        return page;
+    }
+
+    /**
+     * Fetches the child on the way to the selected znode, if the tree displays
+     * that child but the page ends before it.
+     * @param {Item} item
+     * @param {Page} page
+     * @param {AbortSignal} [signal]
+     */
+    async fetchDistantChild(item, page, signal) {
+        const child = item.children.find(({ path }) =>
+            `${this.selected}/`.startsWith(`${path}/`));
+
+        if (child === undefined || page.left === 0 ||
+            page.children.some(({ name }) => name === nameOf(child.path))) {
+            return null;
+        }
+        const stat = await fetchStat(child.path, signal);
+
+        return stat && new Item(child.path, stat, child.depth);
+    }
+
+    /**
+     * Reloads an item's children, and redraws the tree if they have changed.
+     * @param {Item} item
+     * @param {AbortSignal} [signal]
+     */
+    async load(item, signal) {
         const load = ++item.loadStarted;
-        const page = await this.fetchChildren(item, { limit }).catch((error) => {
+        const page = await this.fetchLoadedChildren(item, signal).catch((error) => {
             if (!isForbidden(error)) {
                 throw error;
             }
             return null;
         });
+        const distant = page && await this.fetchDistantChild(item, page, signal);
+        const listing = JSON.stringify([page, distant?.stat]);
 
+        /* Discard the result if a later reload has finished. */
         if (load < item.loadFinished) {
             return;
         }
         item.loadFinished = load;
-        item.pzxid = page?.stat.pzxid ?? NaN;
+        if (listing === item.listing) {
+            return;
+        }
+        item.listing = listing;
         if (page === null) {
             /* Collapse the item. The znode's page reports the permission
              * error. */
@@ -145,13 +234,17 @@ export class Tree {
             item.forbidden = true;
         }
         const old = new Map(item.children.map((child) => [child.path, child]));
+        const children = page === null ? [] : this.applyPage(item, page);
 
-        item.children = page === null ? [] : this.applyPage(item, page).map((child) => {
+        item.children = children.concat(distant ?? []).map((child) => {
             const known = old.get(child.path);
 
             if (known === undefined) {
                 child.changed = old.size > 0 ? Date.now() : 0;
                 return child;
+            }
+            if (known.stat?.mzxid !== child.stat?.mzxid) {
+                known.changed = Date.now();
             }
             known.stat = child.stat;
             known.open = known.open && child.stat !== null;
@@ -163,11 +256,12 @@ export class Tree {
     /**
      * @param {Item} item
      * @param {Record<string, string | number | boolean>} query
+     * @param {AbortSignal} [signal]
      * @returns {Promise<Page>}
      */
-    fetchChildren(item, query) {
+    fetchChildren(item, query, signal) {
         return api.json(apiPath("children", item.path),
-            { query: { stat: true, ...query } });
+            { query: { stat: true, ...query }, signal });
     }
 
     /**
@@ -184,13 +278,9 @@ export class Tree {
             new Item(join(item.path, child.name), child.stat, item.depth + 1));
     }
 
-    /**
-     * Loads the next page of children if a placeholder is visible.
-     * @param {number} first the index of the first visible row
-     * @param {number} last the index of the last visible row
-     */
-    readMore(first, last) {
-        const row = this.shown.slice(first, last + 1).find(({ more }) => more);
+    /** Loads the next page of children if a placeholder is visible. */
+    readMore() {
+        const row = this.visible.find(({ more }) => more);
 
         if (row !== undefined && !row.item.loading) {
             const { item } = row, { after } = item;
@@ -202,6 +292,8 @@ export class Tree {
 
                     /* Discard the page if a reload has moved the end of the list. */
                     if (after === item.after) {
+                        /* Reloads in progress would drop this page again. */
+                        item.loadFinished = ++item.loadStarted;
                         this.applyPage(item, page).forEach((child) => item.add(child));
                     }
                 } finally {
@@ -215,6 +307,7 @@ export class Tree {
     /** @param {Item} item */
     async expand(item) {
         item.open = true;
+        item.listing = "";
         await this.load(item);
     }
 
@@ -269,13 +362,12 @@ export class Tree {
             if (child === undefined) {
                 /* The child may be on a page that is not loaded yet, so
                  * fetch it individually. */
-                const stat = await api.json(apiPath("node", wanted),
-                    { query: { nodata: true } }).catch(() => null);
+                const stat = await fetchStat(wanted);
 
                 if (stat === null) {
                     break;
                 }
-                child = item.add(new Item(wanted, stat.stat, item.depth + 1));
+                child = item.add(new Item(wanted, stat, item.depth + 1));
             }
             item = child;
         }
@@ -286,7 +378,7 @@ export class Tree {
         }
     }
 
-    /* ---- Live updates ---- */
+    /* ---- Updates ---- */
 
     /** Returns the paths to watch, which are the expanded znodes in the tree. */
     get watched() {
@@ -295,30 +387,42 @@ export class Tree {
     }
 
     /**
-     * Reloads a znode after it or its children have changed.
+     * Reloads a znode and, if it is expanded, its children. Throws only if the
+     * servers are unavailable or the request is canceled.
      * @param {string} path
+     * @param {AbortSignal} [signal]
      */
-    async refresh(path) {
+    async refresh(path, signal) {
         const item = this.find(path);
 
         if (item?.open) {
-            await this.load(item).catch(() => path === "/" ? undefined
-                : this.refresh(parentOf(path)));
+            await this.load(item, signal).catch(async (error) => {
+                rethrowOutage(error, signal);
+                if (path !== "/") {
+                    await this.refresh(parentOf(path), signal);
+                }
+            });
         } else if (item !== null) {
-            const found = await api.json(apiPath("node", path),
-                { query: { nodata: true } }).catch(() => null);
+            const stat = await fetchStat(path, signal) ?? item.stat;
 
-            if (found !== null && item.stat?.mzxid !== found.stat.mzxid) {
-                item.changed = Date.now();
+            if (JSON.stringify(stat) !== JSON.stringify(item.stat)) {
+                item.stat = stat;
+                this.draw();
             }
-            item.stat = found?.stat ?? item.stat;
-            this.draw();
         }
     }
 
-    /** Reloads all expanded znodes. */
-    async refreshAll() {
-        await Promise.all(this.watched.map((path) => this.refresh(path)));
+    /**
+     * Reloads the lists to which the visible rows belong.
+     * @param {AbortSignal} signal
+     */
+    async update(signal) {
+        const paths = this.visible.flatMap(({ item }) =>
+            item.open ? [parentOf(item.path), item.path] : parentOf(item.path));
+
+        for (const path of new Set(paths)) {
+            await this.refresh(path, signal);
+        }
     }
 
     /* ---- Rendering ---- */

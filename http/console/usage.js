@@ -9,6 +9,7 @@ import { coversPath } from "./fences.js";
 import { adminOnlyHint, logInHint } from "./login.js";
 import { fetchQuota } from "./quota.js";
 import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
+import { Updater } from "./updater.js";
 
 /** @typedef {import("./load.js").Report["loudest"]} Busiest */
 /** @typedef {import("./fences.js").Fence} Fence */
@@ -31,6 +32,7 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
  */
 
 const ROWS_SHOWN = 50;
+const POLL_MS = 10000;
 // When this many children have been loaded, those that cannot appear in the
 // table are discarded.
 const CHILDREN_KEPT = 1000;
@@ -297,7 +299,6 @@ export class Usage {
         this.path = "/";
         /** @type {Report | null} */
         this.report = null;
-        this.loading = new AbortController();
         // The index of the column by which each table is sorted.
         this.sortedBy = { subtrees: 1, identities: 1 };
         /** @type {HTMLFormElement} */
@@ -313,38 +314,22 @@ export class Usage {
         } }, field("Subtree", "path", { required: true, pattern: "/|/.*[^\\/]",
             title: "Enter an absolute path, such as /app." }), h("button", {}, "Show"));
         this.body = h("div");
+        this.updater = new Updater(this.body, async (signal) => {
+            this.report = await fetchReport(this.path, signal);
+            await this.draw();
+        }, { interval: POLL_MS, paced: true, fail: (error) => setChildren(this.body,
+            isForbidden(error) ? logInHint("You do not have permission to read this path.")
+                : h("p", { class: "empty" }, `Cannot show the usage of ${
+                    escapeInvisible(this.path)}: ${messageOf(error)}.`)) });
         this.element = h("section", { class: "page usage", "aria-label": "Usage" },
-            h("h1", {}, "Usage"), this.form, this.body);
+            h("h1", {}, "Usage"), this.form, this.body, this.updater.age);
     }
 
-    async show(path = "/") {
-        this.loading.abort();
-        this.loading = new AbortController();
-
-        const { signal } = this.loading;
-
+    show(path = "/") {
         this.path = this.form.path.value = path;
         this.report = null;
         setChildren(this.body, h("p", { class: "empty" }, "Counting…"));
-        try {
-            const report = await fetchReport(path, signal);
-
-            if (!signal.aborted) {
-                this.report = report;
-                await this.draw();
-            }
-        } catch (error) {
-            if (!signal.aborted) {
-                setChildren(this.body, isForbidden(error)
-                    ? logInHint("You do not have permission to read this path.")
-                    : h("p", { class: "empty" }, `Cannot show the usage of ${
-                        escapeInvisible(path)}: ${messageOf(error)}.`));
-            }
-        }
-    }
-
-    hide() {
-        this.loading.abort();
+        return this.updater.restart();
     }
 
     /**
@@ -415,7 +400,7 @@ export class Usage {
             const subtrees = await this.renderSubtrees(report);
 
             /* The user may have left or sorted again while the rows were loading. */
-            if (!report.signal.aborted && column === this.sortedBy.subtrees) {
+            if (report === this.report && column === this.sortedBy.subtrees) {
                 setChildren(this.body, subtrees,
                     h("h2", {}, "Identities in the whole ensemble"),
                     this.renderIdentities(report));

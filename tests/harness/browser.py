@@ -57,10 +57,10 @@ window.fetch = async (url, options) => {
         (await pause())();
         return real(url, options);
     }
-    const response = await real(url, options), body = await response.json();
-    response.json = async () => body;
-    setTimeout(await pause());
-    return response;
+    const response = await real(url, options);
+    const body = await response.arrayBuffer();
+    requestIdleCallback(await pause());
+    return new Response(body, response);
 };"""
 
 

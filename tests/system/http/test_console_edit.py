@@ -373,6 +373,7 @@ def test_a_late_response_does_not_replace_newer_data() -> None:
     make('/late', b'before')
     with page.delayed('response', 'v1/node/late?', lambda: page.go('/late')):
         equal(web('PUT', '/v1/node/late', 'theirs').status, 200)
+        page.click('.tree .selected', 'late')  # This reloads the znode.
         page.see('theirs', '.data pre')
     equal(page.text(page.find('.data pre')).strip(), 'theirs')
 

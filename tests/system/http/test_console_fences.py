@@ -59,7 +59,6 @@ def test_the_superuser_enforces_a_subtree_acl_after_a_dry_run() -> None:
     page.click('dialog button.primary')
     page.see(r'/shop\s+Dry run', 'table.fences')
     equal(status_for(ODD + ':x'), 200)
-    page.click('.page button', 'Refresh')
     page.find('table.fences a', 'digest:' + ODD)
     page.click('table.fences button', 'Enforce')
     page.see('would have denied 1 request', 'dialog')
@@ -231,7 +230,6 @@ def test_a_subtree_acl_can_be_edited_and_removed() -> None:
     page.see('No subtree ACLs are set')
     equal(status_for('a:b'), 200)
     web('PUT', '/v1/fences/' + quote(ODD), '"read"', **basic(SUPER))
-    page.click('.page button', 'Refresh')
     page.find('table.fences th', ODD)
 
 
