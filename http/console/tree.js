@@ -222,7 +222,8 @@ export class Tree {
             return;
         }
         item.loadFinished = load;
-        if (listing === item.listing) {
+        if (listing === item.listing && item.children.length ===
+            (page?.children.length ?? 0) + (distant === null ? 0 : 1)) {
             return;
         }
         item.listing = listing;
