@@ -134,7 +134,8 @@ export class Fences {
 
     /** @param {Fence} fence */
     renderRow(fence) {
-        return labelCells(TITLES, h("tr", { "data-key": JSON.stringify(fence) },
+        return labelCells(TITLES, h("tr", { "data-key":
+            JSON.stringify([fence.path, fence.trial, fence.time, fence.refused]) },
             h("th", { scope: "row" }, h("a", { class: "path",
                 href: linkTo(fence.path) }, escapeInvisible(fence.path))),
             h("td", {}, h("div", {}, h("b", {}, fence.trial ? "Dry run" : "Enforced"),

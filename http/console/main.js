@@ -288,6 +288,7 @@ function ensembleSelector() {
     const select = h("select", { class: "ensemble", "aria-label": "Ensemble",
         onchange: async () => {
             api.ensemble = select.value;
+            health.updater.restart();
             navigate("/");
             await reloadAll();
         } }, all.map(({ name }) => h("option", { value: name,
