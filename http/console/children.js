@@ -111,14 +111,11 @@ export class Children {
         const wanted = JSON.stringify([children, page.left, new Date().getMinutes()]);
 
         if (wanted !== this.listDrawn) {
-            const names = new Set(children.map(({ name }) => name));
-
-            this.chosen.forEach((name) => names.has(name) || this.chosen.delete(name));
             this.listDrawn = wanted;
             this.all = children;
             this.left = page.left;
             this.draw();
-            this.line.show([...names]);
+            this.line.show(children.map(({ name }) => name));
         }
     }
 
@@ -128,6 +125,9 @@ export class Children {
 
         this.shown = this.all.filter(({ name }) =>
             name.toLowerCase().includes(wanted));
+        /* Deselect hidden rows, so that an action affects only what the user sees. */
+        this.chosen = new Set(this.shown.map(({ name }) => name)
+            .filter((name) => this.chosen.has(name)));
         if (this.column !== "name" || this.down) {
             this.shown.sort((a, b) => {
                 const one = sortKey(a, this.column), other = sortKey(b, this.column);

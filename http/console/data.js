@@ -302,25 +302,16 @@ export class Data {
 
     /**
      * Saves the bytes and closes the editor, unless a conflict is left
-     * unresolved.
+     * unresolved. The next attempt then reports that conflict again.
      * @param {Uint8Array} bytes
      * @param {Content} replaces
      */
     async write(bytes, replaces) {
-        const theirs = await save(replaces, bytes);
-
-        if (theirs !== null) {
-            if (this.draft !== null) {
-                /* Continue editing, based on the version that is now stored. */
-                this.draft.replaces = theirs;
-                this.draft.before = bytesOf(theirs);
-                this.trackUnsaved();
-            }
-            return;
+        if (await save(replaces, bytes)) {
+            this.closeEditor();
+            showToast("Saved.");
+            await this.reread();
         }
-        this.closeEditor();
-        showToast("Saved.");
-        await this.reread();
     }
 
     loadFromFile() {

@@ -72,11 +72,9 @@ function offerToRecreate(path, bytes) {
 }
 
 /**
- * Saves the data, prompting on conflicts. Returns null if it was saved, and
- * otherwise the last known content of the znode.
+ * Saves the data, prompting on conflicts. Returns true if it was saved.
  * @param {Content} seen the version on which the edit is based
  * @param {Uint8Array} bytes
- * @returns {Promise<Content | null>}
  */
 export async function save(seen, bytes) {
     const { path } = seen;
@@ -84,17 +82,17 @@ export async function save(seen, bytes) {
 
     for (;;) {
         if (await writeIfMatch(path, replaced.tag, bytes) === null) {
-            return null;
+            return true;
         }
         const theirs = await fetchNode(path);
 
         if (theirs === null) {
-            return await offerToRecreate(path, bytes) ? null : seen;
+            return await offerToRecreate(path, bytes) !== null;
         }
         if (bytesEqual(bytesOf(theirs), bytes)) {
             /* The znode already has this data, for example because an earlier
              * attempt succeeded but its response was lost. */
-            return null;
+            return true;
         }
         const ours = await showDialog("Modified by another client", [
             h("p", {}, "Another client modified this znode while you were editing. "
@@ -103,7 +101,7 @@ export async function save(seen, bytes) {
         ], "Overwrite", async () => true, "danger");
 
         if (!ours) {
-            return theirs;
+            return false;
         }
         replaced = theirs;
     }
