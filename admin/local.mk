@@ -31,6 +31,7 @@ admin_libadmin_a_SOURCES = \
 	admin/operator_link.c admin/operator_link.h \
 	admin/tls_probe.c admin/tls_probe.h \
 	admin/tls_upgrade.c admin/tls_upgrade.h \
+	admin/usage_sums.c admin/usage_sums.h \
 	admin/server_client.c admin/server_client.h \
 	admin/servers.c admin/servers.h \
 	admin/servers_json.c \

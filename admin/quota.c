@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/fence_list.h"
+#include "base/mem.h"
 #include "client-lib/report.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
@@ -117,6 +117,132 @@ int quota_get_wait(struct corral *client, const char *path,
 {
     WAIT_FOR(NULL, quota_get(client, path, state, waiter_complete_with_result,
                              waiting));
+}
+
+/* ---- the quotas that cover a path ---------------------------------------- */
+
+struct covering_job {
+    struct corral *client;
+    char *path; /* the path whose quota is being read */
+    struct quota_state state;
+    struct quota_list *list;
+    corral_done_fn *done;
+    void *arg;
+};
+
+bool quota_has_limit(const struct quota *limits)
+{
+    return limits->count >= 0 || limits->bytes >= 0 ||
+           limits->hard_count >= 0 || limits->hard_bytes >= 0;
+}
+
+static void on_covering_quota(void *arg, const struct corral_result *result);
+
+static int read_covering_quota(struct covering_job *job)
+{
+    job->state.used = (struct quota){-1, -1, -1, -1};
+    /* The root has no quota, which the server reports as NO_NODE. */
+    return quota_get(job->client, strcmp(job->path, "/") == 0 ? "" : job->path,
+                     &job->state, on_covering_quota, job);
+}
+
+static void on_covering_quota(void *arg, const struct corral_result *result)
+{
+    struct covering_job *job = arg;
+    struct quota_list *list = job->list;
+    char *slash = strrchr(job->path, '/');
+    int code = result->code == CORRAL_NO_NODE || result->code == CORRAL_NO_AUTH
+                   ? CORRAL_OK
+                   : result->code;
+
+    if (job->state.exists && quota_has_limit(&job->state.limits)) {
+        list->items = mem_grow(list->items, &list->capacity, list->count + 1,
+                               sizeof(*list->items));
+        list->items[list->count++] =
+            (struct listed_quota){mem_copy_text(job->path), job->state};
+    }
+    if (code == CORRAL_OK && slash != NULL && slash > job->path) {
+        *slash = '\0';
+        code = read_covering_quota(job);
+        if (code == CORRAL_OK) {
+            return;
+        }
+    }
+    job->done(job->arg, &(struct corral_result){.code = code});
+    mem_free(job->path);
+    mem_free(job);
+}
+
+int quota_list_covering(struct corral *client, const char *path,
+                        struct quota_list *list, corral_done_fn *done,
+                        void *arg)
+{
+    struct covering_job *job = MEM_NEW(struct covering_job);
+    int code;
+
+    *job = (struct covering_job){.client = client,
+                                 .path = mem_copy_text(path),
+                                 .list = list,
+                                 .done = done,
+                                 .arg = arg};
+    code = read_covering_quota(job);
+    if (code != CORRAL_OK) {
+        mem_free(job->path);
+        mem_free(job);
+    }
+    return code;
+}
+
+int quota_list_covering_wait(struct corral *client, const char *path,
+                             struct quota_list *list)
+{
+    WAIT_FOR(NULL, quota_list_covering(client, path, list,
+                                       waiter_complete_with_result, waiting));
+}
+
+void quota_list_deinit(struct quota_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        mem_free(list->items[i].path);
+    }
+    mem_free(list->items);
+}
+
+/* ---- describing a quota -------------------------------------------------- */
+
+/* Returns the percentage of the limit that is used, or -1 if there is no
+ * limit. */
+static int64_t percent_of_limit(int64_t used, int64_t limit)
+{
+    if (limit <= 0) {
+        return limit < 0 ? -1 : 100;
+    }
+    return used < 0 ? -1 : (int64_t)(100 * (double)used / (double)limit);
+}
+
+struct quota_level quota_fullest_limit(const struct quota_state *quota)
+{
+    const struct quota *limits = &quota->limits;
+    bool hard = limits->hard_count >= 0 || limits->hard_bytes >= 0;
+    int64_t count = percent_of_limit(quota->used.count,
+                                     hard ? limits->hard_count : limits->count);
+    int64_t bytes = percent_of_limit(quota->used.bytes,
+                                     hard ? limits->hard_bytes : limits->bytes);
+
+    if (!quota->exists || (count < 0 && bytes < 0)) {
+        return (struct quota_level){0};
+    }
+    return count >= bytes ? (struct quota_level){hard ? "hard_count" : "count",
+                                                 hard, count}
+                          : (struct quota_level){hard ? "hard_bytes" : "bytes",
+                                                 hard, bytes};
+}
+
+void quota_write_json(const struct quota_state *quota, struct json *json)
+{
+    json_int(json, "used_count", quota->used.count);
+    json_int(json, "used_bytes", quota->used.bytes);
+    json_quota(json, &quota->limits);
 }
 
 /* ---- writing the limits -------------------------------------------------- */

@@ -8,6 +8,7 @@
 
 #include <corral/corral.h>
 
+#include "admin/json.h"
 #include "client-lib/quota_text.h"
 
 /* Pass this value as a limit to quota_set() to leave that limit unchanged. */
@@ -25,6 +26,41 @@ int quota_get(struct corral *client, const char *path,
 /* Unsafe under thread cancellation, because the call continues to use state. */
 int quota_get_wait(struct corral *client, const char *path,
                    struct quota_state *state);
+
+/* The quotas that apply to a path, nearest first. */
+struct quota_list {
+    struct listed_quota {
+        char *path;
+        struct quota_state state;
+    } * items;
+    size_t count, capacity;
+};
+
+/* Appends the quotas of path and of its ancestors to list, which must remain
+ * valid until done is called. path may be the root. Omits quotas that have no
+ * limits or whose limits the client may not read. The usage is -1 if the client
+ * may not read it. The caller must call quota_list_deinit(). */
+int quota_list_covering(struct corral *client, const char *path,
+                        struct quota_list *list, corral_done_fn *done,
+                        void *arg);
+/* Unsafe under thread cancellation, because the call continues to use list. */
+int quota_list_covering_wait(struct corral *client, const char *path,
+                             struct quota_list *list);
+void quota_list_deinit(struct quota_list *list);
+
+bool quota_has_limit(const struct quota *limits);
+
+/* The limit of a quota that is closest to being reached. */
+struct quota_level {
+    const char *name; /* the limit's JSON key, or NULL if there is no limit */
+    bool hard;
+    int64_t percent; /* how much of the limit is used */
+};
+
+/* Considers the soft limits only if there is no hard limit. */
+struct quota_level quota_fullest_limit(const struct quota_state *quota);
+/* Writes the usage and the limits to the current JSON object. */
+void quota_write_json(const struct quota_state *quota, struct json *json);
 
 /* Creates or changes the quota of an existing znode. If a limit is QUOTA_KEEP,
  * a concurrent change of the quota causes BAD_VERSION.

@@ -107,6 +107,9 @@ static void on_walk_failure(void *arg, int code, const char *path, bool listing)
     /* With list_leaves, an unreadable znode can fail both requests. */
     search->unreadable += listing || !search->walk.list_leaves;
     search->visited += !listing;
+    if (search->denied != NULL) {
+        search->denied(search->arg, path);
+    }
     if (search->denied_path == NULL) {
         search->denied_path = mem_copy_text(path);
     }

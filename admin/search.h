@@ -21,6 +21,9 @@ struct search {
     /* Optional. Reports that walk.queue has grown while a page is in progress.
      * arg is the argument of search_next_page(). */
     void (*queue_grew)(void *arg);
+    /* Optional. Reports a znode that the client could not read or list while it
+     * was reading every znode. */
+    void (*denied)(void *arg, const char *path);
 
     /* The current page, which may be empty even if it is not the last page. */
     struct found *page;

@@ -14,7 +14,7 @@ nodist_http_libhttp_a_SOURCES = http/console_files.c
 http_libhttp_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS)
 program_libraries += http/libgateway.a
 http_libgateway_a_SOURCES = \
-	http/gateway/acl_quota.c \
+	http/gateway/acl.c \
 	http/gateway/api_forget.c \
 	http/gateway/api_reports.c \
 	http/gateway/background.c http/gateway/background.h \
@@ -40,10 +40,12 @@ http_libgateway_a_SOURCES = \
 	http/gateway/nodes.c \
 	http/gateway/history_reads.c \
 	http/gateway/plans.c \
+	http/gateway/quota.c \
 	http/gateway/session.c \
 	http/gateway/sessions.c \
 	http/gateway/subtree.c \
 	http/gateway/tree_delete.c \
+	http/gateway/usage.c \
 	http/gateway/watch.c \
 	http/gateway/whoami.c
 http_libgateway_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(CJSON_CFLAGS)

@@ -22,7 +22,7 @@ struct report_job {
     /* False while the job is queued. Accessed only on the listener thread. */
     bool begun;
     enum zk_op op;
-    const char *query; /* a static string, or NULL */
+    char *query; /* may be NULL */
     /* The path to redact, or NULL. If set, op and query are not used. */
     char *redact_path;
     bool recursive;
@@ -41,6 +41,7 @@ static void free_report_job(void *arg)
     struct report_job *job = arg;
 
     reports_deinit(&job->reports);
+    mem_free(job->query);
     mem_free(job->redact_path);
     buf_wipe(&job->user);
     server_access_copy_deinit(&job->own);
@@ -190,7 +191,7 @@ void api_reports_collect(struct call *call, enum zk_op op, const char *query,
     struct report_job *job = MEM_NEW(struct report_job);
 
     job->op = op;
-    job->query = query;
+    job->query = query == NULL ? NULL : mem_copy_text(query);
     job->answer = answer;
     enqueue_report_job(call, job, as_operator);
 }

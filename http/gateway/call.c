@@ -10,6 +10,9 @@
 void call_free(struct call *call)
 {
     corral_result_free(call->lock_queue);
+    if (call->free_state != NULL) {
+        call->free_state(call);
+    }
     if (call->fences != NULL) {
         fence_list_deinit(call->fences);
         mem_free(call->fences);

@@ -2,10 +2,9 @@
  * (fences). */
 #include <string.h>
 
+#include "admin/fence_change.h"
 #include "base/mem.h"
 #include "client-lib/acl_text.h"
-#include "admin/fence_change.h"
-#include "admin/password.h"
 #include "client-lib/caller.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
@@ -145,36 +144,21 @@ static void on_fence_changed(void *arg, const struct corral_result *result)
     arena_destroy(fence_call->arena);
 }
 
-static const char *copy_text(struct arena *arena, const char *text)
-{
-    return (const char *)arena_copy(arena, slice_make(text, strlen(text) + 1))
-        .ptr;
-}
-
 /* Copies the ACL into the change and hashes its passwords. Returns NULL on
  * success, or a static error message. */
 static const char *copy_hashed_acl(struct fence_call *fence_call,
                                    const struct corral_acl_list *acl)
 {
-    struct corral_acl *items =
-        ARENA_NEW(fence_call->arena, struct corral_acl, acl->count);
-    const char *problem = NULL;
+    for (size_t i = 0; i < acl->count; i++) {
+        const char *problem = acl_check_subject(&acl->items[i]);
 
-    for (size_t i = 0; i < acl->count && problem == NULL; i++) {
-        struct buf id = {0};
-
-        problem = acl_check_subject(&acl->items[i]);
-        if (problem == NULL) {
-            problem = password_hash(&acl->items[i], &id);
+        if (problem != NULL) {
+            return problem;
         }
-        items[i] = (struct corral_acl){
-            .perms = acl->items[i].perms,
-            .scheme = copy_text(fence_call->arena, acl->items[i].scheme),
-            .id = copy_text(fence_call->arena, buf_text(&id))};
-        buf_deinit(&id);
     }
-    fence_call->change.acl = (struct corral_acl_list){items, acl->count};
-    return problem;
+    fence_call->change.acl = *acl;
+    return api_acl_hash(fence_call->call, fence_call->arena,
+                        LONG_SECRET_IS_PASSWORD, &fence_call->change.acl);
 }
 
 static void start_fence_change(struct call *call, enum fence_action action,

@@ -53,12 +53,13 @@ static const struct route {
     {"du", HTTP_GET, PATH, api_du_get,
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within"},
+    {"usage", HTTP_GET, PATH, api_usage_get, "sort limit"},
     {"export", HTTP_GET, PATH, api_export_get, "stat force fenced at"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
     {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set,
-     "version"},
-    {"quota", HTTP_GET, PATH, api_quota_get, ""},
-    {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, ""},
+     "version keep_access"},
+    {"quota", HTTP_GET, PATH, api_quota_get, "covering"},
+    {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, "merge"},
     {"quota", HTTP_DELETE, REQUIRED_PATH, api_quota_delete, ""},
     {"fences", HTTP_GET, PATH, api_fences_get, "refused"},
     {"fences", HTTP_PUT, REQUIRED_PATH | BODY, api_fences_put, "trial"},
@@ -107,6 +108,7 @@ static const struct {
 /* flags names the boolean query parameters, which need no value. lists names
  * the parameters that may be repeated. */
 static const char flags[] =
+    "keep_access covering merge "
     "raw base64 nodata ephemeral sequential container parents stat "
     "history addresses refused trial state recursive values deleted force "
     "fenced";

@@ -13,12 +13,12 @@
 #include <corral/corral.h>
 #include <stdatomic.h>
 
-#include "base/list.h"
 #include "admin/fence_list.h"
 #include "admin/json.h"
 #include "admin/pagers.h"
 #include "admin/redact.h"
 #include "admin/reports.h"
+#include "base/list.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"
@@ -176,6 +176,9 @@ struct call {
     /* the subtree ACLs, saved while the servers' counts of denied requests are
      * collected, or until an export writes its first line */
     struct fence_list *fences;
+    struct usage_call *usage; /* the state of /v1/usage */
+    /* If set, call_free() calls this function to free the handler's state. */
+    void (*free_state)(struct call *call);
     bool hides_fences; /* an export may not read the subtree ACLs */
     struct children_pager children; /* used by /v1/children */
     struct buf out; /* the response body, started by call_begin_reply() */
@@ -287,7 +290,7 @@ void call_conditional_write(struct call *call, enum etag_subject what,
 typedef void call_fn(struct call *call);
 call_fn api_node_get, api_node_create, api_node_set, api_node_delete;
 call_fn api_children_get, api_count_get;
-call_fn api_find_get, api_du_get;
+call_fn api_find_get, api_du_get, api_usage_get;
 call_fn api_tree_get, api_tree_delete, api_export_get;
 call_fn api_acl_get, api_acl_set, api_quota_get, api_quota_set,
     api_quota_delete;
@@ -302,6 +305,18 @@ call_fn api_diff_get, api_undo, api_revert, api_undelete;
 call_fn historical_node_get, historical_acl_get, historical_children_get,
     historical_tree_get, historical_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
+
+/* How to treat a digest secret that resembles a SHA-2 or SHA-3 hash. Only
+ * ZooKeeper can be configured to use such hashes. */
+enum long_secret { LONG_SECRET_IS_PASSWORD, LONG_SECRET_IS_HASH };
+/* Replaces the items of acl with copies in arena whose passwords are hashed.
+ * Returns NULL on success, or a static error message. */
+const char *api_acl_hash(const struct call *call, struct arena *arena,
+                         enum long_secret long_secret,
+                         struct corral_acl_list *acl);
+/* Like call_check_result(), for a request that creates a znode or sets its
+ * data. If the write would exceed a quota, the error names that quota. */
+bool call_check_write_result(struct call *call, int code);
 
 /* The number of znodes that a call reads or deletes concurrently. */
 enum { SUBTREE_WINDOW = 64 };
@@ -334,13 +349,20 @@ void api_locks_destroy_all(struct api_session *session);
 
 call_fn api_sessions_get, api_sessions_delete, api_load_get;
 
+/* What a server's load report reveals about the client that requested it. */
+struct load_privileges {
+    bool administers;
+    bool restricted; /* Subtree ACLs may hide znodes from the client. */
+};
+struct load_privileges load_privileges_of(const struct corral_result *report);
+
 /* ---- api_reports.c ---- */
 /* Replies to a call after the reports of all servers have been collected. */
 typedef void reports_reply_fn(struct call *call, struct reports *reports);
 /* Collects a report from every server and then calls answer. Uses the caller's
  * credentials, or the operator credentials if as_operator is true, in which
  * case the caller must already have been verified as an administrator. query
- * must be a static string or NULL. */
+ * is copied, and may be NULL. */
 void api_reports_collect(struct call *call, enum zk_op op, const char *query,
                          bool as_operator, reports_reply_fn *answer);
 /* Sends a redaction to every server and then calls answer. Uses the operator

@@ -40,27 +40,36 @@ static const char *select_load_query(const struct call *call, bool public)
     return public ? "public:" : NULL;
 }
 
+struct load_privileges load_privileges_of(const struct corral_result *report)
+{
+    cJSON *load = cJSON_ParseWithLength(report->data, report->data_len);
+    const cJSON *loudest = json_get(load, "loudest");
+    struct load_privileges privileges = {
+        .administers = cJSON_IsObject(loudest),
+        .restricted = cJSON_IsFalse(json_get(loudest, "behind_fences"))};
+
+    cJSON_Delete(load);
+    return privileges;
+}
+
 /* Uses the local server's report to determine the caller's privileges, and then
  * queries all servers. The report lists top clients only if the caller is an
  * administrator. If subtree ACLs hide znodes from the caller, only public data
  * is requested, because the operator credentials bypass subtree ACLs. */
 static void on_local_load_report(void *arg, const struct corral_result *result)
 {
-    cJSON *load;
-    bool administers, public;
+    struct load_privileges caller;
 
     if (result->code != CORRAL_OK) {
         call_fail(arg, result->code, NULL);
         return;
     }
-    load = cJSON_ParseWithLength(result->data, result->data_len);
-    administers = cJSON_IsObject(json_get(load, "loudest"));
-    public =
-        cJSON_IsFalse(json_get(json_get(load, "loudest"), "behind_fences"));
-    cJSON_Delete(load);
-    api_reports_collect(
-        arg, ZK_OP_LOAD, select_load_query(arg, public), administers,
-        administers ? reply_with_client_details : reply_without_client_details);
+    caller = load_privileges_of(result);
+    api_reports_collect(arg, ZK_OP_LOAD,
+                        select_load_query(arg, caller.restricted),
+                        caller.administers,
+                        caller.administers ? reply_with_client_details
+                                           : reply_without_client_details);
 }
 
 void api_load_get(struct call *call)

@@ -111,7 +111,7 @@ static void on_parents_created(void *arg, const struct corral_result *result)
     struct call *call = arg;
 
     call->has_parents = true;
-    if (call_check_result(call, result->code)) {
+    if (call_check_write_result(call, result->code)) {
         create_node(call);
     }
 }
@@ -143,7 +143,7 @@ static void on_created(void *arg, const struct corral_result *result)
             "If-None-Match precondition failed: the znode already exists");
         return;
     }
-    if (call_check_result(call, result->code)) {
+    if (call_check_write_result(call, result->code)) {
         call_reply_stat(call, 201, result->path, result->stat);
     }
 }
@@ -161,7 +161,7 @@ static void on_data_set(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
-    if (call_check_result(call, result->code)) {
+    if (call_check_write_result(call, result->code)) {
         call_add_etag(call, ETAG_OF_DATA, result->stat);
         call_reply_stat(call, 200, call->path, result->stat);
     }

@@ -104,7 +104,6 @@ corral_SOURCES = \
 	tools/corral/ensemble/top_screen.c \
 	tools/corral/nodes/tree.c \
 	tools/corral/ensemble/usage.c \
-	tools/corral/ensemble/usage_sums.c tools/corral/ensemble/usage_sums.h \
 	tools/corral/wait.c \
 	tools/corral/nodes/walk.c \
 	tools/corral/nodes/watch.c \

@@ -76,11 +76,12 @@ CALLS = {
     ('DELETE', 'tree'): Row('/t'),
     ('GET', 'find'): Row('/n', dict(CONDITIONS, limit='5')),
     ('GET', 'du'): Row('/n', CONDITIONS),
+    ('GET', 'usage'): Row('/n', {'sort': 'data', 'limit': '5'}),
     ('GET', 'export'): Row('/n', dict(AT, stat='', force='', fenced='')),
     ('GET', 'acl'): Row('/n', AT),
-    ('PUT', 'acl'): Row('/n', VERSION, ([EVERYBODY],)),
-    ('GET', 'quota'): Row('/q'),
-    ('PUT', 'quota'): Row('/n', {}, (
+    ('PUT', 'acl'): Row('/n', dict(VERSION, keep_access=''), ([EVERYBODY],)),
+    ('GET', 'quota'): Row('/q', {'covering': ''}),
+    ('PUT', 'quota'): Row('/n', {'merge': ''}, (
         {'count': 5, 'bytes': 500, 'hard_count': 10, 'hard_bytes': 1000,
          'path': '/n', 'used_count': 1, 'used_bytes': 7},)),
     ('DELETE', 'quota'): Row('/q'),

@@ -177,13 +177,17 @@ def call_znodes(call: Checked) -> None:
 def call_access_control(call: Checked) -> None:
     bob = basic('bob:secret')
     call(201, 'POST /v1/node/app/private')
+    call(409, 'PUT /v1/acl/app/private?keep_access', NOBODY, **bob)
     call(200, 'PUT /v1/acl/app/private', NOBODY)
     call(403, 'GET /v1/node/app/private', **bob)
     for rest in ('find/app', 'log/app?recursive', 'children/app?stat&at=now',
-                 'history', 'load'):
+                 'history', 'load', 'usage/app'):
         call(200, 'GET /v1/' + rest, **bob)
     call(204, 'PUT /v1/quota/app', {'count': 1, 'hard_count': 1})
     call(204, 'PUT /v1/quota/app', call(200, 'GET /v1/quota/app'))
+    call(204, 'PUT /v1/quota/app?merge', {'bytes': 1000})
+    call(200, 'GET /v1/quota/app/private?covering')
+    call(200, 'GET /v1/usage/')
     call(507, 'POST /v1/node/app/excess')
     call(204, 'DELETE /v1/quota/app')
     call(404, 'GET /v1/quota/app')

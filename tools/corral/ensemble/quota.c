@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/quota.h"
+#include "base/mem.h"
 #include "tools/corral/ensemble/quota.h"
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
@@ -117,12 +117,6 @@ static void print_limit_usage(const char *name, int64_t value, int64_t used)
     }
 }
 
-static bool has_limit(const struct quota *quota)
-{
-    return quota->count >= 0 || quota->bytes >= 0 || quota->hard_count >= 0 ||
-           quota->hard_bytes >= 0;
-}
-
 static int report_quota_error(const struct cli *cli, int code, const char *path)
 {
     return code == CORRAL_NO_NODE
@@ -144,9 +138,7 @@ static int print_quota(struct cli *cli, struct corral *client, const char *full)
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
 
-        json_int(&json, "used_count", used->count);
-        json_int(&json, "used_bytes", used->bytes);
-        json_quota(&json, limit);
+        quota_write_json(&quota, &json);
         cli_print_json(&json);
     } else {
         cli_print(cli, CLI_BLUE, path);
@@ -154,7 +146,7 @@ static int print_quota(struct cli *cli, struct corral *client, const char *full)
         print_limit_usage("bytes", limit->bytes, used->bytes);
         print_limit_usage("hard-nodes", limit->hard_count, used->count);
         print_limit_usage("hard-bytes", limit->hard_bytes, used->bytes);
-        (void)fputs(has_limit(limit) ? "" : "  no limits", stdout);
+        (void)fputs(quota_has_limit(limit) ? "" : "  no limits", stdout);
         (void)putchar('\n');
     }
     return CLI_OK;
@@ -163,22 +155,23 @@ static int print_quota(struct cli *cli, struct corral *client, const char *full)
 /* Prints a notice for each quota on an ancestor, because any of them can cause
  * a write to be rejected. */
 static void print_ancestor_quotas(struct cli *cli, struct corral *client,
-                                  char *full)
+                                  const char *full)
 {
     size_t top = strlen(cli_get_chroot(cli));
-    struct quota_state quota;
-    char *slash;
+    struct quota_list quotas = {0};
 
     (void)fflush(stdout);
-    while ((slash = strrchr(full, '/')) >= full + top && slash > full) {
-        *slash = '\0';
-        (void)quota_get_wait(client, full, &quota);
-        if (quota.exists && has_limit(&quota.limits)) {
+    (void)quota_list_covering_wait(client, full, &quotas);
+    for (size_t i = 0; i < quotas.count; i++) {
+        const char *path = quotas.items[i].path;
+
+        if (strlen(path) >= top && strcmp(path, full) != 0) {
             cli_notice(
                 cli, "this path is subject to the quota on its ancestor %.512s",
-                full[top] == '\0' ? "/" : full + top);
+                path[top] == '\0' ? "/" : path + top);
         }
     }
+    quota_list_deinit(&quotas);
 }
 
 /* Prints all quotas. Quotas that a fence (subtree ACL) hides from this client

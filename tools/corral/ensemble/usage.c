@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "admin/quota.h"
+#include "admin/usage_sums.h"
+#include "base/mem.h"
 #include "tools/corral/ensemble/reports.h"
-#include "tools/corral/ensemble/usage_sums.h"
 #include "tools/corral/nodes/search.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -17,13 +17,6 @@ enum {
     DEFAULT_ROWS = 20, /* Default number of rows to print. */
     OPTION_SORT = CLI_OPTION_LAST
 };
-
-/* The names of each enum usage_column for --sort and in JSON. */
-static const char *const sort_names[USAGE_COLUMNS + 1] = {
-    "znodes", "data", "reads", "writes", "connections", "watches"};
-static const char *const json_keys[USAGE_COLUMNS] = {
-    "nodes",       "data_bytes", "reads_per_second", "writes_per_second",
-    "connections", "watches"};
 
 struct usage {
     struct cli *cli;
@@ -36,31 +29,15 @@ struct usage {
 
 /* ---- collecting data ----------------------------------------------------- */
 
-/* Returns the name of the child of root that contains path, or "" if path is
- * root. */
-static struct slice child_name(const char *root, const char *path)
-{
-    path += strcmp(root, "/") == 0 ? 0 : strlen(root);
-    path += path[0] == '/';
-    return slice_make(path, strcspn(path, "/"));
-}
-
 static void on_subtree_found(struct cli_search *run, const struct found *found)
 {
-    struct usage_row *row =
-        usage_add_nodes(run->arg, child_name(run->search.path, found->path),
-                        found->size.nodes, found->size.bytes);
-
-    row->unreadable = found->stat == NULL;
+    usage_add_subtree(run->arg, found);
 }
 
 static void on_ephemeral_found(struct cli_search *run,
                                const struct found *found)
 {
-    if (found->stat != NULL) {
-        usage_add_ephemeral(run->arg, child_name(run->search.path, found->path),
-                            found->stat);
-    }
+    usage_add_ephemeral(run->arg, found);
 }
 
 /* Adds the subtree sizes and the ephemeral znodes to the totals. Stores the
@@ -118,21 +95,12 @@ static int collect_server_reports(struct usage *usage, struct reports *reports)
     return status;
 }
 
-/* Returns the path of the child name of path, or a copy of path if name is "".
- * The caller must free the result. */
-static char *join_child_path(const char *path, const char *name)
-{
-    bool slash = name[0] != '\0' && strcmp(path, "/") != 0;
-
-    return text_printf("%s%s%s", path, slash ? "/" : "", name);
-}
-
 /* Reads the quota of a row's subtree. A quota that this client cannot read is
  * treated as absent. */
 static int read_limits(const struct usage *usage, const struct usage_row *row,
                        struct quota_state *quota)
 {
-    char *path = join_child_path(usage->full_path, row->name);
+    char *path = usage_row_path(usage->full_path, row);
     int status, code = CORRAL_NO_NODE;
 
     *quota = (struct quota_state){
@@ -152,30 +120,6 @@ static int read_limits(const struct usage *usage, const struct usage_row *row,
 
 /* ---- output -------------------------------------------------------------- */
 
-static bool is_value_known(const struct usage_row *row, size_t column)
-{
-    return !row->closed && !(row->unreadable && column <= USAGE_DATA);
-}
-
-static bool is_rate_column(size_t column)
-{
-    return column == USAGE_READS || column == USAGE_WRITES;
-}
-
-static void add_row_values_json(struct json *json, const struct usage_row *row)
-{
-    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
-        if (!is_value_known(row, i)) {
-            json_null(json, json_keys[i]);
-        } else if (is_rate_column(i)) {
-            json_double(json, json_keys[i],
-                        (double)(int64_t)(row->values[i] * 100 + 0.5) / 100);
-        } else {
-            json_int(json, json_keys[i], (int64_t)row->values[i]);
-        }
-    }
-}
-
 static void print_row_values(const struct usage_row *row)
 {
     cli_ensure_newline();
@@ -183,33 +127,14 @@ static void print_row_values(const struct usage_row *row)
         double value = row->values[i];
         char text[32] = "-";
 
-        if (is_value_known(row, i) && i == USAGE_DATA) {
+        if (usage_is_known(row, i) && i == USAGE_DATA) {
             cli_size_format((int64_t)value, text);
-        } else if (is_value_known(row, i)) {
+        } else if (usage_is_known(row, i)) {
             (void)snprintf(text, sizeof(text), "%.*f",
-                           is_rate_column(i) && value > 0 && value < 10, value);
+                           usage_is_rate(i) && value > 0 && value < 10, value);
         }
         (void)printf("%8s ", text);
     }
-}
-
-/* Returns the percentage of the limit that is used, or -1 if there is no
- * limit. */
-static double percent_of_limit(int64_t used, int64_t limit)
-{
-    if (limit <= 0) {
-        return limit < 0 ? -1 : 100;
-    }
-    return 100 * (double)used / (double)limit;
-}
-
-static double highest_usage_percent(const struct quota *used, int64_t count,
-                                    int64_t bytes)
-{
-    double of_count = percent_of_limit(used->count, count);
-    double of_bytes = percent_of_limit(used->bytes, bytes);
-
-    return of_count > of_bytes ? of_count : of_bytes;
 }
 
 /* Formats the usage of the hard limit that is closest to being reached, as in
@@ -217,20 +142,13 @@ static double highest_usage_percent(const struct quota *used, int64_t count,
  * for none. */
 static void format_quota_usage(const struct quota_state *quota, char text[32])
 {
-    const struct quota *limit = &quota->limits;
-    double hard, soft;
+    struct quota_level level = quota_fullest_limit(quota);
 
-    (void)snprintf(text, 32, "-");
-    if (!quota->exists) {
-        return;
-    }
-    hard = highest_usage_percent(&quota->used, limit->hard_count,
-                                 limit->hard_bytes);
-    soft = highest_usage_percent(&quota->used, limit->count, limit->bytes);
-    if (hard >= 0 || soft >= 0) {
-        (void)snprintf(text, 32, "%lld%%%s",
-                       (long long)(hard >= 0 ? hard : soft),
-                       hard >= 0 ? "" : " soft");
+    if (level.name == NULL) {
+        (void)snprintf(text, 32, "-");
+    } else {
+        (void)snprintf(text, 32, "%lld%%%s", (long long)level.percent,
+                       level.hard ? "" : " soft");
     }
 }
 
@@ -239,14 +157,12 @@ static void print_subtree_json(const char *path, const struct usage_row *row,
 {
     struct json json = cli_json_begin("path", path);
 
-    add_row_values_json(&json, row);
+    usage_write_values_json(row, &json);
     json_bool(&json, "fenced", row->fenced);
     json_bool(&json, "trial", row->trial);
     if (quota->exists) {
         json_open(&json, "quota", '{');
-        json_int(&json, "used_count", quota->used.count);
-        json_int(&json, "used_bytes", quota->used.bytes);
-        json_quota(&json, &quota->limits);
+        quota_write_json(quota, &json);
         json_close(&json, '}');
     } else {
         json_null(&json, "quota");
@@ -259,7 +175,7 @@ static int print_subtree_row(const struct usage *usage,
 {
     struct quota_state quota;
     int status = read_limits(usage, row, &quota);
-    char *path = join_child_path(usage->path, row->name), percent[32];
+    char *path = usage_row_path(usage->path, row), percent[32];
 
     if (status == CLI_OK && usage->cli->json) {
         print_subtree_json(path, row, &quota);
@@ -286,7 +202,7 @@ static void print_identity_row(const struct cli *cli,
         struct json json = cli_json_begin(NULL, NULL);
 
         json_text(&json, "identity", known ? row->name : NULL);
-        add_row_values_json(&json, row);
+        usage_write_values_json(row, &json);
         cli_print_json(&json);
     } else {
         print_row_values(row);
@@ -393,7 +309,7 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
             "%s%s", chroot,
             chroot[0] != '\0' && strcmp(usage.path, "/") == 0 ? ""
                                                               : usage.path);
-        usage_sums_init(&usage.sums, &sessions);
+        usage_sums_init(&usage.sums, usage.path, &sessions);
         status = collect_and_print_usage(&usage);
         usage_sums_deinit(&usage.sums);
         mem_free(usage.full_path);
@@ -408,7 +324,7 @@ static const struct cli_option usage_options[] = {
     {'n', "lines", "COUNT", CLI_INT,
      .help = "Maximum number of rows in each table, or 0 for all\n(default: "
              "20, or all with --json)"},
-    {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = sort_names,
+    {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = usage_sort_names,
      .help = "Sort by znodes, data, reads, writes, connections or\nwatches "
              "(default: znodes)"},
     {0}};

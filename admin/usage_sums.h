@@ -1,11 +1,12 @@
-/* Aggregates the figures for "corral usage" into one row for a path, one row
- * for each of its children, and one row for each identity. This module performs
- * no I/O. */
-#ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_USAGE_SUMS_H
-#define CORRAL_TOOLS_CORRAL_ENSEMBLE_USAGE_SUMS_H
+/* Aggregates the figures for "corral usage" and /v1/usage into one row for a
+ * path, one row for each of its children, and one row for each identity. This
+ * module performs no I/O. */
+#ifndef CORRAL_ADMIN_USAGE_SUMS_H
+#define CORRAL_ADMIN_USAGE_SUMS_H
 
-#include "base/map.h"
+#include "admin/find_results.h"
 #include "admin/session_list.h"
+#include "base/map.h"
 
 enum usage_column {
     USAGE_NODES, /* Number of znodes; for an identity, its ephemeral znodes. */
@@ -17,6 +18,9 @@ enum usage_column {
     USAGE_COLUMNS
 };
 
+/* The name by which users select each column, followed by NULL. */
+extern const char *const usage_sort_names[USAGE_COLUMNS + 1];
+
 struct usage_row {
     struct map_link link;
     double values[USAGE_COLUMNS];
@@ -25,6 +29,7 @@ struct usage_row {
     bool fenced, trial;
     bool closed; /* True if a fence denies this client access to the subtree. */
     bool unreadable; /* True if this client cannot read the subtree's root. */
+    bool sizes_only; /* True if the servers' reports are not available. */
     /* The name of a child or an identity. An empty name stands for the path
      * itself or, among identities, for disconnected owners of ephemeral
      * znodes. */
@@ -38,6 +43,7 @@ struct usage_rows {
 };
 
 struct usage_sums {
+    const char *path;
     const struct session_list *sessions;
     struct usage_row *whole;
     struct usage_rows children, identities;
@@ -46,19 +52,21 @@ struct usage_sums {
     size_t visits_count, visits_capacity;
 };
 
-/* Initializes sums. sessions must outlive sums. */
-void usage_sums_init(struct usage_sums *sums,
+/* Initializes sums. path and sessions must outlive sums. */
+void usage_sums_init(struct usage_sums *sums, const char *path,
                      const struct session_list *sessions);
 void usage_sums_deinit(struct usage_sums *sums);
 
 /* The following functions must be called in the order in which they are
- * declared. name is the name of a child, or "" for the path itself. Only
- * usage_add_nodes() creates rows for children, so activity under any other name
- * counts only toward the path's own row. */
-struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
-                                  int64_t nodes, int64_t bytes);
-void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
-                         const struct corral_stat *stat);
+ * declared. Only the first two create rows for children, so activity under any
+ * other name counts only toward the path's own row. */
+
+/* Adds a result of a search of the path with the depth 1. */
+void usage_add_subtree(struct usage_sums *sums, const struct found *found);
+/* Records that the client may not read a znode in the subtree. */
+void usage_add_unreadable(struct usage_sums *sums, const char *path);
+/* Adds a result of a search of the path for ephemeral znodes. */
+void usage_add_ephemeral(struct usage_sums *sums, const struct found *found);
 /* Adds a server's reply to the "usage PATH" query. The report's text is
  * modified in place. */
 void usage_add_report(struct usage_sums *sums, struct report *report);
@@ -69,5 +77,14 @@ void usage_add_all_connections(struct usage_sums *sums);
  * descending order. */
 void usage_sums_count_and_sort(struct usage_sums *sums,
                                enum usage_column column);
+
+/* Returns the path of a subtree's row, given the path of the whole subtree. The
+ * caller must free the result. */
+char *usage_row_path(const char *path, const struct usage_row *row);
+/* Returns false if the client's permissions hide the value of a column. */
+bool usage_is_known(const struct usage_row *row, size_t column);
+bool usage_is_rate(size_t column);
+/* Writes the row's values to the current JSON object. */
+void usage_write_values_json(const struct usage_row *row, struct json *json);
 
 #endif

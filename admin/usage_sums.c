@@ -1,5 +1,5 @@
-/* Aggregates the figures that "corral usage" prints. */
-#include "tools/corral/ensemble/usage_sums.h"
+/* Aggregates the figures of "corral usage" and /v1/usage. */
+#include "admin/usage_sums.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,13 +7,20 @@
 
 #include <cJSON.h>
 
+#include "admin/json.h"
 #include "base/heavy_hitters.h"
 #include "base/mem.h"
-#include "admin/json.h"
 
 /* Buffer size for an identity. Servers truncate the identities in their samples
  * to fit it. */
 #define IDENTITY_SIZE (HEAVY_HITTER_KEY_MAX + 1)
+
+/* The names of each enum usage_column for sorting and in JSON. */
+const char *const usage_sort_names[USAGE_COLUMNS + 1] = {
+    "znodes", "data", "reads", "writes", "connections", "watches"};
+static const char *const json_keys[USAGE_COLUMNS] = {
+    "nodes",       "data_bytes", "reads_per_second", "writes_per_second",
+    "connections", "watches"};
 
 struct usage_connection {
     struct usage_row *row;
@@ -228,10 +235,11 @@ static void sort_rows(struct usage_rows *rows, enum usage_column column)
     }
 }
 
-void usage_sums_init(struct usage_sums *sums,
+void usage_sums_init(struct usage_sums *sums, const char *path,
                      const struct session_list *sessions)
 {
-    *sums = (struct usage_sums){.sessions = sessions,
+    *sums = (struct usage_sums){.path = path,
+                                .sessions = sessions,
                                 .whole = row_create(SLICE_LITERAL(""))};
     map_init(&sums->children.by_name, 0);
     map_init(&sums->identities.by_name, 0);
@@ -245,31 +253,62 @@ void usage_sums_deinit(struct usage_sums *sums)
     mem_free(sums->visits);
 }
 
-struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
-                                  int64_t nodes, int64_t bytes)
+/* Returns the name of the child of root that contains path, or "" if path is
+ * root. */
+static struct slice child_name(const char *root, const char *path)
 {
-    const struct session_usage use = {
-        .values = {
-            [USAGE_NODES] = (double)nodes, [USAGE_DATA] = (double)bytes}};
-    struct usage_row *row = sums->whole;
-
-    add_values(row, &use);
-    if (name.len > 0) {
-        row = row_find_or_create(&sums->children, name);
-        add_values(row, &use);
-    }
-    return row;
+    path += strcmp(root, "/") == 0 ? 0 : strlen(root);
+    path += path[0] == '/';
+    return slice_make(path, strcspn(path, "/"));
 }
 
-void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
-                         const struct corral_stat *stat)
+/* Returns the row of the child that contains path, or the row of the whole
+ * subtree if path is its root. */
+static struct usage_row *containing_row(struct usage_sums *sums,
+                                        const char *path)
 {
-    add_session_usage(
-        sums,
-        (struct session_usage){
-            .name = name,
-            .session_id = stat->ephemeral_owner,
-            .values = {[USAGE_NODES] = 1, [USAGE_DATA] = stat->data_length}});
+    struct slice name = child_name(sums->path, path);
+
+    return name.len == 0 ? sums->whole
+                         : row_find_or_create(&sums->children, name);
+}
+
+void usage_add_unreadable(struct usage_sums *sums, const char *path)
+{
+    struct slice name = child_name(sums->path, path);
+
+    /* An unreadable descendant does not hide the rest of a child's subtree. */
+    if (name.ptr[name.len] == '\0') {
+        containing_row(sums, path)->unreadable = true;
+    }
+}
+
+void usage_add_subtree(struct usage_sums *sums, const struct found *found)
+{
+    const struct session_usage use = {
+        .values = {[USAGE_NODES] = (double)found->size.nodes,
+                   [USAGE_DATA] = (double)found->size.bytes}};
+    struct usage_row *row = containing_row(sums, found->path);
+
+    add_values(sums->whole, &use);
+    if (row != sums->whole) {
+        add_values(row, &use);
+    }
+    if (found->stat == NULL) {
+        usage_add_unreadable(sums, found->path);
+    }
+}
+
+void usage_add_ephemeral(struct usage_sums *sums, const struct found *found)
+{
+    if (found->stat != NULL) {
+        add_session_usage(
+            sums, (struct session_usage){
+                      .name = child_name(sums->path, found->path),
+                      .session_id = found->stat->ephemeral_owner,
+                      .values = {[USAGE_NODES] = 1,
+                                 [USAGE_DATA] = found->stat->data_length}});
+    }
 }
 
 void usage_add_report(struct usage_sums *sums, struct report *report)
@@ -322,4 +361,36 @@ void usage_sums_count_and_sort(struct usage_sums *sums,
     }
     sort_rows(&sums->children, column);
     sort_rows(&sums->identities, column);
+}
+
+char *usage_row_path(const char *path, const struct usage_row *row)
+{
+    bool slash = row->name[0] != '\0' && strcmp(path, "/") != 0;
+
+    return text_printf("%s%s%s", path, slash ? "/" : "", row->name);
+}
+
+bool usage_is_known(const struct usage_row *row, size_t column)
+{
+    return !row->closed &&
+           !(column <= USAGE_DATA ? row->unreadable : row->sizes_only);
+}
+
+bool usage_is_rate(size_t column)
+{
+    return column == USAGE_READS || column == USAGE_WRITES;
+}
+
+void usage_write_values_json(const struct usage_row *row, struct json *json)
+{
+    for (size_t i = 0; i < USAGE_COLUMNS; i++) {
+        if (!usage_is_known(row, i)) {
+            json_null(json, json_keys[i]);
+        } else if (usage_is_rate(i)) {
+            json_double(json, json_keys[i],
+                        (double)(int64_t)(row->values[i] * 100 + 0.5) / 100);
+        } else {
+            json_int(json, json_keys[i], (int64_t)row->values[i]);
+        }
+    }
 }
