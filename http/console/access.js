@@ -1,7 +1,7 @@
 /* The ACL tab of a znode, and the ACL editor that it shares with
  * fences.js. */
-import { api, apiPath } from "./api.js";
-import { runAndReportErrors, showToast } from "./dialogs.js";
+import { api, ApiError, apiPath } from "./api.js";
+import { messageOf, runAndReportErrors, showDialog, showToast } from "./dialogs.js";
 import { button, h, labelCells, setChildren } from "./dom.js";
 import { Panel } from "./panel.js";
 import { escapeInvisible, fromBase64 } from "./text.js";
@@ -17,7 +17,50 @@ export const ACL_HELP = "Schemes: “world” with the ID “anyone” matches a
     + "and “sasl” and “x509” match an authenticated principal. Create and Delete apply "
     + "to children. Admin allows changing the ACL.";
 const HINT = "This ACL applies only to this znode and is not inherited by its "
-    + `children. ${ACL_HELP} A digest ID has the form USER:HASH.`;
+    + `children. ${ACL_HELP} Enter a digest ID as USER:PASSWORD. Only a hash of the `
+    + "password is stored.";
+
+/**
+ * The causes of the errors that have a special meaning for an ACL.
+ * @type {Record<string, string>}
+ */
+const SAVE_ERRORS = {
+    BAD_VERSION: "another client changed the ACL after you started editing",
+    NO_NODE: "the znode has been deleted",
+    NO_AUTH: "you do not have the Admin permission",
+};
+
+/**
+ * Replaces an ACL, and asks first if the user would lose access. Returns false
+ * if the user cancels.
+ * @param {string} path
+ * @param {Permission[]} acl
+ * @param {string} tag the ETag of the ACL on which the edit is based
+ */
+async function saveAcl(path, acl, tag) {
+    const shown = escapeInvisible(path);
+    const write = async (/** @type {boolean} */ keepAccess) => {
+        try {
+            await api.call(apiPath("acl", path), { method: "PUT", tag,
+                query: { keep_access: keepAccess }, body: JSON.stringify(acl) });
+            return true;
+        } catch (error) {
+            const name = error instanceof ApiError ? error.name : "";
+
+            if (name === "LOCKOUT") {
+                return false;
+            }
+            throw new Error(`Cannot save the ACL of ${shown}: ${
+                SAVE_ERRORS[name] ?? messageOf(error).replace(`: ${path}`, "")}.`);
+        }
+    };
+
+    return await write(true) || await showDialog("Remove your own access?", [
+        h("p", {}, `The new ACL of ${shown} does not give you both the Read and the Admin `
+            + "permission. You may be unable to view this znode or to change its ACL "
+            + "again. If the ACL names you, check the password."),
+    ], "Save anyway", () => write(false), "danger") !== null;
+}
 
 /**
  * Returns a panel that shows and edits the ACL of a znode.
@@ -28,10 +71,10 @@ export function accessPanel(path) {
     const panel = new Panel(path, "acl", async (signal) => {
         const { acl, stat, tag } = await api.getWithEtag(apiPath("acl", path), { signal });
         const save = async () => {
-            await api.call(apiPath("acl", path), { method: "PUT", tag,
-                body: JSON.stringify(acl) });
-            showToast("ACL saved.");
-            await panel.reset();
+            if (await saveAcl(path, acl, tag)) {
+                showToast("ACL saved.");
+                await panel.reset();
+            }
         };
 
         panel.drawForm(`${stat.czxid} ${stat.aversion}`, () => [

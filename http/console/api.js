@@ -48,7 +48,7 @@ const LOGIN = "corral-login";
 // while it makes progress.
 const READ_MS = 15000, WRITE_MS = 60000, TRAVERSAL_MS = 600000;
 const TRAVERSALS = ["count", "diff", "du", "export", "find", "revert", "tree",
-    "undelete", "undo"];
+    "undelete", "undo", "usage"];
 
 /**
  * Returns the default timeout of a request.
@@ -154,13 +154,13 @@ class Api {
             await this.loadInfo();
             return this.call(call, options, true);
         }
-        if (refusal.name === "QUOTA_EXCEEDED") {
+        if (refusal.name === "QUOTA_EXCEEDED" && refusal.quota === null) {
             refusal.message = await this.explainQuotaError() ?? refusal.message;
         }
         throw refusal;
     }
 
-    /** Returns the cause of a QUOTA_EXCEEDED error, or null if it is unknown.
+    /** Returns the cause of a QUOTA_EXCEEDED error that names no quota, or null.
      * That code stands for an exceeded quota, a full disk or full memory. */
     async explainQuotaError() {
         try {
@@ -214,10 +214,10 @@ export const api = new Api();
  */
 async function parseApiError(response) {
     try {
-        const { error, message, steps = [] } = await response.json();
+        const { error, message, steps = [], quota = null } = await response.json();
 
-        return new ApiError(response.status, error, message,
-            steps.some((/** @type {{done: boolean}} */ step) => step.done));
+        return Object.assign(new ApiError(response.status, error, message,
+            steps.some((/** @type {{done: boolean}} */ step) => step.done)), { quota });
     } catch {
         return new ApiError(response.status, "HTTP",
             `the request failed with HTTP status ${response.status}`);

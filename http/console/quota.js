@@ -1,9 +1,9 @@
 /* The Quota tab of a znode, which shows and edits the limits of its subtree. */
-import { api, ApiError, apiPath } from "./api.js";
+import { api, ApiError, apiPath, linkTo } from "./api.js";
 import { field, formValue, runAndReportErrors, showToast } from "./dialogs.js";
 import { button, h, patchChildren } from "./dom.js";
 import { Panel } from "./panel.js";
-import { formatCount, formatSize } from "./text.js";
+import { escapeInvisible, formatCount, formatSize } from "./text.js";
 
 /** @type {[string, string][]} */
 const LIMITS = [["hard_count", "Hard limit (znodes)"],
@@ -15,16 +15,23 @@ export function quotaPanel(path) {
     if (path === "/") {
         return h("p", { class: "empty" }, "A quota cannot be set on the root znode.");
     }
-    const usage = h("div");
+    const usage = h("div"), inherited = h("div");
     /** @type {Panel} */
     const panel = new Panel(path, "quota", async (signal) => {
         const quota = await fetchQuota(path, signal);
+        /** @type {{quotas: (Record<string, number> & {path: string})[]}} */
+        const { quotas } = await api.json(apiPath("quota", path),
+            { query: { covering: true }, signal });
 
         patchChildren(usage, quota.used_count !== undefined && renderUsage(quota));
+        patchChildren(inherited, quotas.filter((one) => one.path !== path).map((one) =>
+            h("div", { class: "inherited" }, h("p", {}, "The quota of ",
+                h("a", { href: linkTo(one.path, "quota") }, escapeInvisible(one.path)),
+                " also applies to this znode:"), renderUsage(one))));
         panel.drawForm(JSON.stringify([quota.path, LIMITS.map(([key]) => quota[key])]),
             () => [usage, renderForm(panel, quota), h("p", { class: "hint" },
                 "A quota applies to this znode and all of its descendants. Exceeding a "
-                + "soft limit only logs a warning.")]);
+                + "soft limit only logs a warning."), inherited]);
     });
 
     panel.element.classList.add("quota");
@@ -38,7 +45,7 @@ export function quotaPanel(path) {
  * @param {AbortSignal} [signal]
  * @returns {Promise<Record<string, number>>}
  */
-export async function fetchQuota(path, signal) {
+async function fetchQuota(path, signal) {
     try {
         return await api.json(apiPath("quota", path), { signal });
     } catch (error) {
@@ -57,11 +64,12 @@ export async function fetchQuota(path, signal) {
 function renderForm(panel, limits) {
     const call = apiPath("quota", panel.path);
     const save = async () => {
-        const body = LIMITS.map(([key]) => [key, formValue(form, key)])
-            .filter(([, value]) => value !== "")
-            .map(([key, value]) => [key, Number(value)]);
+        /* Send only the edited limits, so that other clients' changes to the
+         * remaining limits are kept. The value -1 removes a limit. */
+        const body = LIMITS.map(([key]) => [key, Number(formValue(form, key) || -1)])
+            .filter(([key, value]) => value !== (limits[key] ?? -1));
 
-        await api.call(call, { method: "PUT",
+        await api.call(call, { method: "PUT", query: { merge: true },
             body: JSON.stringify(Object.fromEntries(body)) });
         showToast("Quota saved.");
         await panel.reset();
@@ -76,7 +84,7 @@ function renderForm(panel, limits) {
             event.preventDefault();
             runAndReportErrors(save);
         } }, LIMITS.map(([key, label]) => field(label, key, { type: "number", min: 0,
-        placeholder: "No limit", value: limits[key] })),
+        placeholder: "Not set on this znode", value: limits[key] })),
     h("div", { class: "bar" }, h("button", { class: "primary" }, "Save"),
         button(null, "Cancel", () => panel.reset()),
         limits.used_count !== undefined &&

@@ -13,6 +13,11 @@ export class ApiError extends Error {
         this.status = status;
         this.partial = partial;
         this.name = name;
+        /**
+         * The path of the quota that a write would have exceeded, if it is known.
+         * @type {string | null}
+         */
+        this.quota = null;
     }
 }
 

@@ -156,39 +156,38 @@ def wait_for_request(text: str) -> None:
 
 
 def test_leaving_the_usage_page_cancels_its_requests() -> None:
-    root('create', '-p', '/app/private')
-    root('setacl', '/app/private', SHOP_ACL)
-    hold_requests('/quota/|/app/private')
+    root('create', '/app')
+    hold_requests('/usage/app')
     page.go('usage=%2Fapp')
-    wait_for_request('/app/private')
+    wait_for_request('/usage/app')
     page.go('ensemble')
     expect_location('ensemble', 'Ensemble')
     equal(page.driver.execute_script(
         'return requests.filter(({url}) => url.includes("/app"))'
-        '.map(({signal}) => signal?.aborted)'), [True] * 3)
+        '.map(({signal}) => signal?.aborted)'), [True])
 
 
 def test_the_usage_page_makes_no_redundant_requests() -> None:
     page.go('usage')
     page.driver.refresh()
     page.find('.subtrees', '/zookeeper')
-    # Only administrators can see the request rates that /v1/load provides.
-    equal(page.driver.execute_script(
-        r'return performance.getEntriesByType("resource").flatMap(({name}) =>'
-        r' name.match(/v1.(sessions|load)\b/)?.[1] ?? [])'), ['sessions'])
+    requests = page.driver.execute_script(
+        r'return performance.getEntriesByType("resource").filter(({name}) =>'
+        r' /v1.(usage|sessions|load|du)\b/.test(name))'
+        r'.map(({startTime}) => startTime)')
+    # Any further request is the periodic update.
+    equal([time for time in requests if time < requests[0] + 5000],
+          requests[:1])
 
 
 def test_usage_shows_a_dash_for_an_unavailable_quota() -> None:
-    for path in '/app/failed', '/app/hidden', '/app/shown':
+    for path in '/app/hidden', '/app/shown':
         root('create', '-p', path)
         root('quota', 'set', path, '-N', '2')
     root('setacl', '/zookeeper/quota/app/hidden/zookeeper_limits', SHOP_ACL)
-    hold_requests('/quota/app/failed')
     page.go('usage=%2Fapp')
-    wait_for_request('/quota/app/failed')
-    page.driver.execute_script('release(true)')
-    for row in (r'failed\s+1\s+0 B\s+–\s+–', r'hidden\s+1\s+0 B\s+–\s+–',
-                r'shown\s+1\s+0 B\s+–\s+50% of 2 znodes'):
+    for row in (r'hidden\s+1\s+0 B(\s+–){6}',
+                r'shown\s+1\s+0 B(\s+–){4}\s+50% of 2 znodes'):
         page.see(row, '.usage')
 
 
@@ -199,7 +198,8 @@ def test_the_usage_page_shows_request_rates_in_a_chroot() -> None:
             equal(inside('GET', '/v1/node/shop').status, 200)
         page.driver.get(inside.url + '/#usage')
         page.log_in(SUPER)
-        page.see(r'/shop\s+1\s+0 B\s+[\d.]+\s+–', '.usage')
+        page.see(r'/shop\s+1\s+0 B\s+(?!0\s)[\d.]+(\s+[\d.]+){3}\s+–',
+                 '.usage')
         page.driver.get('about:blank')
 
 
@@ -212,7 +212,7 @@ def test_the_usage_page_works_on_apache_zookeeper() -> None:
         anybody('create', '-p', '/private/child')
         anybody('setacl', '/private', SHOP_ACL)
         page.driver.get(other.url + '/#usage')
-        page.see('Cannot list the sessions', '.usage')
+        page.see('does not record the activity', '.usage')
         page.find('.subtrees tr:has(.padlock)', '/private')
         page.driver.get('about:blank')
 
@@ -227,15 +227,18 @@ def test_the_usage_page_sorts_and_truncates_many_children() -> None:
     page.see('Showing the top 50 of 2,100 rows', '.usage')
     page.find('.subtrees tr:nth-child(2)', '/wide/n1400')
     # A slow sort does not replace the result of a later sort.
-    page.driver.execute_script(INTERCEPT, '/quota/wide/n0700')
+    page.driver.execute_script(INTERCEPT, 'sort=data')
     page.click('.subtrees th button', 'Data')
-    wait_for_request('/quota/wide/n0700')
+    wait_for_request('sort=data')
     page.click('.subtrees th button', 'Znodes')
-    page.find('#sort-subtrees-1:focus')
+    page.find('#sort-subtrees-znodes:focus')
     page.driver.execute_script('release(false)')
-    page.find('#sort-subtrees-2:focus')
+    page.find('#sort-subtrees-data:focus')
     assert '/wide/n1400' in page.text(page.find('.subtrees tr:nth-child(2)'))
     page.click('.subtrees th button', 'Data')
+    page.until(lambda: page.driver.execute_script(
+        'release(false); return document.querySelector('
+        '"#sort-subtrees-data[aria-sort]")'), 'the new order')
     page.find('.subtrees tr:nth-child(2)', '/wide/n0700')
 
 
@@ -247,15 +250,16 @@ def test_the_usage_page_lists_subtrees_and_identities() -> None:
     page.click('.pages a[href="#usage"]')
     page.click('.subtrees a', '/teams')
     page.find('.subtrees tr:has(.padlock)', '/teams/shop')
-    page.see('Only administrators can see identities', '.usage')
+    page.see('only administrators can see the activity', '.usage')
     for _ in range(200):  # The server samples some of these requests.
         equal(web('GET', '/v1/node/teams/' + quote(MARKUP, ''),
                   **basic(MARKUP + ':x')).status, 200)
     page.log_in(SUPER)
-    page.see(r'/teams\s+4\s+2.0 kB(?s:.*)/teams/shop\s+2\s+6 B\s+\S+\s+'
+    page.see(r'/teams\s+4\s+2.0 kB(?s:.*)/teams/shop\s+2\s+6 B(\s+\S+){4}\s+'
              r'25% of 8 znodes\s+Enforced\s+/teams/<img.*\s+1\s+2.0 kB\s+\d',
              '.subtrees')
-    page.see(r'digest:<img.*>\s+1\s+0\s+0\s+\d', '.identities')
+    page.see(r'digest:<img.*>\s+0\s+0 B\s+(?!0\s)[\d.]+\s+0\s+1\s+0',
+             '.identities')
     page.click('.subtrees th button', 'Data')
     page.find('.subtrees tr:nth-child(2)', MARKUP)
     page.go('usage=%2Fmissing')
