@@ -59,13 +59,15 @@ def test_the_callers_own_password_is_hashed_even_if_it_resembles_a_hash(
 
 
 def test_keep_access_refuses_only_a_lockout() -> None:
-    for status, *entry in (
-            (409, 'digest', 'bob:wrong'), (409, 'digest', 'bob:b', 'cdrw'),
-            (409, 'ip', '192.0.2.0/24'), (409, 'sasl', 'bob'),
-            (409, 'world', 'anyone', 'a'), (200, 'digest', 'bob:b', 'ra'),
-            (200, 'ip', '127.0.0.0/8'), (200, 'auth', ''),
-            (200, 'world', 'anyone')):
-        equal(put_acl('?keep_access', 'bob:b', *entry).status, status, entry)
+    for entry in (('digest', 'bob:wrong'), ('digest', 'bob:b', 'cdrw'),
+                  ('ip', '192.0.2.0/24'), ('sasl', 'bob'),
+                  ('world', 'anyone', 'a')):
+        equal((entry, put_acl('?keep_access', 'bob:b', *entry).status),
+              (entry, 409))
+    for entry in (('digest', 'bob:b', 'ra'), ('ip', '127.0.0.0/8'),
+                  ('auth', ''), ('world', 'anyone')):
+        equal((entry, put_acl('?keep_access', 'bob:b', *entry).status),
+              (entry, 200))
     equal(put_acl('?keep_access', SUPER, 'ip', '192.0.2.1').status, 200)
 
 
