@@ -471,15 +471,15 @@ static void begin_gateway_shutdown(void *arg)
     event_free(gateway->sweep);
     gateway->closing = true;
     gateway->stopping = true;
+    /* Count one extra session while canceling calls and ending sessions.
+     * Otherwise, freeing the last session would post the semaphore that
+     * gateway_stop() waits on, and the code below would post it again. */
+    gateway->sessions_count++;
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         status_poll_cancel(&gateway->ensembles[i].status_polls[0]);
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
     api_reports_cancel_all(gateway);
-    /* Count one extra session while ending them all. Otherwise, freeing the
-     * last session would post the semaphore that gateway_stop() waits on, and
-     * the code below would post it again. */
-    gateway->sessions_count++;
     api_session_end_all(gateway);
     gateway->sessions_count--;
     if (gateway->sessions_count == 0) {
