@@ -53,12 +53,13 @@ static const struct route {
     {"du", HTTP_GET, PATH, api_du_get,
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within"},
+    {"usage", HTTP_GET, PATH, api_usage_get, "sort limit"},
     {"export", HTTP_GET, PATH, api_export_get, "stat force fenced at"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
     {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set,
-     "version"},
-    {"quota", HTTP_GET, PATH, api_quota_get, ""},
-    {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, ""},
+     "version keep_access"},
+    {"quota", HTTP_GET, PATH, api_quota_get, "covering"},
+    {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, "merge"},
     {"quota", HTTP_DELETE, REQUIRED_PATH, api_quota_delete, ""},
     {"fences", HTTP_GET, PATH, api_fences_get, "refused"},
     {"fences", HTTP_PUT, REQUIRED_PATH | BODY, api_fences_put, "trial"},
@@ -107,6 +108,7 @@ static const struct {
 /* flags names the boolean query parameters, which need no value. lists names
  * the parameters that may be repeated. */
 static const char flags[] =
+    "keep_access covering merge "
     "raw base64 nodata ephemeral sequential container parents stat "
     "history addresses refused trial state recursive values deleted force "
     "fenced";
@@ -469,15 +471,15 @@ static void begin_gateway_shutdown(void *arg)
     event_free(gateway->sweep);
     gateway->closing = true;
     gateway->stopping = true;
+    /* Count one extra session while canceling calls and ending sessions.
+     * Otherwise, freeing the last session would post the semaphore that
+     * gateway_stop() waits on, and the code below would post it again. */
+    gateway->sessions_count++;
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         status_poll_cancel(&gateway->ensembles[i].status_polls[0]);
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
     api_reports_cancel_all(gateway);
-    /* Count one extra session while ending them all. Otherwise, freeing the
-     * last session would post the semaphore that gateway_stop() waits on, and
-     * the code below would post it again. */
-    gateway->sessions_count++;
     api_session_end_all(gateway);
     gateway->sessions_count--;
     if (gateway->sessions_count == 0) {
