@@ -56,10 +56,8 @@ static struct lock_queue_entry parse_contender_path(const char *path)
     const char *name = recipe_basename(path);
     struct lock_queue_entry place = lock_queue_parse_name(name);
 
-    if (strlen(name) == RECIPE_ID_SIZE - 1 &&
-        strspn(name, "0123456789abcdef") == RECIPE_ID_SIZE - 1) {
-        place.role =
-            LOCK_ROLE_LEASE; /* kazoo names its leases with a bare ID */
+    if (lock_queue_is_bare_id(name)) {
+        place.role = LOCK_ROLE_LEASE;
     }
     return place;
 }

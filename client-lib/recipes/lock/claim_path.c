@@ -11,12 +11,6 @@
 
 #define CURATOR_LEASES "leases"
 
-static bool is_kazoo_lease_name(const char *name)
-{
-    return strlen(name) == LOCK_ID_LEN &&
-           strspn(name, "0123456789abcdef") == LOCK_ID_LEN;
-}
-
 bool claim_probe_for_semaphore(struct corral_claim *claim,
                                const struct corral_result *listing,
                                corral_done_fn *done)
@@ -28,7 +22,7 @@ bool claim_probe_for_semaphore(struct corral_claim *claim,
         const char *name = listing->names[i];
 
         /* In kazoo's layout, the path contains the number of leases. */
-        if ((listing->stat->data_length > 0 && is_kazoo_lease_name(name)) ||
+        if ((listing->stat->data_length > 0 && lock_queue_is_bare_id(name)) ||
             strcmp(name, CURATOR_LEASES) == 0) {
             char *path = recipe_join_path(claim->queue_path, name);
 
@@ -58,7 +52,7 @@ int claim_check_leases(const struct corral_result *listing)
 {
     /* A lock's contender that finds a lease is about to leave. */
     for (size_t i = 0; i < listing->names_count; i++) {
-        if (is_kazoo_lease_name(listing->names[i])) {
+        if (lock_queue_is_bare_id(listing->names[i])) {
             return CORRAL_OK;
         }
     }

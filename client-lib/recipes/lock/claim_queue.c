@@ -21,21 +21,26 @@ enum {
 static const struct role_suffix {
     const char *text;
     enum lock_role role;
+    enum lock_use use;
 } role_suffixes[] = {
-    {"__lock__", LOCK_ROLE_WRITER}, {"__rlock__", LOCK_ROLE_READER},
-    {"lock-", LOCK_ROLE_WRITER},    {"latch-", LOCK_ROLE_WRITER},
-    {"__WRIT__", LOCK_ROLE_WRITER}, {"__READ__", LOCK_ROLE_READER},
-    {"lease-", LOCK_ROLE_LEASE},
+    {"__lock__", LOCK_ROLE_WRITER, LOCK_USE_UNKNOWN},
+    {"__rlock__", LOCK_ROLE_READER, LOCK_USE_LOCK},
+    {"lock-", LOCK_ROLE_WRITER, LOCK_USE_UNKNOWN},
+    {"latch-", LOCK_ROLE_WRITER, LOCK_USE_ELECTION},
+    {"__WRIT__", LOCK_ROLE_WRITER, LOCK_USE_LOCK},
+    {"__READ__", LOCK_ROLE_READER, LOCK_USE_LOCK},
+    {"lease-", LOCK_ROLE_LEASE, LOCK_USE_UNKNOWN},
 };
 
-static enum lock_role role_from_suffix(struct slice head)
+static void parse_suffix(struct slice head, struct lock_queue_entry *place)
 {
     for (size_t i = 0; i < ARRAY_SIZE(role_suffixes); i++) {
         if (slice_ends_with(head, slice_from_text(role_suffixes[i].text))) {
-            return role_suffixes[i].role;
+            place->role = role_suffixes[i].role;
+            place->use = role_suffixes[i].use;
+            return;
         }
     }
-    return LOCK_ROLE_NONE;
 }
 
 struct lock_queue_entry lock_queue_parse_name(const char *name)
@@ -43,7 +48,7 @@ struct lock_queue_entry lock_queue_parse_name(const char *name)
     static const struct lock_queue_entry unrecognized = {.role =
                                                              LOCK_ROLE_NONE};
     struct slice head = slice_from_text(name);
-    struct lock_queue_entry place;
+    struct lock_queue_entry place = unrecognized;
     size_t count;
 
     while (head.len > 0 && head.ptr[head.len - 1] >= '0' &&
@@ -56,7 +61,7 @@ struct lock_queue_entry lock_queue_parse_name(const char *name)
     }
     place.number =
         (int64_t)(strtoull(name + head.len, NULL, 10) & (uint64_t)INT64_MAX);
-    place.role = role_from_suffix(head);
+    parse_suffix(head, &place);
     if (place.role != LOCK_ROLE_NONE) {
         return count >= DIGITS_MIN ? place : unrecognized;
     }
@@ -64,9 +69,15 @@ struct lock_queue_entry lock_queue_parse_name(const char *name)
         count >= DIGITS_MIN_NEGATIVE) {
         head.len--;
         place.number = -place.number;
-        place.role = role_from_suffix(head);
+        parse_suffix(head, &place);
     }
     return place;
+}
+
+bool lock_queue_is_bare_id(const char *name)
+{
+    return strlen(name) == LOCK_ID_LEN &&
+           strspn(name, "0123456789abcdef") == LOCK_ID_LEN;
 }
 
 bool lock_queue_is_curator_latch(const char *name)

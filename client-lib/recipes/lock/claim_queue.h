@@ -56,13 +56,22 @@ enum lock_role {
     LOCK_ROLE_LEASE   /* a semaphore lease */
 };
 
+/* What a name reveals about the purpose of its wait queue. Most elections use
+ * the names of an exclusive lock. */
+enum lock_use { LOCK_USE_UNKNOWN, LOCK_USE_LOCK, LOCK_USE_ELECTION };
+
 struct lock_queue_entry {
     enum lock_role role;
+    enum lock_use use;
     int64_t number;
 };
 
 /* Parses a znode name into its role and sequence number. */
 struct lock_queue_entry lock_queue_parse_name(const char *name);
+
+/* Returns true if name consists only of an ID, like the leases of kazoo's
+ * semaphore and the members of its double barrier. */
+bool lock_queue_is_bare_id(const char *name);
 
 /* Returns true if sequence number a was assigned before b. */
 bool lock_queue_is_before(int64_t a, int64_t b);

@@ -15,6 +15,35 @@ bool queue_is_entry(const char *name)
     return strncmp(name, "entry-", 6) == 0;
 }
 
+int queue_entry_priority(const char *name)
+{
+    enum { PRIORITY_AT = 6, PRIORITY_DIGITS = 3 };
+
+    return queue_is_entry(name) &&
+                   strspn(name + PRIORITY_AT, "0123456789") ==
+                       PRIORITY_DIGITS &&
+                   name[HEAD_LEN - 1] == '-'
+               ? (int)strtol(name + PRIORITY_AT, NULL, 10)
+               : -1;
+}
+
+bool queue_is_plain_item(const char *name)
+{
+    static const char *const prefixes[] = {"entry-", "queue-", "qn-"};
+    size_t len = strlen(name);
+
+    if (len < SEQUENCE_DIGITS ||
+        strspn(name + len - SEQUENCE_DIGITS, "0123456789") != SEQUENCE_DIGITS) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++) {
+        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool queue_entry_sorts_as_text(const char *name)
 {
     return strlen(name) == HEAD_LEN + SEQUENCE_DIGITS &&

@@ -10,6 +10,13 @@
 
 bool queue_is_entry(const char *name);
 
+/* Returns the priority in an entry's name, or -1 if the name has none. */
+int queue_entry_priority(const char *name);
+
+/* Returns true if a name belongs to an item of kazoo's Queue, Curator's queues
+ * or ZooKeeper's queue recipe. */
+bool queue_is_plain_item(const char *name);
+
 /* Compares two entry names, and returns a negative, zero or positive value like
  * strcmp(). */
 int queue_compare_entries(const char *a, const char *b);

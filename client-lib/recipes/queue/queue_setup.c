@@ -6,6 +6,7 @@
 #include "client-lib/make_path.h"
 #include "client-lib/ordered_calls.h"
 #include "client-lib/recipes/queue/queue.h"
+#include "client-lib/recipes/queue/queue_order.h"
 
 /* The requests of a setup, in the order in which they are sent. */
 enum step { STEP_READ, STEP_LIST, STEP_ENTRIES, STEP_TAKEN, STEP_PUTS };
@@ -33,26 +34,6 @@ static bool has_child(const struct corral_result *listing, const char *name)
     return false;
 }
 
-/* Returns true if a name belongs to an item of kazoo's Queue, Curator's queues
- * or ZooKeeper's queue recipe. */
-static bool is_plain_item(const char *name)
-{
-    static const char *const prefixes[] = {"entry-", "queue-", "qn-"};
-    enum { SEQUENCE_DIGITS = 10 };
-    size_t len = strlen(name);
-
-    if (len < SEQUENCE_DIGITS ||
-        strspn(name + len - SEQUENCE_DIGITS, "0123456789") != SEQUENCE_DIGITS) {
-        return false;
-    }
-    for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++) {
-        if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int queue_check_layout(const struct corral_result *listing)
 {
     if (listing->code == CORRAL_NO_NODE || listing->code == CORRAL_NO_AUTH ||
@@ -60,7 +41,7 @@ int queue_check_layout(const struct corral_result *listing)
         return CORRAL_OK;
     }
     for (size_t i = 0; i < listing->names_count; i++) {
-        if (is_plain_item(listing->names[i])) {
+        if (queue_is_plain_item(listing->names[i])) {
             return reason_bad_arguments(
                 "the path contains another kind of queue, such as kazoo's "
                 "Queue (use another path, or kazoo's LockingQueue)");
