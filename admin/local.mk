@@ -19,7 +19,9 @@ admin_libadmin_a_SOURCES = \
 	admin/history_json.c admin/history_json.h \
 	admin/json.c admin/json.h \
 	admin/load_merge.c admin/load_merge.h \
-	admin/lock_queue.c admin/lock_queue.h \
+	admin/recipe.c admin/recipe.h admin/recipe_json.c \
+	admin/recipe_znodes.c admin/recipe_znodes.h \
+	admin/requeue.c admin/requeue.h \
 	admin/members.c admin/members.h \
 	admin/pagers.c admin/pagers.h \
 	admin/password.c admin/password.h \

@@ -33,7 +33,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/history_calls.h \
 	http/gateway/input.c http/gateway/input.h \
 	http/gateway/load.c \
-	http/gateway/lock_queue.c \
+	http/gateway/recipes.c \
 	http/gateway/locks.c \
 	http/gateway/log.c \
 	http/gateway/multi.c \

@@ -2,6 +2,7 @@
  * numeric query parameters. */
 #include <string.h>
 
+#include "admin/recipe.h"
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
@@ -9,7 +10,7 @@
 
 void call_free(struct call *call)
 {
-    corral_result_free(call->lock_queue);
+    recipe_report_free(call->recipe);
     if (call->fences != NULL) {
         fence_list_deinit(call->fences);
         mem_free(call->fences);

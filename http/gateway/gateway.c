@@ -86,6 +86,8 @@ static const struct route {
     {"lock", HTTP_GET, PATH, api_lock_get, "addresses"},
     {"lock", HTTP_POST, REQUIRED_PATH, api_lock_post, "wait data"},
     {"lock", HTTP_DELETE, REQUIRED_PATH, api_lock_delete, ""},
+    {"recipe", HTTP_GET, PATH, api_recipe_get, "addresses"},
+    {"requeue", HTTP_POST, REQUIRED_PATH, api_requeue_post, "item"},
     {"sessions", HTTP_GET, 0, api_sessions_get, ""},
     {"sessions", HTTP_DELETE, REQUIRED_PATH, api_sessions_delete, ""},
     {"session", HTTP_GET, 0, api_session_get, "raw"},

@@ -13,12 +13,12 @@
 #include <corral/corral.h>
 #include <stdatomic.h>
 
-#include "base/list.h"
 #include "admin/fence_list.h"
 #include "admin/json.h"
 #include "admin/pagers.h"
 #include "admin/redact.h"
 #include "admin/reports.h"
+#include "base/list.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"
 #include "http/gateway/gateway.h"
@@ -171,8 +171,9 @@ struct call {
     enum etag_subject condition_of;
     call_write_fn
         *write; /* called by call_conditional_write() if the conditions hold */
-    /* a lock's wait queue, saved while the session reports are collected */
-    struct corral_result *lock_queue;
+    /* the report of a recipe, saved while the session reports are collected */
+    struct recipe_report *recipe;
+    bool only_contenders; /* The call is GET /v1/lock. */
     /* the subtree ACLs, saved while the servers' counts of denied requests are
      * collected, or until an export writes its first line */
     struct fence_list *fences;
@@ -295,6 +296,7 @@ call_fn api_fences_get, api_fences_put, api_fences_post, api_fences_delete;
 call_fn api_sync_post, api_multi_post, api_whoami_get;
 call_fn api_watch_get, api_changes_get, api_ensemble_get;
 call_fn api_lock_get, api_lock_post, api_lock_delete;
+call_fn api_recipe_get, api_requeue_post;
 call_fn api_log_get, api_history_get, api_forget_post;
 /* These handlers serve both GET and POST. */
 call_fn api_diff_get, api_undo, api_revert, api_undelete;

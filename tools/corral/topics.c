@@ -5,12 +5,13 @@
 const struct cli_group cli_groups[] = {
     {"Reading and writing znodes",
      "create,get,set,delete,deleteall,exists,stat,multi,sync"},
-    {"Browsing and watching", "ls,tree,count,find,du,ephemerals,watch"},
+    {"Browsing and watching", "ls,tree,count,find,du,ephemerals,watch,recipe"},
     {"History and change feed", "log,diff,undo,revert,subscribe"},
     {"Locks and leader election",
      "lock,semaphore,elect,contenders,revoke,guard,proxy"},
     {"Queues, barriers and groups",
-     "queue put,queue take,queue count,barrier raise,barrier lift,"
+     "queue put,queue take,queue count,queue requeue,"
+     "barrier raise,barrier lift,"
      "barrier wait,barrier enter,barrier leave,member join,member list,"
      "member watch,partition,counter"},
     {"Access control and quotas",

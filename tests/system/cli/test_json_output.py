@@ -90,6 +90,8 @@ ROWS = {
     'queue put': Row('/queue item'),
     'queue count': Row('/queue'),
     'queue take': Row('/queue'),
+    'queue requeue': silent('/queue entry-100-0000000000', status=3),
+    'recipe': Row('/held'),
     'barrier raise': Row('/barrier'),
     'barrier lift': Row('/barrier'),
     'barrier wait': Row('/barrier'),

@@ -113,6 +113,9 @@ CALLS = {
     ('GET', 'lock'): Row('/l', {'addresses': ''}),
     ('POST', 'lock'): Row('/l', {'wait': '0', 'data': 'me'}),
     ('DELETE', 'lock'): Row('/l'),
+    ('GET', 'recipe'): Row('/l', {'addresses': ''}),
+    ('POST', 'requeue'): Row('/jobs', {'item': 'entry-100-0000000000'},
+                             needs=('item',)),
     ('GET', 'sessions'): Row(''),
     ('DELETE', 'sessions'): Row('/0x7'),
     ('GET', 'session'): Row('', {'raw': ''}),
@@ -241,6 +244,9 @@ class World:
         self.zxid = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
         for path in ('/n', '/m', '/d', '/t', '/q', '/gone'):
             web('POST', '/v1/node' + path, b'keep me')
+        for path in ('entries', 'failed/taken',
+                     'failed/entries/entry-100-0000000000'):
+            web('POST', '/v1/node/jobs/%s?parents' % path)
         web('PUT', '/v1/quota/q', '{"count":9}')
         self.session = web('POST', '/v1/session?raw',
                            **basic(SUPER)).body.decode()

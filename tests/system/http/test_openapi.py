@@ -238,12 +238,22 @@ def call_sessions(call: Checked) -> None:
     call(409, 'POST /v1/lock/app/lock', Corral_Session=other)
     call(404, 'DELETE /v1/lock/app/lock', Corral_Session=other)
     for rest in ('', '/lock/app/lock', '/lock/app/lock?addresses', '/whoami',
-                 '/sessions', '/ensemble', '/load', '/load?history'):
+                 '/recipe/app/lock?addresses', '/sessions',
+                 '/ensemble', '/load', '/load?history'):
         call(200, 'GET /v1' + rest)
     call(204, 'DELETE /v1/lock/app/lock', Corral_Session=holder)
     call(204, 'DELETE /v1/sessions/' + other_id)
     call(204, 'DELETE /v1/session', Corral_Session=holder)
     call(410, 'GET /v1/session', Corral_Session=holder)
+
+
+def call_queue(call: Checked) -> None:
+    item = 'entry-100-0000000000'
+    for path in 'entries', 'taken', 'failed/taken', 'failed/entries/' + item:
+        call(201, 'POST /v1/node/app/jobs/%s?parents' % path)
+    call(200, 'GET /v1/recipe/app/jobs')
+    call(200, 'POST /v1/requeue/app/jobs?item=' + item)
+    call(404, 'POST /v1/requeue/app/jobs?item=' + item)
 
 
 def test_every_operation_matches_its_schemas() -> None:
@@ -253,6 +263,7 @@ def test_every_operation_matches_its_schemas() -> None:
         call_access_control(call)
         call_history(call)
         call_sessions(call)
+        call_queue(call)
         call(200, 'DELETE /v1/tree/app')
     equal(call.succeeded,
           {item[method]['operationId'] for item in SPEC['paths'].values()

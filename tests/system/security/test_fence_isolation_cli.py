@@ -156,6 +156,8 @@ COMMANDS = {
     'queue put': Row(run('queue put {queue} x')),
     'queue take': Row(run('queue take --wait 0 {queue}')),
     'queue count': Row(run('queue count {queue}')),
+    'queue requeue': Row(run('queue requeue {queue} entry-100-0000000000')),
+    'recipe': Row(run('recipe {queue}')),
     'barrier raise': Row(run('barrier raise {here}')),
     'barrier lift': Row(run('barrier lift {closed}')),
     'barrier wait': Row(run('barrier wait --wait 0 {here}')),

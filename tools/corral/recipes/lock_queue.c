@@ -1,15 +1,15 @@
-/* Implements "corral contenders", which lists the holders and waiters of a
- * lock, and "corral revoke". Also tells a user who is waiting for a lock who
- * currently holds it. */
+/* Implements "corral recipe" and "corral contenders", which list the clients of
+ * a recipe, and "corral revoke". Also tells a user who is waiting for a lock
+ * who currently holds it. */
 #include "tools/corral/recipes/lock_queue.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/recipe.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/lock_queue.h"
 #include "client-lib/recipes/lock/claim.h"
 #include "client-lib/report.h"
 #include "proto/operator_socket.h"
@@ -53,7 +53,7 @@ static int64_t owner_session_id(const struct corral_result *node)
     return node->stat == NULL ? 0 : node->stat->ephemeral_owner;
 }
 
-/* ---- corral contenders ---- */
+/* ---- corral recipe and corral contenders ---- */
 
 /* Fetches the sessions of all servers, and returns false on failure. If any
  * client addresses are unavailable, sets *why to a message for the user. */
@@ -86,15 +86,22 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     return false;
 }
 
-static void print_queue_row(const struct cli *cli,
-                            const struct corral_result *node,
-                            const struct listed_session *session)
+/* Prints one row. In the rows of a contender, the znode's name is omitted
+ * because it is random. */
+static void print_participant(const struct cli *cli,
+                              const struct participant *participant,
+                              const struct session_list *sessions,
+                              const char *state, bool is_contender)
 {
+    const struct corral_result *node = participant->node;
+    const struct listed_session *session =
+        participant_find_session(participant, sessions);
     struct buf line = {0};
     char age[24], asked[40], left[24], id[24] = "-", address[64] = "-";
 
-    cli_age_format(lock_queue_node_age_ms(node), age);
-    (void)snprintf(asked, sizeof(asked), "queued %s ago", age);
+    cli_age_format(recipe_node_age_ms(node), age);
+    (void)snprintf(asked, sizeof(asked), "%s %s ago",
+                   is_contender ? "queued" : "since", age);
     if (owner_session_id(node) != 0) {
         (void)snprintf(id, sizeof(id), "0x%" PRIx64,
                        (uint64_t)owner_session_id(node));
@@ -106,80 +113,146 @@ static void print_queue_row(const struct cli *cli,
         (void)snprintf(address, sizeof(address), "disconnected, expires in %s",
                        left);
     }
-    buf_printf(&line, "%s  %-17s  %-17s  %-15s  ",
-               node->number != 0 ? "holds" : "waits", asked, id, address);
+    buf_printf(&line, "%s  %-17s  %-17s  %-15s  ", state, asked, id, address);
+    if (!is_contender) {
+        buf_printf(&line, "%s  ", participant->name);
+    }
     describe_lock_owner(&line, node, session);
-    cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN,
+    cli_println(cli, participant_holds(participant) ? CLI_GREEN : CLI_PLAIN,
                 buf_text(&line));
     buf_deinit(&line);
 }
 
-static void print_queue_json(const char *name, const struct corral_result *node,
-                             const struct listed_session *session)
+static void print_report(struct cli *cli, const char *path,
+                         struct recipe_report *report,
+                         const struct session_list *sessions)
 {
-    struct json json = cli_json_begin(NULL, NULL);
+    const struct corral_result *failed = report->failed_items;
+    size_t failed_count = failed == NULL ? 0 : failed->parts_count;
+    char text[24];
 
-    cli_json_add_name(&json, "node", name);
-    json_bytes(&json, "data", slice_make(node->data, node->data_len));
-    lock_queue_write_znode_json(node, session, &json);
-    cli_print_json(&json);
+    if (cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        recipe_report_write_json(report, sessions, &json);
+        cli_print_json(&json);
+        return;
+    }
+    cli_println(cli, CLI_PLAIN, buf_text(&report->summary));
+    for (size_t i = 0; i < report->participants_count; i++) {
+        const struct participant *participant = &report->participants[i];
+
+        (void)snprintf(text, sizeof(text), "%-7s",
+                       participant_state_name(participant->state));
+        print_participant(cli, participant, sessions, text,
+                          i < report->contenders_count);
+    }
+    for (size_t i = 0; i < failed_count; i++) {
+        char *line;
+
+        cli_age_format(recipe_node_age_ms(&failed->parts[i]), text);
+        line = text_printf("failed   %s ago  %s", text, failed->parts[i].path);
+        cli_println(cli, CLI_RED, line);
+        mem_free(line);
+    }
+    (void)fflush(stdout);
+    if (report->unlisted > 0) {
+        cli_notice(cli, "%zu more participants are not listed",
+                   report->unlisted);
+    }
+    if (report->failed > (int64_t)failed_count) {
+        cli_notice(cli, "%" PRId64 " more failed items are not listed",
+                   report->failed - (int64_t)failed_count);
+    }
+}
+
+static void print_contenders(const struct cli *cli,
+                             const struct recipe_report *report,
+                             const struct session_list *sessions)
+{
+    for (size_t i = 0; i < report->contenders_count; i++) {
+        const struct participant *contender = &report->participants[i];
+
+        if (cli->json) {
+            struct json json = cli_json_begin(NULL, NULL);
+
+            cli_json_add_name(&json, "node", contender->name);
+            participant_write_json(contender, sessions, &json);
+            cli_print_json(&json);
+        } else {
+            print_participant(cli, contender, sessions,
+                              participant_holds(contender) ? "holds" : "waits",
+                              true);
+        }
+    }
+    (void)fflush(stdout);
 }
 
 /* Prints a hint about how to free the lock if its first holder hangs. */
 static void print_release_hint(const struct cli *cli, const char *path,
-                               const struct corral_result *line)
+                               const struct participant *first)
 {
-    const struct corral_result *first = line->parts;
+    const struct corral_result *node = first->node;
 
-    (void)fflush(stdout);
-    if (line->parts_count == 0) {
-        cli_notice(cli, "%s has no holders or waiters", path);
-    } else if (first->stat != NULL && owner_session_id(first) == 0) {
+    if (node->stat != NULL && owner_session_id(node) == 0) {
         cli_notice(cli,
                    "the lock znode is not ephemeral, so it never expires; if "
                    "its holder is gone, run 'corral delete %s'",
-                   first->path);
-    } else if (first->number != 0 && first->stat != NULL) {
+                   node->path);
+    } else if (participant_holds(first) && node->stat != NULL) {
         cli_notice(cli,
                    "if the holder hangs, 'corral revoke %s' requests a release "
                    "and 'corral session close 0x%" PRIx64
                    "' closes its session",
-                   path, (uint64_t)owner_session_id(first));
+                   path, (uint64_t)owner_session_id(node));
     }
+}
+
+static int show_recipe(struct cli *cli, const struct cli_args *args,
+                       bool only_contenders)
+{
+    const char *path = args->words[0], *why = NULL;
+    struct recipe_report *report;
+    struct session_list list = {0};
+    int status = cli_fail(cli, recipe_inspect_wait(cli->client, path, &report),
+                          args->name, path);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    if ((only_contenders ? report->contenders_count
+                         : report->participants_count) > 0) {
+        (void)fetch_sessions(cli, &list, &why);
+    }
+    if (only_contenders) {
+        print_contenders(cli, report, &list);
+    } else {
+        print_report(cli, path, report, &list);
+    }
+    if (why != NULL) {
+        cli_notice(cli, "%s", why);
+    }
+    if (report->contenders_count > 0) {
+        print_release_hint(cli, path, report->participants);
+    } else if (only_contenders) {
+        cli_notice(cli, "%s has no holders or waiters%s", path,
+                   report->participants_count == 0
+                       ? ""
+                       : ", but other clients use it (see 'corral recipe')");
+    }
+    session_list_deinit(&list);
+    recipe_report_free(report);
+    return CLI_OK;
+}
+
+int cli_recipe_show(struct cli *cli, const struct cli_args *args)
+{
+    return show_recipe(cli, args, false);
 }
 
 int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
 {
-    const char *path = args->words[0], *why = NULL;
-    struct corral_result *line = NULL;
-    struct session_list list = {0};
-    int status = cli_fail(cli, corral_claim_line_wait(cli->client, path, &line),
-                          args->name, path);
-
-    if (status == CLI_OK && line->parts_count > 0) {
-        (void)fetch_sessions(cli, &list, &why);
-    }
-    for (size_t i = 0; status == CLI_OK && i < line->parts_count; i++) {
-        const struct corral_result *node = &line->parts[i];
-        const struct listed_session *session =
-            lock_queue_find_session(node, &list);
-
-        if (cli->json) {
-            print_queue_json(line->names[i], node, session);
-        } else {
-            print_queue_row(cli, node, session);
-        }
-    }
-    if (status == CLI_OK) {
-        (void)fflush(stdout);
-        if (why != NULL) {
-            cli_notice(cli, "%s", why);
-        }
-        print_release_hint(cli, path, line);
-    }
-    session_list_deinit(&list);
-    corral_result_free(line);
-    return status;
+    return show_recipe(cli, args, true);
 }
 
 /* ---- corral revoke ---- */
@@ -190,23 +263,30 @@ int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
 int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    struct corral_result *line = NULL;
-    int listed = corral_claim_line_wait(cli->client, path, &line);
-    int code = corral_claim_revoke_wait(cli->client, path);
-    int status = code == CORRAL_INVALID_STATE
-                     ? cli_fail_with_text(cli, code, corral_reason(), path)
-                     : cli_fail(cli, code, "revoke", path);
+    struct recipe_report *report;
+    int code = recipe_inspect_wait(cli->client, path, &report);
+    int status;
 
-    if (status == CLI_OK && listed == CORRAL_OK && line->parts_count > 0 &&
-        line->parts[0].data_len > 0) {
+    /* The library would mistake a barrier's members for a semaphore's leases.
+     */
+    if (code == CORRAL_OK) {
+        code = report->contenders_count == 0
+                   ? CORRAL_NO_NODE
+                   : corral_claim_revoke_wait(cli->client, path);
+    }
+    status = code == CORRAL_INVALID_STATE
+                 ? cli_fail_with_text(cli, code, corral_reason(), path)
+                 : cli_fail(cli, code, "revoke", path);
+    if (code == CORRAL_OK && report->participants[0].node->data_len > 0) {
+        const struct corral_result *holder = report->participants[0].node;
         struct buf who = {0};
 
-        describe_lock_owner(&who, line->parts, NULL);
+        describe_lock_owner(&who, holder, NULL);
         cli_notice(cli, "requested a release from %s, session 0x%" PRIx64,
-                   buf_text(&who), (uint64_t)owner_session_id(line->parts));
+                   buf_text(&who), (uint64_t)owner_session_id(holder));
         buf_deinit(&who);
     }
-    corral_result_free(line);
+    recipe_report_free(report);
     return cli_print_done(cli, status, path);
 }
 

@@ -1,5 +1,5 @@
-/* Shows the holders and waiters of a lock, both as a command and as progress
- * messages while another command waits for the lock. */
+/* Shows the clients of a recipe, both as a command and as progress messages
+ * while another command waits for a lock. */
 #ifndef CORRAL_TOOLS_CORRAL_RECIPES_LOCK_QUEUE_H
 #define CORRAL_TOOLS_CORRAL_RECIPES_LOCK_QUEUE_H
 
@@ -7,6 +7,7 @@
 
 #include "tools/corral/cli.h"
 
+int cli_recipe_show(struct cli *cli, const struct cli_args *args);
 int cli_lock_queue_list(struct cli *cli, const struct cli_args *args);
 int cli_lock_revoke(struct cli *cli, const struct cli_args *args);
 

@@ -1,4 +1,4 @@
-/* Implements the commands that add, count and process queue items. */
+/* Implements the commands that add, count, requeue and process queue items. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdatomic.h>
@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "admin/requeue.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -263,6 +264,30 @@ int cli_queue_count(struct cli *cli, const struct cli_args *args)
     }
     cli_print_number(cli, args->words[0], "count", count);
     return CLI_OK;
+}
+
+int cli_queue_requeue(struct cli *cli, const struct cli_args *args)
+{
+    int status = CLI_OK;
+
+    for (int i = 1; i < args->count && status == CLI_OK; i++) {
+        const char *name = args->words[i];
+        struct corral_result *moved = NULL;
+        int code = requeue_item_wait(cli->client, args->words[0], name, &moved);
+
+        if (code != CORRAL_OK) {
+            status = corral_reason()[0] != '\0'
+                         ? cli_fail_because(cli, code, "requeue", name,
+                                            corral_reason())
+                         : cli_fail(cli, code, "queue requeue", name);
+        } else if (cli->json) {
+            status = cli_print_done(cli, CLI_OK, moved->path);
+        } else {
+            cli_println(cli, CLI_PLAIN, moved->path);
+        }
+        corral_result_free(moved);
+    }
+    return status;
 }
 
 static void post_item(void *arg, int code, struct corral_item *item)

@@ -2,6 +2,7 @@
  * "corral counter". */
 #include "tools/corral/recipes/recipes.h"
 #include "tools/corral/output.h"
+#include "tools/corral/recipes/lock_queue.h"
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
@@ -108,6 +109,18 @@ const struct cli_command cli_recipe_commands[] = {
      cli_queue_count, .example = "queue count /jobs",
      .notes = "The count includes items that a client has taken but has not "
               "finished processing.\n"},
+    {"queue requeue", "PATH ITEM...", "Move failed items back to their queue.",
+     NULL, 2, -1, cli_queue_requeue, CLI_CLIENT,
+     .example = "queue requeue /jobs entry-100-0000000007",
+     .notes = "ITEM is the name of a child of PATH/failed/entries. Each item "
+              "moves in one transaction, keeps its priority and ACL, and gets "
+              "all its attempts again. corral prints the new path of each "
+              "item, and stops at the first error.\n"},
+    {"recipe", "PATH", "Show which recipe uses a path, and its clients.", NULL,
+     1, 1, cli_recipe_show, CLI_CLIENT, .example = "recipe /jobs",
+     .notes = "corral recognizes the locks, semaphores, elections, groups, "
+              "queues and double barriers of libcorral, kazoo and Curator. If "
+              "the znodes fit several recipes, corral names all of them.\n"},
     {"barrier raise", "PATH", "Raise a barrier, so that 'barrier wait' blocks.",
      NULL, 1, 1, cli_barrier_raise, CLI_CLIENT,
      .example = "barrier raise /maintenance"},

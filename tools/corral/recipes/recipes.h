@@ -30,6 +30,7 @@ void cli_barriers_leave_all(struct cli *cli);
 int cli_queue_put(struct cli *cli, const struct cli_args *args);
 int cli_queue_take(struct cli *cli, const struct cli_args *args);
 int cli_queue_count(struct cli *cli, const struct cli_args *args);
+int cli_queue_requeue(struct cli *cli, const struct cli_args *args);
 int cli_group_join(struct cli *cli, const struct cli_args *args);
 int cli_group_list(struct cli *cli, const struct cli_args *args);
 int cli_group_watch(struct cli *cli, const struct cli_args *args);

@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+"""Tests "corral recipe" with unusual layouts, and "corral queue requeue".
+tests/interop/test_recipe_view.py covers the usual layouts."""
+
+import re
+
+from harness import apache_server, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower, corral
+from kazoo.client import KazooClient
+from kazoo.security import make_acl, make_digest_acl
+
+cli = zk = named_tests.UNSET
+ID = '0123456789abcdef' * 2
+ITEM = 'entry-007-0000000000'
+ALICE = {'CORRAL_AUTH': 'digest:alice:secret'}
+
+
+def script_fixture():
+    global cli, zk
+    with corral() as server:
+        cli = Cli(server.hosts)
+        zk = KazooClient(server.hosts, auth_data=[('digest', 'alice:secret')])
+        zk.start()
+        yield
+        zk.stop()
+        zk.close()
+
+
+def summary(path):
+    return cli('recipe', path).splitlines()[0]
+
+
+def ephemeral(path, data=b''):
+    zk.create(path, data, ephemeral=True, makepath=True)
+
+
+def fail_item(client, path):
+    client('queue', 'put', '--priority', '7', path, 'bad job')
+    client('queue', 'take', '--fail-status', '1', path, '--', 'false', status=1)
+
+
+def refusal(status, *args, env=None):
+    code, _, err = cli.result('queue', 'requeue', *args, env=env)
+    assert code == status, (code, err)
+    return err.decode()
+
+
+def test_ordinary_znodes_are_no_recipe():
+    assert 'does not exist' in summary('/missing')
+    for path in '/plain/a', '/plain/entries', '/plain/' + ID, '/plain/leases':
+        zk.create(path, makepath=True)
+    zk.set('/plain', b'3')
+    ephemeral('/plain/owner')
+    ephemeral('/plain/locks/%s__lock__0000000000' % ID)
+    for path in '/', '/plain', '/plain/a':
+        equal((path, cli.json('recipe', path)[0]['kinds']), (path, []))
+        equal(cli('contenders', path), '')
+    equal(len(cli.json('contenders', '/plain/locks')), 1)
+    cli('recipe', 'no/slash//', status=2)
+
+
+def test_an_ambiguous_layout_names_its_candidates():
+    ephemeral('/ids/' + ID, b'port 8080')
+    ephemeral('/numbered/n_0000000001')
+    for path, kinds in (('/ids', 'semaphore, barrier or group'),
+                        ('/numbered', 'lock, election or group')):
+        equal(summary(path), 'Ambiguous layout: 1 ephemeral znode could '
+              'belong to a %s.' % kinds)
+        code, out, err = cli.result('contenders', path)
+        equal((code, out), (0, b''))
+        assert b"see 'corral recipe'" in err, err
+
+
+def test_two_recipes_on_one_path_are_both_reported():
+    cli('queue', 'put', '/both', 'x')
+    ephemeral('/both/%s__rlock__0000000009' % ID)
+    equal(summary('/both'), 'Lock: 1 holding, 0 waiting. Another recipe uses '
+          'the same path. Queue: 1 waiting, 0 running, 0 failed.')
+
+
+def test_revoke_leaves_the_member_of_a_barrier_alone():
+    ephemeral('/barrier/' + ID)
+    cli('revoke', '/barrier', status=3)
+    equal(zk.get('/barrier/' + ID)[0], b'')
+
+
+def test_a_late_member_of_a_barrier_waits_for_the_next_round():
+    def states():
+        return sorted(one['state']
+                      for one in cli.json('recipe', '/late')[0]['participants'])
+
+    first = Follower(cli, 'barrier', 'enter', '/late', '1', '--', 'sleep', '600')
+    wait_for(lambda: states() == ['running'], 'the round')
+    ephemeral('/late/' + ID)
+    equal(states(), ['running', 'waiting'])
+    first.end()
+
+
+def test_the_znodes_inside_a_queue_are_no_recipes():
+    cli('queue', 'put', '/inside', 'x')
+    ephemeral('/inside/taken/entry-100-0000000000')
+    ephemeral('/inside/puts/' + ID)
+    for name in 'entries', 'taken', 'puts':
+        equal(summary('/inside/' + name),
+              'The znode is part of the queue at its parent.')
+
+
+def test_the_lock_of_a_canceled_item_is_not_counted():
+    cli('queue', 'put', '/canceled', 'x')
+    ephemeral('/canceled/taken/entry-100-0000000099')
+    equal(summary('/canceled'), 'Queue: 1 waiting, 0 running, 0 failed.')
+
+
+def test_an_unreadable_count_is_unknown():
+    fail_item(cli, '/hidden')
+    zk.set_acls('/hidden/failed/entries',
+                [make_digest_acl('alice', 'secret', all=True)])
+    found = cli.json('recipe', '/hidden')[0]
+    equal((found['waiting'], found['failed'], found['failed_items']),
+          (0, None, []))
+    assert 'permission denied' in found['summary'], found
+
+
+def test_long_lists_are_counted_but_truncated():
+    zk.ensure_path('/long/group')
+    fail_item(cli, '/long/queue')
+    batch = zk.transaction()
+    for number in range(1002):
+        batch.create('/long/group/m%d' % number, ephemeral=True)
+        batch.create('/long/queue/failed/entries/entry-100-', sequence=True)
+    batch.commit()
+    found = cli.json('recipe', '/long/group')[0]
+    equal((found['summary'], len(found['participants']), found['unlisted']),
+          ('Group: 1002 members.', 1000, 2))
+    found = cli.json('recipe', '/long/queue')[0]
+    equal((found['failed'], len(found['failed_items'])), (1003, 100))
+
+
+def check_requeue(client):
+    fail_item(client, '/q')
+    client('queue', 'put', '/q', 'other job')
+    failed = '/q/failed/entries/' + ITEM
+    client('setacl', failed, 'world:anyone:rwd')
+    out = client('recipe', '/q')
+    assert re.fullmatch(r'Queue: 1 waiting, 0 running, 1 failed\.\n'
+                        r'failed .* ago  %s\n' % failed, out), out
+    moved = client('queue', 'requeue', '/q', ITEM).strip()
+    assert moved.startswith('/q/entries/entry-007-'), moved
+    equal(client.json('getacl', moved)[0]['acl'],
+          [{'scheme': 'world', 'id': 'anyone', 'perms': 'drw'}])
+    client('queue', 'requeue', '/q', ITEM, status=3)
+    equal(client('recipe', '/q'), 'Queue: 2 waiting, 0 running, 0 failed.\n')
+    equal(client('queue', 'take', '--attempts', '1', '/q', '--', 'cat'),
+          'bad job')
+
+
+def test_requeue_keeps_the_priority_and_the_acl():
+    check_requeue(cli)
+
+
+def test_requeue_works_on_zookeeper():
+    apache_server.require()
+    with apache_server.ApacheServer() as server:
+        check_requeue(Cli('127.0.0.1:%d' % server.port))
+
+
+def test_requeue_works_in_a_full_quota():
+    fail_item(cli, '/full')
+    cli('quota', 'set', '/full', '-N', str(int(cli('count', '/full')) + 1))
+    cli('queue', 'requeue', '/full', ITEM)
+    equal(summary('/full'), 'Queue: 1 waiting, 0 running, 0 failed.')
+
+
+def test_a_refused_requeue_names_the_cause_and_keeps_the_item():
+    fail_item(cli, '/no')
+    failed = '/no/failed/entries/' + ITEM
+    for name in 'x', 'entry-7-1', ITEM + '/child':
+        assert 'invalid item name' in refusal(2, '/no', name)
+    assert 'no such failed item' in refusal(3, '/no', 'entry-007-0000000001')
+    ephemeral('/no/failed/taken/' + ITEM)
+    assert 'is processing the item' in refusal(4, '/no', ITEM)
+    zk.delete('/no/failed/taken/' + ITEM)
+    owner = make_digest_acl('alice', 'secret', all=True)
+    reader = make_acl('world', 'anyone', read=True)
+    zk.set_acls('/no/entries', [owner, reader])
+    assert 'no CREATE permission' in refusal(6, '/no', ITEM)
+    zk.set_acls(failed, [owner, reader])
+    assert 'ADMIN permission' in refusal(6, '/no', ITEM)
+    zk.set_acls(failed, [owner])
+    assert 'no READ permission' in refusal(6, '/no', ITEM)
+    moved = cli('queue', 'requeue', '/no', ITEM, env=ALICE).strip()
+    equal((zk.get(moved)[0], zk.get_acls(moved)[0]), (b'bad job', [owner]))
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
