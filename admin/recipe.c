@@ -3,14 +3,13 @@
  * sentence to the report. */
 #include "admin/recipe.h"
 
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "admin/recipe_znodes.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client-lib/recipes/barrier_list.h"
+#include "client-lib/recipes/common/common.h"
 #include "client-lib/recipes/lock/claim_queue.h"
 #include "client-lib/wait.h"
 
@@ -207,24 +206,16 @@ static size_t count_final_digits(const char *text)
 }
 
 /* Returns true if a member has the data that a double barrier stores by
- * default: an IP address in Curator, "HOST-PID" in kazoo, and nothing in
- * libcorral. */
+ * default, which is "HOST-PID" in kazoo and nothing in libcorral. */
 static bool has_barrier_data(const struct corral_result *node)
 {
     char *text = text_copy(slice_make(node->data, node->data_len));
     size_t len = strlen(text), digits = count_final_digits(text);
-    struct in6_addr address;
-    bool matches;
+    bool matches = node->data_len == 0 || (digits > 0 && digits < len &&
+                                           text[len - digits - 1] == '-');
 
-    if (is_uuid(recipe_basename(node->path))) {
-        matches = inet_pton(AF_INET, text, &address) == 1 ||
-                  inet_pton(AF_INET6, text, &address) == 1;
-    } else {
-        matches = node->data_len == 0 ||
-                  (digits > 0 && digits < len && text[len - digits - 1] == '-');
-    }
     mem_free(text);
-    return matches;
+    return node->stat != NULL && matches;
 }
 
 /* Returns the recipes that can have created an ephemeral child. */
@@ -232,12 +223,15 @@ static unsigned member_kinds(const struct corral_result *node, bool has_ready)
 {
     const char *name = recipe_basename(node->path);
 
-    if (lock_queue_is_bare_id(name) || is_uuid(name)) {
-        if (has_ready || (node->stat != NULL && has_barrier_data(node))) {
-            return RECIPE_KIND_BARRIER;
-        }
-        return RECIPE_KIND_BARRIER | RECIPE_KIND_GROUP |
-               (is_uuid(name) ? 0 : RECIPE_KIND_SEMAPHORE);
+    if (lock_queue_is_bare_id(name)) {
+        return has_ready || has_barrier_data(node)
+                   ? RECIPE_KIND_BARRIER
+                   : RECIPE_KIND_SEMAPHORE | RECIPE_KIND_BARRIER |
+                         RECIPE_KIND_GROUP;
+    }
+    /* Curator stores the same default data in a barrier and in a group. */
+    if (is_uuid(name)) {
+        return RECIPE_KIND_BARRIER | (has_ready ? 0 : RECIPE_KIND_GROUP);
     }
     /* Applications build their own locks and elections from such znodes. */
     return count_final_digits(name) == SEQUENCE_DIGITS
@@ -248,23 +242,13 @@ static unsigned member_kinds(const struct corral_result *node, bool has_ready)
 static void add_barrier(struct recipe_report *report,
                         const struct corral_result *members, size_t count)
 {
-    const struct corral_result *ready =
-        recipe_znodes_get(report->znodes, READ_READY);
     struct buf *out = add_layout(report, RECIPE_KIND_BARRIER);
+    /* A member that waits for the next round has no znode. */
     bool started = report->znodes->has_ready;
 
     for (size_t i = 0; i < members->parts_count; i++) {
-        const struct corral_result *node = &members->parts[i];
-        enum participant_state state =
-            started ? PARTICIPANT_UNKNOWN : PARTICIPANT_WAITING;
-
-        if (ready != NULL && node->stat != NULL) {
-            state =
-                node->stat->czxid <= barrier_round_max_czxid(ready, node->path)
-                    ? PARTICIPANT_RUNNING
-                    : PARTICIPANT_WAITING;
-        }
-        add_participant(report, node, state);
+        add_participant(report, &members->parts[i],
+                        started ? PARTICIPANT_RUNNING : PARTICIPANT_WAITING);
     }
     buf_printf(out, "Double barrier: %zu member%s %s.", count,
                count == 1 ? " is" : "s are",

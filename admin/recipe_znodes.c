@@ -274,9 +274,6 @@ static bool read_if_needed(struct reader *reader)
             return recipe_znodes_are_ephemeral(
                        znodes->results[READ_MEMBER_SAMPLE]) &&
                    read_members(reader, false);
-        case READ_READY:
-            return znodes->has_ready && znodes->results[READ_MEMBERS] != NULL &&
-                   read_below(reader, RECIPE_GET, "ready");
         case READ_TAKEN:
             return znodes->is_queue &&
                    read_below(reader, RECIPE_CHILDREN, "taken");

@@ -16,7 +16,6 @@ enum recipe_read {
     READ_CONTENDERS,      /* the result of corral_claim_line() */
     READ_MEMBER_SAMPLE,   /* the stats of a few unrecognized children */
     READ_MEMBERS,
-    READ_READY,
     READ_TAKEN,         /* the names of the queue's locks */
     READ_TAKEN_ENTRIES, /* the stats of the locked items that still exist */
     READ_WORKERS,       /* the stats of the first locks of those items */

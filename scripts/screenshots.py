@@ -81,7 +81,7 @@ ADMIN_VIEWS = [
     View('details', '/shop/config?tab=details', '.details'),
     View('quota', '/shop?tab=quota', '.quota form'),
     View('sizes', '/shop?tab=sizes', '.sizes table'),
-    View('lock', '/shop/locks/inventory?tab=children', '.line table'),
+    View('lock', '/shop/locks/inventory?tab=children', '.recipe .holds'),
     View('deleted', 'deleted', '.deletions'),
     View('sessions', 'sessions', '.sessions'),
     View('usage', 'usage', '.identities', 'console-usage.png'),

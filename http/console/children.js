@@ -5,8 +5,8 @@ import { api, apiPath, join, linkTo } from "./api.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf, runAndReportErrors } from "./dialogs.js";
 import { button, h, nodeIcon, isNarrow, setChildren } from "./dom.js";
-import { LockQueue } from "./lock.js";
 import { menu } from "./menu.js";
+import { RecipeView } from "./recipe.js";
 import { Rows } from "./rows.js";
 import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
     from "./text.js";
@@ -83,10 +83,10 @@ export class Children {
         this.filter = h("input", { type: "search", placeholder: "Filter by name",
             "aria-label": "Filter by name", oninput: () => this.draw() });
         this.note = h("p", { class: "hint" }, "Loading…");
-        this.line = new LockQueue(path);
+        this.recipe = new RecipeView(path);
         this.list = h("div", { class: "child-list" }, this.bar, this.head,
             this.rows.element, this.note);
-        this.element = h("div", {}, this.line.element, this.list);
+        this.element = h("div", {}, this.recipe.element, this.list);
         this.updater = new Updater(this.element, (signal) => this.load(signal),
             { paced: true, fail: (error) => {
                 this.all = [];
@@ -118,7 +118,7 @@ export class Children {
             this.all = children;
             this.left = page.left;
             this.draw();
-            this.line.show([...names]);
+            this.recipe.updater.invalidate();
         }
     }
 

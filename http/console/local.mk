@@ -24,7 +24,6 @@ console_files = \
 	http/console/json.js \
 	http/console/live.js \
 	http/console/load.js \
-	http/console/lock.js \
 	http/console/login.js \
 	http/console/main.js \
 	http/console/menu.js \
@@ -33,6 +32,7 @@ console_files = \
 	http/console/paths.js \
 	http/console/plans.js \
 	http/console/quota.js \
+	http/console/recipe.js \
 	http/console/request.js \
 	http/console/rows.js \
 	http/console/saving.js \

@@ -334,6 +334,7 @@ export class Node {
                 return quotaPanel(path);
             case "children":
                 this.children.updater.refresh();
+                this.children.recipe.updater.refresh();
                 return this.children.element;
             case "sizes":
                 return sizesPanel(path);

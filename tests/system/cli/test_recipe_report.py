@@ -85,16 +85,20 @@ def test_revoke_leaves_the_member_of_a_barrier_alone():
     equal(zk.get('/barrier/' + ID)[0], b'')
 
 
-def test_a_late_member_of_a_barrier_waits_for_the_next_round():
+def test_a_member_that_joins_a_started_round_is_running():
     def states():
         return sorted(one['state']
                       for one in cli.json('recipe', '/late')[0]['participants'])
 
-    first = Follower(cli, 'barrier', 'enter', '/late', '1', '--', 'sleep', '600')
-    wait_for(lambda: states() == ['running'], 'the round')
-    ephemeral('/late/' + ID)
-    equal(states(), ['running', 'waiting'])
-    first.end()
+    members = []
+    for count in 1, 2:
+        members.append(Follower(cli, 'barrier', 'enter', '--at-least', '/late',
+                                '1', '--', 'sleep', '600'))
+        wait_for(lambda: states() == ['running'] * count, 'the member')
+    for member in members:
+        member.process.terminate()
+    for member in members:
+        member.end()
 
 
 def test_the_znodes_inside_a_queue_are_no_recipes():

@@ -180,20 +180,20 @@ def test_a_lock_shows_its_holder_and_waiters() -> None:
     bob = Follower(cli, 'lock', '/deploy', '--data', 'bob')
     page.open_node('/deploy')
     page.see(r'Holding\s+anna\s.*\s%s\s+127.0.0.1\s+Waiting\s+bob' % session,
-             '.line')
+             '.recipe')
     # A narrow column truncates a name before its sequence number.
     page.see('^0000000000$', ROWS + ':has([title$="000"]) .end')
     page.click(ROWS + ' a')
     page.see('ephemeral', '.node .badge')
     assert 'New' not in page.text(page.find('.node .actions'))
     page.open_node('/deploy')
-    page.click('.line a', session)
+    page.click('.recipe a', session)
     page.find('.sessions td', session)
     equal(len(page.driver.find_elements('css selector', '.sessions tbody tr')),
           1)
     page.open_node('/deploy')
     anna.end()
-    page.see(r'Holding\s+bob\s', '.line')
+    page.see(r'Holding\s+bob\s', '.recipe')
     bob.end()
     page.go('/')
 
