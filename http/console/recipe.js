@@ -37,6 +37,8 @@ export class RecipeView {
                 this.report = null;
                 this.draw(error);
             } });
+        this.updater.age.hidden = true;
+        this.element.append(this.updater.age);
         /* Addresses are loaded separately, because they come from all servers,
          * and an unresponsive server would delay the report. */
         this.connectionsUpdater = new Updater(this.clients,
@@ -82,6 +84,7 @@ export class RecipeView {
         patchChildren(this.body, report === null
             ? h("p", { class: "hint" }, `Cannot check for a recipe: ${messageOf(error)}`)
             : report.kinds.length > 0 && h("p", {}, h("b", {}, report.summary)));
+        this.updater.age.hidden = !report?.kinds.length;
         this.clients.hidden = participants.length === 0;
         patchChildren(this.clients,
             table(TITLES, participants.slice(0, SHOWN).map((one) =>
