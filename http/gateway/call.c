@@ -11,6 +11,9 @@
 void call_free(struct call *call)
 {
     recipe_report_free(call->recipe);
+    if (call->free_state != NULL) {
+        call->free_state(call);
+    }
     if (call->fences != NULL) {
         fence_list_deinit(call->fences);
         mem_free(call->fences);
