@@ -76,7 +76,7 @@ export class RecipeView {
     /** @param {unknown} [error] the reason why there is no report */
     draw(error) {
         const { report } = this;
-        const { participants = [], failed_items: items = [] } = report ?? {};
+        const participants = report?.participants ?? [], items = report?.failed_items ?? [];
         const more = Math.max(0, participants.length - SHOWN) + (report?.unlisted ?? 0);
         const moreFailed = (report?.failed ?? 0) - Math.min(items.length, SHOWN);
         const known = [...this.connections.values()];

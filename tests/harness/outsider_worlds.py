@@ -157,6 +157,9 @@ class World:
             create(QUEUE), create(QUEUE + '/entries'),
             create(QUEUE + '/taken'),
             create(QUEUE + '/entries/entry-100-0000000000'),
+            create(QUEUE + '/failed'), create(QUEUE + '/failed/taken'),
+            create(QUEUE + '/failed/entries'),
+            create(QUEUE + '/failed/entries/entry-100-0000000000'),
             create(LIMITS, 'count=-1,bytes=-1=;countHardLimit=1000'),
             create(QUOTA + '/zookeeper_stats', 'count=0,bytes=0')])
         self.super.must('setACL', path=FENCED,

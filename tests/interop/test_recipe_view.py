@@ -6,15 +6,21 @@ import contextlib
 import re
 import subprocess
 import threading
+from typing import Any, Callable, Iterator, List, Tuple
 
 from harness import apache_server, jvm, named_tests
-from harness.browser import console
+from harness.browser import Browser, console
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
 from harness.java_clients import compiled, curator_class_path
 from kazoo.client import KazooClient
 
-server = web = page = cli = named_tests.UNSET
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+cli: Cli = named_tests.UNSET
 
 LOCK = 'Lock: 1 holding, 1 waiting.'
 EITHER = 'Lock or election (the znodes fit both): 1 holding, 1 waiting.'
@@ -46,20 +52,21 @@ DETAILS = {
     UUIDS: ('barrier group', 'unknown unknown')}
 
 
-def script_fixture():
+def script_fixture() -> Iterator[None]:
     global server, web, page, cli
     with console() as (server, web, page):
         cli = Cli(server.hosts)
         yield
 
 
-def report(path):
+def report(path: str) -> Any:
     return web('GET', '/v1/recipe' + path).json
 
 
-def check(library, join, rows):
-    """Each row has the expected summary, and the clients that join(client, path)
-    starts in that order."""
+def check(library: str, join: Callable[[Any, str], None],
+          rows: List[Tuple[str, List[Any]]]) -> None:
+    """Each row has the expected summary, and the clients that
+    join(client, path) starts in that order."""
     for number, (summary, clients) in enumerate(rows):
         path = '/%s/%d' % (library, number)
         kinds, states = (words.split() for words in DETAILS[summary])
@@ -70,13 +77,13 @@ def check(library, join, rows):
                          'the earlier clients')
             join(client, path)
 
-        def describe(found):
+        def describe(found: Any) -> Any:
             return (found['summary'], found['kinds'],
                     [one['state'] for one in found['participants']])
 
         try:
-            wait_for(lambda: describe(report(path)) == (summary, kinds, states),
-                     summary)
+            wait_for(lambda: describe(report(path)) ==
+                     (summary, kinds, states), summary)
         finally:  # Show the difference after a timeout.
             equal(describe(report(path)), (summary, kinds, states))
         equal(describe(cli.json('recipe', path)[0]), (summary, kinds, states))
@@ -93,10 +100,10 @@ def check(library, join, rows):
             '.recipe')
 
 
-def test_libcorral():
+def test_libcorral() -> None:
     clients = []
 
-    def join(command, path):
+    def join(command: str, path: str) -> None:
         words = command.replace('PATH', path).split()
         if words[:2] == ['queue', 'put']:
             cli(*words)
@@ -126,23 +133,23 @@ def test_libcorral():
             client.end()
 
 
-def test_kazoo():
+def test_kazoo() -> None:
     zk = KazooClient(server.hosts)
     zk.start()
     forever = threading.Event()
 
-    def join(action, path):
-        def run():
+    def join(action: Callable[[str], object], path: str) -> None:
+        def run() -> None:
             # A waiting call fails when the client stops.
             with contextlib.suppress(Exception):
                 action(path)
 
         threading.Thread(target=run, daemon=True).start()
 
-    def enter(path):
+    def enter(path: str) -> None:
         zk.DoubleBarrier(path, 3).enter()
 
-    def consume(path):
+    def consume(path: str) -> None:
         queue = zk.LockingQueue(path)
         queue.put_all([b'x'] * 3)
         queue.get()
@@ -166,7 +173,7 @@ def test_kazoo():
         zk.close()
 
 
-def test_curator():
+def test_curator() -> None:
     apache_server.require()
     with subprocess.Popen(
             [*jvm.command(), '-Xmx128m',
@@ -175,7 +182,7 @@ def test_curator():
              'CuratorRecipes', server.hosts],
             stdin=subprocess.PIPE, text=True) as java:
         check('curator',
-              lambda kind, path: print(kind, path, file=java.stdin, flush=True),
+              lambda *words: print(*words, file=java.stdin, flush=True),
               [(EITHER, ['lock'] * 2),
                (READERS, ['read', 'read', 'write']),
                (ELECTION, ['election'] * 2),

@@ -3,6 +3,7 @@
 tests/interop/test_recipe_view.py covers the usual layouts."""
 
 import re
+from typing import Iterator, List
 
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
@@ -10,13 +11,14 @@ from harness.corral_cli import Cli, Follower, corral
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
-cli = zk = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+zk: KazooClient = named_tests.UNSET
 ID = '0123456789abcdef' * 2
 ITEM = 'entry-007-0000000000'
 ALICE = {'CORRAL_AUTH': 'digest:alice:secret'}
 
 
-def script_fixture():
+def script_fixture() -> Iterator[None]:
     global cli, zk
     with corral() as server:
         cli = Cli(server.hosts)
@@ -27,26 +29,27 @@ def script_fixture():
         zk.close()
 
 
-def summary(path):
+def summary(path: str) -> str:
     return cli('recipe', path).splitlines()[0]
 
 
-def ephemeral(path, data=b''):
+def ephemeral(path: str, data: bytes = b'') -> None:
     zk.create(path, data, ephemeral=True, makepath=True)
 
 
-def fail_item(client, path):
+def fail_item(client: Cli, path: str) -> None:
     client('queue', 'put', '--priority', '7', path, 'bad job')
-    client('queue', 'take', '--fail-status', '1', path, '--', 'false', status=1)
+    client('queue', 'take', '--fail-status', '1', path, '--', 'false',
+           status=1)
 
 
-def refusal(status, *args, env=None):
-    code, _, err = cli.result('queue', 'requeue', *args, env=env)
+def refusal(status: int, *args: str) -> str:
+    code, _, err = cli.result('queue', 'requeue', *args)
     assert code == status, (code, err)
     return err.decode()
 
 
-def test_ordinary_znodes_are_no_recipe():
+def test_ordinary_znodes_are_no_recipe() -> None:
     assert 'does not exist' in summary('/missing')
     for path in '/plain/a', '/plain/entries', '/plain/' + ID, '/plain/leases':
         zk.create(path, makepath=True)
@@ -60,7 +63,7 @@ def test_ordinary_znodes_are_no_recipe():
     cli('recipe', 'no/slash//', status=2)
 
 
-def test_an_ambiguous_layout_names_its_candidates():
+def test_an_ambiguous_layout_names_its_candidates() -> None:
     ephemeral('/ids/' + ID, b'port 8080')
     ephemeral('/numbered/n_0000000001')
     for path, kinds in (('/ids', 'semaphore, barrier or group'),
@@ -72,23 +75,23 @@ def test_an_ambiguous_layout_names_its_candidates():
         assert b"see 'corral recipe'" in err, err
 
 
-def test_two_recipes_on_one_path_are_both_reported():
+def test_two_recipes_on_one_path_are_both_reported() -> None:
     cli('queue', 'put', '/both', 'x')
     ephemeral('/both/%s__rlock__0000000009' % ID)
     equal(summary('/both'), 'Lock: 1 holding, 0 waiting. Another recipe uses '
           'the same path. Queue: 1 waiting, 0 running, 0 failed.')
 
 
-def test_revoke_leaves_the_member_of_a_barrier_alone():
+def test_revoke_leaves_the_member_of_a_barrier_alone() -> None:
     ephemeral('/barrier/' + ID)
     cli('revoke', '/barrier', status=3)
     equal(zk.get('/barrier/' + ID)[0], b'')
 
 
-def test_a_member_that_joins_a_started_round_is_running():
-    def states():
-        return sorted(one['state']
-                      for one in cli.json('recipe', '/late')[0]['participants'])
+def test_a_member_that_joins_a_started_round_is_running() -> None:
+    def states() -> List[str]:
+        found = cli.json('recipe', '/late')[0]
+        return [one['state'] for one in found['participants']]
 
     members = []
     for count in 1, 2:
@@ -101,7 +104,7 @@ def test_a_member_that_joins_a_started_round_is_running():
         member.end()
 
 
-def test_the_znodes_inside_a_queue_are_no_recipes():
+def test_the_znodes_inside_a_queue_are_no_recipes() -> None:
     cli('queue', 'put', '/inside', 'x')
     ephemeral('/inside/taken/entry-100-0000000000')
     ephemeral('/inside/puts/' + ID)
@@ -110,13 +113,13 @@ def test_the_znodes_inside_a_queue_are_no_recipes():
               'The znode is part of the queue at its parent.')
 
 
-def test_the_lock_of_a_canceled_item_is_not_counted():
+def test_the_lock_of_a_canceled_item_is_not_counted() -> None:
     cli('queue', 'put', '/canceled', 'x')
     ephemeral('/canceled/taken/entry-100-0000000099')
     equal(summary('/canceled'), 'Queue: 1 waiting, 0 running, 0 failed.')
 
 
-def test_an_unreadable_count_is_unknown():
+def test_an_unreadable_count_is_unknown() -> None:
     fail_item(cli, '/hidden')
     zk.set_acls('/hidden/failed/entries',
                 [make_digest_acl('alice', 'secret', all=True)])
@@ -126,7 +129,7 @@ def test_an_unreadable_count_is_unknown():
     assert 'permission denied' in found['summary'], found
 
 
-def test_long_lists_are_counted_but_truncated():
+def test_long_lists_are_counted_but_truncated() -> None:
     zk.ensure_path('/long/group')
     fail_item(cli, '/long/queue')
     batch = zk.transaction()
@@ -141,7 +144,7 @@ def test_long_lists_are_counted_but_truncated():
     equal((found['failed'], len(found['failed_items'])), (1003, 100))
 
 
-def check_requeue(client):
+def check_requeue(client: Cli) -> None:
     fail_item(client, '/q')
     client('queue', 'put', '/q', 'other job')
     failed = '/q/failed/entries/' + ITEM
@@ -159,24 +162,24 @@ def check_requeue(client):
           'bad job')
 
 
-def test_requeue_keeps_the_priority_and_the_acl():
+def test_requeue_keeps_the_priority_and_the_acl() -> None:
     check_requeue(cli)
 
 
-def test_requeue_works_on_zookeeper():
+def test_requeue_works_on_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as server:
         check_requeue(Cli('127.0.0.1:%d' % server.port))
 
 
-def test_requeue_works_in_a_full_quota():
+def test_requeue_works_in_a_full_quota() -> None:
     fail_item(cli, '/full')
     cli('quota', 'set', '/full', '-N', str(int(cli('count', '/full')) + 1))
     cli('queue', 'requeue', '/full', ITEM)
     equal(summary('/full'), 'Queue: 1 waiting, 0 running, 0 failed.')
 
 
-def test_a_refused_requeue_names_the_cause_and_keeps_the_item():
+def test_a_refused_requeue_names_the_cause_and_keeps_the_item() -> None:
     fail_item(cli, '/no')
     failed = '/no/failed/entries/' + ITEM
     for name in 'x', 'entry-7-1', ITEM + '/child':

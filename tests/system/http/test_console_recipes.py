@@ -1,28 +1,36 @@
 #!/usr/bin/python3
 """Tests the console's view of a recipe."""
 
+from typing import Iterator
+
 from harness import named_tests
-from harness.browser import console
+from harness.browser import Browser, console
 from harness.checks import equal
 from harness.corral_cli import Cli, Follower
+from harness.corral_server import CorralServer
+from harness.corral_web import Web
 
-server = web = page = cli = named_tests.UNSET
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+cli: Cli = named_tests.UNSET
 
 
-def script_fixture():
+def script_fixture() -> Iterator[None]:
     global server, web, page, cli
     with console() as (server, web, page):
         cli = Cli(server.hosts)
         yield
 
 
-def fail_items(path, *items):
+def fail_items(path: str, *items: str) -> None:
     for item in items:
         cli('queue', 'put', '--priority', '7', path, item)
-        cli('queue', 'take', '--fail-status', '1', path, '--', 'false', status=1)
+        cli('queue', 'take', '--fail-status', '1', path, '--', 'false',
+            status=1)
 
 
-def test_the_members_of_a_barrier_are_waiting():
+def test_the_members_of_a_barrier_are_waiting() -> None:
     members = [Follower(cli, 'barrier', 'enter', '/step', '3', '--', 'true')
                for _ in range(2)]
     page.open_node('/step')
@@ -33,7 +41,7 @@ def test_the_members_of_a_barrier_are_waiting():
         member.end()
 
 
-def test_a_queue_shows_its_waiting_running_and_failed_jobs():
+def test_a_queue_shows_its_waiting_running_and_failed_jobs() -> None:
     fail_items('/jobs', *'abcde')
     cli('queue', 'put', '--lines', '/jobs', stdin=b'1\n2\n3\n4\n')
     worker = Follower(cli, 'queue', 'take', '/jobs', '--', 'sleep', '600')
@@ -44,8 +52,8 @@ def test_a_queue_shows_its_waiting_running_and_failed_jobs():
     page.see('4 waiting, 0 running, 5 failed', '.recipe')
 
 
-def test_a_full_semaphore_follows_its_waiters():
-    def join(name):
+def test_a_full_semaphore_follows_its_waiters() -> None:
+    def join(name: str) -> Follower:
         return Follower(cli, 'semaphore', '-n', '1', '--data', name, '/full')
 
     anna = join('anna')
@@ -64,7 +72,8 @@ def test_a_full_semaphore_follows_its_waiters():
     anna.end()
 
 
-def test_a_failed_job_is_read_and_requeued_with_the_rights_of_the_user():
+def test_a_failed_job_is_read_and_requeued_with_the_rights_of_the_user(
+) -> None:
     fail_items('/mail', '<b>to bob</b>')
     owner = {'CORRAL_AUTH': 'digest:alice:secret'}
     failed = '/mail/failed/entries/entry-007-0000000000'
@@ -82,7 +91,8 @@ def test_a_failed_job_is_read_and_requeued_with_the_rights_of_the_user():
     page.see('1 waiting, 0 running, 0 failed', '.recipe')
     name, = cli('ls', '/mail/entries').split()
     assert name.startswith('entry-007-'), name
-    equal(cli.json('getacl', '/mail/entries/' + name, env=owner)[0]['acl'], acl)
+    equal(cli.json('getacl', '/mail/entries/' + name, env=owner)[0]['acl'],
+          acl)
     equal(cli('get', '/mail/entries/' + name), '<b>to bob</b>')
 
 
