@@ -15,6 +15,7 @@ proto_libproto_a_SOURCES = \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \
 	proto/keeper.h \
+	proto/health.c proto/health.def proto/health.h \
 	proto/hello.c proto/hello.h \
 	proto/history.c proto/history.h \
 	proto/jute.c proto/jute.h \

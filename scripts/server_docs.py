@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates the references of configuration keys, metrics and messages.
+"""Generates the references of settings, admin commands, metrics and messages.
 
 Usage: server_docs.py [--check] [SOURCE_DIR]
 
@@ -223,9 +223,23 @@ def client_errors(root: Path) -> Entries:
     return entries
 
 
+# ---- The health report ----
+
+def health_fields(root: Path) -> Entries:
+    notes = {'TRUSTED': ' Restricted.',
+             'WAITING': ' Restricted while the server is serving clients.'}
+    entries = {}
+    for row in calls(root / 'proto/health.def', r'^[A-Z]+'):
+        name, *_, visibility, text = row.arguments
+        entries[name] = '| `%s` | %s%s |' % (
+            name, described(name, string(text)), notes.get(visibility, ''))
+    return entries
+
+
 # ---- Pages ----
 
 PAGES: Dict[str, Tuple[str, List[Callable[[Path], Entries]]]] = {
+    'admin-commands.md': ('server/admin/admin-commands.md.in', [health_fields]),
     'configuration.md': ('server/config/configuration.md.in',
                          [keys, unsupported_keys]),
     'metrics.md': ('server/admin/metrics.md.in', [metrics, proxy_metrics]),

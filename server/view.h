@@ -131,6 +131,7 @@ struct loop_view {
     size_t revoked_keys;
     /* Why a listener has rejected its new certificate files, or NULL. */
     const char *certificates_rejected;
+    bool revoked_keys_unlisted; /* The reason is an outdated revocation list. */
 };
 void loop_view(struct loop *loop, struct loop_view *view);
 /* Returns the monotonic time of the current wake-up. */

@@ -181,9 +181,10 @@ admin_fn admin_leader, admin_observers, admin_reset_observer_stats,
 admin_fn admin_snapshot, admin_restore, admin_shed_connections; /* change.c */
 admin_fn admin_migrate, admin_migrate_order;                    /* migrate.c */
 /* The HTTP pages outside /commands. */
-admin_fn admin_livez, admin_readyz, admin_health; /* health.c */
-admin_fn admin_scrape;                            /* scrape.c */
-admin_fn admin_version_page;                      /* version.c */
+admin_fn admin_livez, admin_readyz; /* health.c */
+admin_fn admin_health;              /* health_report.c */
+admin_fn admin_scrape;              /* scrape.c */
+admin_fn admin_version_page;        /* version.c */
 
 /* Frees the table's buckets and rows. Defined in dump.c. */
 void admin_table_deinit(struct admin_table *table);

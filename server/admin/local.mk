@@ -6,7 +6,7 @@ server_admin_sources = \
 	server/admin/common.c \
 	server/admin/dump.c \
 	server/admin/ensemble.c \
-	server/admin/health.c \
+	server/admin/health.c server/admin/health_report.c \
 	server/admin/history.c \
 	server/admin/info.c \
 	server/admin/metrics.c server/admin/metrics.def server/admin/metrics.h \
@@ -20,4 +20,5 @@ server_admin_sources = \
 	server/admin/version.c \
 	server/admin/watches.c \
 	server/admin/web.c server/admin/web.h
-EXTRA_DIST += server/admin/README server/admin/metrics.md.in
+EXTRA_DIST += server/admin/README server/admin/metrics.md.in \
+	server/admin/admin-commands.md.in

@@ -11,6 +11,9 @@
 #include "proto/server_id.h"
 #include "server/config/config.h"
 
+const char config_tls_keys_unlisted[] =
+    "the revocation list lacks keys that remain revoked";
+
 static bool is_same_store(const struct config_store *a,
                           const struct config_store *b)
 {
@@ -235,10 +238,9 @@ static void report_unlisted_keys(struct tls_load *load, size_t count)
         "for each line of " REMEMBERED_KEYS_FILE " in dataDir and install the "
         "new list; to undo a revocation, put # at the start of the key's line)",
         load->tls->revoked_keys_file, count);
-    load->list_summary =
-        load->revoked.has_text
-            ? "the revocation list lacks keys that remain revoked"
-            : "the revocation list is missing or empty";
+    load->list_summary = load->revoked.has_text
+                             ? config_tls_keys_unlisted
+                             : "the revocation list is missing or empty";
 }
 
 /* Combines the list with the keys that were revoked earlier, so that an

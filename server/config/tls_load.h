@@ -47,6 +47,10 @@ struct tls_load {
     const char *list_summary;
 };
 
+/* The list_summary of an outdated list, which callers identify by its address.
+ */
+extern const char config_tls_keys_unlisted[];
+
 /* Prepares a load. `line` is this server's current line, or NULL. Only tls must
  * remain valid afterwards. */
 void tls_load_init(struct tls_load *load, const struct config *config,

@@ -41,6 +41,8 @@ static void view_certificates(const struct certificates *certificates,
     }
     if (view->certificates_rejected == NULL) {
         view->certificates_rejected = certificates_problem(certificates);
+        view->revoked_keys_unlisted =
+            view->certificates_rejected == config_tls_keys_unlisted;
     }
     view->crl_expired |= tls_context_crl_has_expired(context);
     view->uses_tls = true;

@@ -17,6 +17,7 @@ tests_unit_proto_SOURCES = \
 	tests/unit/proto/test_epoch_table.c \
 	tests/unit/proto/test_find.c \
 	tests/unit/proto/test_frame.c \
+	tests/unit/proto/test_health.c \
 	tests/unit/proto/test_hello.c \
 	tests/unit/proto/test_jute.c \
 	tests/unit/proto/test_members.c \
