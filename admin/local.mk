@@ -1,14 +1,7 @@
 program_libraries += admin/libadmin.a
 admin_libadmin_a_SOURCES = \
 	admin/config_file.c admin/config_file.h \
-	admin/diagnose.c admin/diagnose.h \
-	admin/diagnose_config.c admin/diagnose_config.h \
-	admin/diagnose_lag.c admin/diagnose_lag.h \
-	admin/diagnose_parse.c \
-	admin/diagnose_replacement.c \
-	admin/diagnose_replacement.h \
 	admin/export_json.c admin/export_json.h \
-	admin/failover.c admin/failover.h \
 	admin/fence_change.c admin/fence_change.h \
 	admin/fence_list.c admin/fence_list.h \
 	admin/find_conditions.c admin/find_conditions.h \
@@ -16,6 +9,16 @@ admin_libadmin_a_SOURCES = \
 	admin/recovery.c admin/recovery.h \
 	admin/redact.c admin/redact.h \
 	admin/find_results.c admin/find_results.h \
+	admin/health/assess.c \
+	admin/health/causes.c admin/health/causes.h \
+	admin/health/discover.c admin/health/discover.h \
+	admin/health/failover.c admin/health/failover.h \
+	admin/health/findings.c admin/health/findings.h \
+	admin/health/findings.def \
+	admin/health/replacement.c admin/health/replacement.h \
+	admin/health/rules.c admin/health/rules.h \
+	admin/health/servers.h admin/health/servers_json.c \
+	admin/health/state.c admin/health/state.h \
 	admin/history_json.c admin/history_json.h \
 	admin/json.c admin/json.h \
 	admin/load_merge.c admin/load_merge.h \
@@ -32,11 +35,9 @@ admin_libadmin_a_SOURCES = \
 	admin/tls_probe.c admin/tls_probe.h \
 	admin/tls_upgrade.c admin/tls_upgrade.h \
 	admin/server_client.c admin/server_client.h \
-	admin/servers.c admin/servers.h \
-	admin/servers_json.c \
 	admin/session_list.c admin/session_list.h
 admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
 admin_libs = admin/libadmin.a $(client_libs) $(proto_libs) \
 	$(CJSON_LIBS)
-EXTRA_DIST += admin/README
+EXTRA_DIST += admin/README admin/health/README

@@ -32,16 +32,16 @@ void non_members_describe(const struct servers *servers, struct buf *text)
 
     for (size_t i = 0; i < servers->count; i++) {
         const struct server_state *state = &servers->items[i].state;
-        const char *list = state->non_member_list;
+        const char *list = state->report.non_member_list;
         struct non_member found;
 
-        if (state->non_members > 0 && list[0] == '\0') {
+        if (state->report.non_members > 0 && list[0] == '\0') {
             buf_printf(text,
                        "%s is connected to %" PRId64
                        " non-member%s. For details, run 'sudo corral status' "
                        "on that server's machine.\n",
-                       servers->items[i].address, state->non_members,
-                       state->non_members == 1 ? "" : "s");
+                       servers->items[i].address, state->report.non_members,
+                       state->report.non_members == 1 ? "" : "s");
         }
         while (parse_next(&list, &found)) {
             buf_printf(text,
@@ -69,7 +69,7 @@ void non_members_write_json(const struct servers *servers, struct json *json)
     json_open(json, "servers", '[');
     for (size_t i = 0; i < servers->count; i++) {
         const struct server_state *state = &servers->items[i].state;
-        const char *list = state->non_member_list;
+        const char *list = state->report.non_member_list;
         struct non_member found;
 
         while (parse_next(&list, &found)) {

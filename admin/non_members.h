@@ -4,7 +4,7 @@
 #ifndef CORRAL_ADMIN_NON_MEMBERS_H
 #define CORRAL_ADMIN_NON_MEMBERS_H
 
-#include "admin/servers.h"
+#include "admin/health/servers.h"
 
 #define NON_MEMBERS_ADVICE                                                 \
     "Stop a removed server permanently (under systemd: systemctl disable " \

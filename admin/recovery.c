@@ -30,11 +30,6 @@ bool recovery_data_is_newer(const struct server_data *a,
 
 /* ---- the newest data ---- */
 
-static size_t count_queried_members(const struct servers *servers)
-{
-    return servers->count - servers->newcomers;
-}
-
 /* Returns true if more than half of the complete copies are related to this
  * copy. Other copies belong to another ensemble. */
 static bool belongs_to_ensemble(const struct servers *servers,
@@ -42,7 +37,7 @@ static bool belongs_to_ensemble(const struct servers *servers,
 {
     size_t complete = 0, related = 0;
 
-    for (size_t i = 0; i < count_queried_members(servers); i++) {
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
         const struct server_data *other = &servers->items[i].state.data;
 
         if (other->state == DATA_COMPLETE) {
@@ -59,11 +54,11 @@ static const struct server *find_newest_data(const struct servers *servers)
 {
     const struct server *newest = NULL;
 
-    for (size_t i = 0; i < count_queried_members(servers); i++) {
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
         const struct server_state *state = &servers->items[i].state;
 
-        if (servers->serves || diagnose_is_in_quorum(state) ||
-            state->competing_leader) {
+        if (servers->serves || state_is_in_quorum(state) ||
+            state->report.competing_leader) {
             return NULL;
         }
         if (state->data.state == DATA_COMPLETE &&
@@ -88,13 +83,6 @@ static bool may_have_other_members(const struct servers *servers)
     return !listed || servers->missing > 0;
 }
 
-/* Returns true if starting the stopped servers cannot restore the quorum. */
-static bool has_lost_majority(const struct server_state *state)
-{
-    return state->wait_code == WAIT_CODE_QUORUM_DATA_LOST ||
-           state->wait_code == WAIT_CODE_ONLY_COPY;
-}
-
 /* Names the servers that could have newer data. Returns false if every member
  * that was queried has reported its data. */
 static bool describe_unknown_data(const struct servers *servers,
@@ -102,7 +90,7 @@ static bool describe_unknown_data(const struct servers *servers,
 {
     bool found = false;
 
-    for (size_t i = 0; i < count_queried_members(servers); i++) {
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
         const struct server *server = &servers->items[i];
 
         if (server->state.data.state != DATA_UNKNOWN) {
@@ -145,12 +133,12 @@ void recovery_describe_newest_data(const struct servers *servers,
                number, newest->address, newest->state.data.epoch,
                newest->state.data.zxid);
     some_unknown = describe_unknown_data(servers, text);
-    if (!has_lost_majority(&newest->state)) {
+    if (!state_has_lost_majority(&newest->state)) {
         buf_printf(text,
                    "\nStart the missing servers%s, "
                    "which loses no writes. Only if a majority of the "
                    "voters is permanently lost, see " RECOVERY_GUIDE ".",
-                   newest->state.voters_differ[0] == '\0'
+                   newest->state.report.voters_differ[0] == '\0'
                        ? " or repair the network"
                        : "");
         return;
@@ -185,7 +173,7 @@ static void write_newest_data(const struct servers *servers, struct json *json)
     json_int(json, "epoch", newest->state.data.epoch);
     json_hex(json, "zxid", (int64_t)newest->state.data.zxid);
     json_open(json, "unknown", '[');
-    for (size_t i = 0; i < count_queried_members(servers); i++) {
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
         if (servers->items[i].state.data.state == DATA_UNKNOWN) {
             json_text(json, NULL, servers->items[i].address);
         }
@@ -203,10 +191,10 @@ static const struct server_state *find_lock_wait(const struct servers *servers)
 {
     const struct server_state *found = NULL;
 
-    for (size_t i = 0; i < count_queried_members(servers); i++) {
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
         const struct server_state *state = &servers->items[i].state;
 
-        if (state->lock_wait_session != 0 && state->lock_wait_ms >= 0 &&
+        if (state->lock_wait_session != 0 && state->report.lock_wait_ms >= 0 &&
             (found == NULL || state->role == SERVER_ROLE_LEADER)) {
             found = state;
         }
@@ -226,7 +214,8 @@ void recovery_describe_lock_wait(const struct servers *servers,
                    " s more, until former lock holders have timed out.\nIf all "
                    "former holders have stopped, you can end the wait with "
                    "'corral session close 0x%" PRIx64 "'.",
-                   state->lock_wait_ms / 1000 + 1, state->lock_wait_session);
+                   state->report.lock_wait_ms / 1000 + 1,
+                   state->lock_wait_session);
     }
 }
 
@@ -242,7 +231,7 @@ static void write_lock_wait(const struct servers *servers, struct json *json)
     recovery_describe_lock_wait(servers, &text);
     json_open(json, "lock_wait", '{');
     json_hex(json, "session", (int64_t)state->lock_wait_session);
-    json_int(json, "remaining_ms", state->lock_wait_ms);
+    json_int(json, "remaining_ms", state->report.lock_wait_ms);
     json_text(json, "message", buf_text(&text));
     json_close(json, '}');
     buf_deinit(&text);

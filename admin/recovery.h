@@ -4,8 +4,8 @@
 #ifndef CORRAL_ADMIN_RECOVERY_H
 #define CORRAL_ADMIN_RECOVERY_H
 
+#include "admin/health/servers.h"
 #include "base/json.h"
-#include "admin/servers.h"
 
 /* Returns true if two complete copies of the data belong to the same ensemble,
  * or to ensembles that were recovered from the same ensemble. */

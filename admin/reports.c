@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/health/discover.h"
 #include "base/mem.h"
-#include "admin/servers.h"
 #include "io/thread.h"
 
 /* the maximum number of attempts to page through a list that keeps changing */
@@ -122,10 +122,12 @@ static void init_server_report(struct report *report,
     (void)snprintf(report->server, sizeof(report->server), "%s",
                    server->address);
     if (!server->state.answered) {
+        const struct finding *cause = &server->state.findings.items[0];
+
         report->code = CORRAL_CONNECTION_LOSS;
         (void)snprintf(report->why, sizeof(report->why), "%s%s%s",
-                       server->state.problem, server->cut_off ? "; " : "",
-                       server->cut_off ? server->state.advice : "");
+                       cause->message, server->cut_off ? "; " : "",
+                       server->cut_off ? cause->advice : "");
     }
 }
 

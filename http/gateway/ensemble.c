@@ -8,10 +8,10 @@
 
 #include <event2/event.h>
 
+#include "admin/health/discover.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "admin/servers.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {

@@ -10,12 +10,12 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "admin/recovery.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/text_file.h"
-#include "admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/record.h"
 #include "proto/recovery.h"
@@ -279,7 +279,8 @@ static void print_member(struct recovery_run *recovery,
             break;
         case OTHER_SERVER_WITHOUT_QUORUM:
             print_waiting_server(recovery, member, &reported.data);
-            if (reported.data.state != DATA_COMPLETE && reported.damaged > 0) {
+            if (reported.data.state != DATA_COMPLETE &&
+                reported.report.damaged > 0) {
                 (void)printf(", but its quarantined data could be newer");
             }
             break;

@@ -83,7 +83,7 @@ static bool query_port(const struct config *config,
     for (struct addrinfo *at = found; at != NULL && !answered;
          at = at->ai_next) {
         if (send_hlth(at, tls, name, &reply)) {
-            diagnose_parse_replies(state, "", NULL, buf_text(&reply));
+            state_parse_replies(state, "", NULL, buf_text(&reply));
             answered = state->data.state != DATA_UNKNOWN &&
                        state->number == server_number(line->id);
         }
@@ -128,7 +128,7 @@ enum other_server_state other_server_query(const struct config *config,
     }
     if (state->wait_code == WAIT_CODE_NONE ||
         state->wait_code == WAIT_CODE_JOIN_SYNCED ||
-        diagnose_is_in_quorum(state)) {
+        state_is_in_quorum(state)) {
         return OTHER_SERVER_IN_QUORUM;
     }
     return OTHER_SERVER_WITHOUT_QUORUM;

@@ -3,7 +3,7 @@
 #ifndef CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 #define CORRAL_SERVER_MAINTENANCE_OTHER_SERVER_H
 
-#include "admin/diagnose.h"
+#include "admin/health/state.h"
 #include "proto/server_line.h"
 
 struct config;

@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "admin/recovery.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "admin/recovery.h"
 #include "proto/members_text.h"
 #include "proto/quorum.h"
 #include "proto/server_id.h"
@@ -84,13 +84,13 @@ static bool read_own_data(struct quorum_check *check)
 static bool reports_quorum(const struct quorum_check *check,
                            const struct server_state *state)
 {
-    if (state->voters <= 0) {
+    if (state->report.voters <= 0) {
         return false;
     }
     return members_have_groups(&check->members)
-               ? state->voters_up == state->voters ||
-                     state->tolerated_failures > 0
-               : 2 * state->voters_up > state->voters;
+               ? state->report.voters_up == state->report.voters ||
+                     state->report.tolerated_failures > 0
+               : 2 * state->report.voters_up > state->report.voters;
 }
 
 /* Queries a voter, and returns a description of its state. */

@@ -3,9 +3,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "admin/health/discover.h"
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "admin/servers.h"
 #include "proto/operator_socket.h"
 #include "proto/path.h"
 #include "tools/corral/output.h"
@@ -96,14 +96,14 @@ static void append_quota_error_cause(const struct cli *cli, struct buf *text)
         for (size_t i = 0; i < servers.count; i++) {
             const struct server *server = &servers.items[i];
 
-            if (servers.refuses_writes &&
-                (server->state.disk_low > 0 || server->state.memory_low)) {
+            if (servers.refuses_writes && (server->state.report.disk_low > 0 ||
+                                           server->state.report.memory_low)) {
                 full = server;
             }
-            sure = sure && server->state.disk_low == 0;
+            sure = sure && server->state.report.disk_low == 0;
         }
     }
-    if (full != NULL && full->state.memory_low) {
+    if (full != NULL && full->state.report.memory_low) {
         buf_printf(text,
                    "the memory of server %s is full (delete znodes or raise "
                    "treeMemoryMax)",

@@ -4,13 +4,13 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "admin/fence_list.h"
+#include "admin/health/servers.h"
+#include "admin/load_merge.h"
+#include "admin/session_list.h"
 #include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/parse.h"
-#include "admin/failover.h"
-#include "admin/fence_list.h"
-#include "admin/load_merge.h"
-#include "admin/session_list.h"
 #include "client-lib/history/feed.h"
 #include "client-lib/history/moment_text.h"
 #include "client-lib/history/page.h"
@@ -239,30 +239,25 @@ const struct fuzz_target fuzz_guard_frames = {.run = run_guard_frames,
 
 static void run_status(char *text)
 {
-    struct server_state states[3];
-    size_t count = 0;
+    struct server items[3] = {0};
+    struct servers servers = {.items = items};
+    size_t roles = 0;
 
     do {
+        struct server_state *state = &items[servers.count].state;
         char *rest = fuzz_split(text);
 
-        diagnose_parse_replies(&states[count], text, text, text);
-        CHECK(states[count].history.gaps_count <= STATE_GAPS_MAX);
-        CHECK(strchr(states[count].wait_message, '\n') == NULL);
-        (void)diagnose_supports_hlth(text);
+        state_parse_replies(state, text, text, text);
+        CHECK(state->history.gaps_count <= STATE_GAPS_MAX);
+        CHECK(strchr(state->report.wait_message, '\n') == NULL);
+        (void)state_supports_hlth(text);
+        roles += state->role != SERVER_ROLE_NONE;
         text = rest;
-    } while (++count < ARRAY_SIZE(states) && *text != '\0');
-    if (diagnose_ensemble(states, count)) {
-        size_t roles = 0;
-
-        for (size_t i = 0; i < count; i++) {
-            roles += states[i].role != SERVER_ROLE_NONE;
-        }
-        CHECK(roles > 0);
-    }
-    CHECK(failover_assess(states, count, count, count).tolerated_failures >=
-          STATE_UNKNOWN);
-    diagnose_absent_members(states, count);
-    (void)diagnose_are_writes_refused(states, count);
+    } while (++servers.count < ARRAY_SIZE(items) && *text != '\0');
+    servers.members = servers.voters = servers.count;
+    health_assess(&servers);
+    CHECK(!servers.serves || roles > 0);
+    CHECK(servers.failover.tolerated_failures >= HEALTH_UNKNOWN);
 }
 
 static void seed_status(fuzz_seed_fn *give, void *arg)

@@ -4,6 +4,7 @@ TESTS += tests/unit-http
 tests_unit_http_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
 	tests/unit/http/fixture.c tests/unit/http/fixture.h \
+	tests/unit/http/health_fixture.h \
 	tests/unit/http/test_listener.c \
 	tests/unit/http/test_load_merge.c \
 	tests/unit/http/test_pagers.c \

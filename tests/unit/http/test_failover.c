@@ -1,8 +1,10 @@
 /* Tests the prediction of how many voters can be stopped. */
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <string.h>
 
-#include "admin/failover.h"
+#include "admin/health/failover.h"
+#include "tests/unit/http/health_fixture.h"
 
 #define ALL_OF_3 "connected_voters\t1, 2, 3\n"
 #define ALL_OF_5 "connected_voters\t1, 2, 3, 4, 5\n"
@@ -16,6 +18,7 @@
 #define EXPIRED "certificate_days\t0\ncertificate_ended\t1\n"
 
 static struct server_state states[5];
+static const struct servers *servers;
 
 /* Diagnoses an ensemble of voters from their replies to hlth. Server 1 is the
  * leader, and NULL stands for a server that did not reply. */
@@ -27,15 +30,15 @@ static struct failover assess(const char *const *replies, size_t count,
 
         (void)snprintf(hlth, sizeof(hlth), "disk_free_bytes\t9\n%s",
                        replies[i] != NULL ? replies[i] : "");
-        diagnose_parse_replies(&states[i],
-                               replies[i] == NULL ? ""
-                               : i == 0           ? "Mode: leader\n"
-                                                  : "Mode: follower\n",
-                               NULL, hlth);
+        state_parse_replies(&states[i],
+                            replies[i] == NULL ? ""
+                            : i == 0           ? "Mode: leader\n"
+                                               : "Mode: follower\n",
+                            NULL, hlth);
         states[i].number = i + 1;
     }
-    (void)diagnose_ensemble(states, count);
-    return failover_assess(states, count, count + observers, count);
+    servers = assess_members(states, count, count + observers, count);
+    return servers->failover;
 }
 
 #define ASSESS(...)                       \
@@ -44,14 +47,14 @@ static struct failover assess(const char *const *replies, size_t count,
 
 static bool has_problem(size_t number, const char *text)
 {
-    return strstr(states[number - 1].problem, text) != NULL;
+    return strstr(problem_of(&states[number - 1]), text) != NULL;
 }
 
 Test(fault_tolerance, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3, ALL_OF_3).tolerated_failures, 1);
     for (size_t i = 0; i < 3; i++) {
-        cr_expect_str_empty(states[i].problem);
+        cr_expect_str_empty(problem_of(&states[i]));
     }
 }
 
@@ -62,8 +65,8 @@ Test(fault_tolerance,
 
     cr_expect_eq(verdict.voters_up, 3);
     cr_expect_eq(verdict.tolerated_failures, 1);
-    cr_expect(failover_is_seen_running(states, 3, 2));
-    cr_expect_not(failover_is_seen_running(states, 3, 4));
+    cr_expect(failover_is_seen_running(servers, 2));
+    cr_expect_not(failover_is_seen_running(servers, 4));
     cr_expect_eq(ASSESS("members_absent\t0\n", NULL, NULL).voters_up, 3);
     cr_expect_eq(ASSESS("members_absent\t1\n", NULL, NULL).voters_up, 2);
 }
@@ -71,7 +74,7 @@ Test(fault_tolerance,
 Test(fault_tolerance, the_tolerance_is_unknown_without_the_leader)
 {
     cr_expect_eq(ASSESS(NULL, ALL_OF_3, ALL_OF_3).tolerated_failures,
-                 STATE_UNKNOWN);
+                 HEALTH_UNKNOWN);
 }
 
 Test(fault_tolerance, a_follower_whose_vote_does_not_count_is_a_problem)
@@ -83,7 +86,7 @@ Test(fault_tolerance, a_follower_whose_vote_does_not_count_is_a_problem)
 
     cr_expect_eq(verdict.voters_up, 2);
     cr_expect_eq(verdict.tolerated_failures, 0);
-    cr_expect_str_empty(states[1].problem);
+    cr_expect_str_empty(problem_of(&states[1]));
     cr_expect(has_problem(3, "does not count this server's vote"));
 }
 
@@ -94,7 +97,7 @@ Test(fault_tolerance, missing_peer_link_reduces_the_fault_tolerance_by_one)
         ASSESS(leader, ALL_OF_5, "connected_voters\t1, 2, 3\n", cut, cut);
 
     cr_expect_eq(verdict.tolerated_failures, 1);
-    cr_expect_str_empty(states[1].problem);
+    cr_expect_str_empty(problem_of(&states[1]));
     cr_expect(has_problem(3, "running voters: 4, 5"));
     cr_expect(has_problem(4, "running voters: 3"));
 }
@@ -106,10 +109,10 @@ Test(fault_tolerance, missing_link_to_a_stopped_voter_is_not_a_problem)
     (void)ASSESS("connected_voters\t1, 2\nsynced_voters\t1, 2\nvoters\t3\n"
                  "voters_up\t2\ntolerated_failures\t0\n",
                  connected, NULL);
-    cr_expect_str_empty(states[1].problem);
-    cr_expect_not(failover_is_seen_running(states, 3, 3));
+    cr_expect_str_empty(problem_of(&states[1]));
+    cr_expect_not(failover_is_seen_running(servers, 3));
     (void)ASSESS("members_absent\t1\n", "members_absent\t1\n", NULL);
-    cr_expect_str_empty(states[1].problem);
+    cr_expect_str_empty(problem_of(&states[1]));
 }
 
 Test(fault_tolerance,
@@ -122,7 +125,8 @@ Test(fault_tolerance,
     cr_expect(has_problem(2, "not connected to all running voters"));
     /* The absent member may be the observer. */
     cr_expect_eq(assess(replies, 3, 1).tolerated_failures, 1);
-    cr_expect_str_empty(states[1].problem);
+    cr_expect_str_eq(problem_of(&states[1]),
+                     "1 other member is down or not connected");
 }
 
 Test(fault_tolerance, full_disk_reduces_the_fault_tolerance_by_one)
@@ -138,7 +142,7 @@ Test(fault_tolerance, no_voter_can_be_stopped_while_all_disks_hang)
                      .tolerated_failures,
                  0);
     cr_expect(has_problem(1, "writes are blocked"));
-    cr_expect_str_eq(states[1].problem, "the disk is not responding");
+    cr_expect_str_eq(problem_of(&states[1]), "the disk is not responding");
 }
 
 Test(fault_tolerance, a_disk_that_has_recovered_is_not_a_problem)
@@ -147,7 +151,7 @@ Test(fault_tolerance, a_disk_that_has_recovered_is_not_a_problem)
                         ALL_OF_3 "disk_sync_latency_ms\t9000\n", ALL_OF_3)
                      .tolerated_failures,
                  1);
-    cr_expect_str_empty(states[1].problem);
+    cr_expect_str_empty(problem_of(&states[1]));
 }
 
 Test(fault_tolerance, a_voter_with_two_faults_is_subtracted_once)
@@ -175,7 +179,8 @@ Test(fault_tolerance, an_expired_certificate_is_a_problem)
             ASSESS(LEADER_OF_3, cases[i].reply, ALL_OF_3).tolerated_failures,
             cases[i].tolerated);
         cr_expect(has_problem(2, cases[i].problem));
-        cr_expect_not_null(strstr(states[1].advice, "renew the certificate"));
+        cr_expect_not_null(
+            strstr(advice_of(&states[1]), "renew the certificate"));
     }
 }
 
@@ -185,5 +190,6 @@ Test(fault_tolerance, an_expired_ca_is_a_problem)
 
     cr_expect_eq(ASSESS(LEADER_OF_3, reply, ALL_OF_3).tolerated_failures, 0);
     cr_expect(has_problem(2, "its CA has expired"));
-    cr_expect_not_null(strstr(states[1].advice, "renew the CA certificate"));
+    cr_expect_not_null(
+        strstr(advice_of(&states[1]), "renew the CA certificate"));
 }

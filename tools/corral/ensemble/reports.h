@@ -3,9 +3,9 @@
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 
+#include "admin/health/discover.h"
 #include "admin/redact.h"
 #include "admin/reports.h"
-#include "admin/servers.h"
 #include "tools/corral/cli.h"
 
 /* The next three functions contact every server, using the options and

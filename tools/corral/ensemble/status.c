@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/non_members.h"
+#include "admin/recovery.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/parse.h"
-#include "admin/non_members.h"
-#include "admin/recovery.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/status.h"
 #include "tools/corral/operator.h"
@@ -23,7 +23,7 @@
 
 static void format_number(int64_t value, char text[32])
 {
-    if (value == STATE_UNKNOWN) {
+    if (value == HEALTH_UNKNOWN) {
         (void)snprintf(text, 32, "-");
     } else {
         (void)snprintf(text, 32, "%" PRId64, value);
@@ -42,9 +42,9 @@ static void format_lag(const struct server_state *state, char text[32])
 static void format_free_disk_space(const struct server_state *state,
                                    char text[32])
 {
-    double megabytes = (double)state->disk_free_bytes / 1e6;
+    double megabytes = (double)state->report.disk_free_bytes / 1e6;
 
-    if (state->disk_free_bytes == STATE_UNKNOWN) {
+    if (state->report.disk_free_bytes == HEALTH_UNKNOWN) {
         (void)snprintf(text, 32, "-");
     } else if (megabytes < 1000) {
         (void)snprintf(text, 32, "%.0f MB", megabytes);
@@ -103,13 +103,18 @@ static void print_wrapped(const struct cli *cli, enum cli_color color,
     cli_println(cli, color, text);
 }
 
+static enum cli_color finding_color(const struct finding *finding)
+{
+    return finding->severity == SEVERITY_WARNING ? CLI_YELLOW : CLI_RED;
+}
+
 static void print_health(const struct cli *cli,
                          const struct server_state *state, size_t column)
 {
-    if (state->problem[0] != '\0') {
-        print_wrapped(cli, CLI_RED, state->problem, column);
-    } else if (state->warning[0] != '\0') {
-        print_wrapped(cli, CLI_YELLOW, state->warning, column);
+    if (state->findings.count > 0) {
+        const struct finding *highest = &state->findings.items[0];
+
+        print_wrapped(cli, finding_color(highest), highest->message, column);
     } else {
         cli_println(cli, CLI_GREEN, "ok");
     }
@@ -274,7 +279,7 @@ static void print_quorum_summary(const struct cli *cli,
                     "The ensemble has only one voter and cannot tolerate its "
                     "failure. Run 'corral server promote N' to add a voter.");
     } else if (servers->failover.voters > 1 &&
-               servers->failover.tolerated_failures == STATE_UNKNOWN) {
+               servers->failover.tolerated_failures == HEALTH_UNKNOWN) {
         cli_println(cli, CLI_YELLOW,
                     "The ensemble is available. To find out how many voters "
                     "you can stop, list all servers in --servers.");
@@ -288,7 +293,7 @@ static void print_quorum_summary(const struct cli *cli,
 static void print_advice(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
-        const char *advice = servers->items[i].state.advice;
+        const char *advice = servers->items[i].state.findings.items[0].advice;
         struct buf line = {0};
         bool repeated = false;
 
@@ -296,8 +301,8 @@ static void print_advice(const struct cli *cli, const struct servers *servers)
             const struct server *other = &servers->items[k];
             char name[400];
 
-            if (other->state.advice == NULL ||
-                strcmp(other->state.advice, advice) != 0) {
+            if (other->state.findings.items[0].advice == NULL ||
+                strcmp(other->state.findings.items[0].advice, advice) != 0) {
                 continue;
             }
             repeated = repeated || k < i;
@@ -320,9 +325,9 @@ static void describe_history(const struct server_history *history,
 
     if (strcmp(history->state, "on") != 0) {
         buf_printf(line, "%s: %s%s", history->state, history->reason,
-                   history->since != STATE_UNKNOWN ? "; " : "");
+                   history->since != HEALTH_UNKNOWN ? "; " : "");
     }
-    if (history->since == STATE_UNKNOWN) {
+    if (history->since == HEALTH_UNKNOWN) {
         return;
     }
     cli_age_format(now_ms > history->since ? now_ms - history->since : 0, age);
@@ -374,10 +379,14 @@ static void print_slow_disks(const struct cli *cli,
                              const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
-        int64_t latency_ms = diagnose_slow_disk_ms(&servers->items[i].state);
+        const struct health_report *report = &servers->items[i].state.report;
+        int64_t latency_ms = report->disk_slow == 1
+                                 ? report->disk_sync_latency_ms
+                                 : report->sync_ms;
         char name[400], line[500];
 
-        if (latency_ms != STATE_UNKNOWN) {
+        if (findings_contain(&servers->items[i].state.findings,
+                             FINDING_DISK_SLOW)) {
             (void)format_server_name(&servers->items[i], name, sizeof(name));
             (void)snprintf(line, sizeof(line),
                            "Slow disk on server %s: a write takes %" PRId64
@@ -486,10 +495,12 @@ static void print_first_problem(const struct cli *cli,
 {
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
+        const struct finding *problem =
+            findings_problem(&server->state.findings);
 
-        if (server->state.problem[0] != '\0') {
+        if (problem != NULL) {
             cli_notice(cli, "waiting for %s: %s", server->address,
-                       server->state.problem);
+                       problem->message);
             return;
         }
     }

@@ -1,21 +1,20 @@
 /* Discovers the servers of an ensemble and queries their status with
  * four-letter commands. ZooKeeper always allows srvr, and Corral always allows
  * hlth. If mntr is allowed, it supplies additional metrics. */
-#include "admin/servers.h"
+#include "admin/health/discover.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/portable.h"
-#include "admin/diagnose_config.h"
 #include "admin/members.h"
 #include "admin/operator_link.h"
 #include "admin/recovery.h"
 #include "admin/tls_probe.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/portable.h"
 #include "client-lib/auth/secure.h"
 #include "client-lib/net/hosts.h"
 #include "io/thread.h"
@@ -49,48 +48,29 @@ static bool send_four_letter_command(const struct status_query *query,
     return came;
 }
 
-static const char advice_for_stopped_server[] =
-    "check that the server is running (systemctl status corral) and read the "
-    "end of its log; if the host is permanently lost, use 'corral server "
-    "replace'";
-
-#define ADVICE_FOR_CUT_OFF                                                    \
-    "look for the reason in the server's log, or run 'corral status' on the " \
-    "server's machine as the server's user (or with sudo for the system "     \
-    "service)"
-
-/* Returns the recommended action for a server that did not reply. */
-static const char *advice_for_no_reply(const struct status_query *query,
-                                       enum failure_cause cause)
+/* Classifies the failure of a query. */
+static enum finding_code classify_failure(const struct status_query *query,
+                                          enum failure_cause cause)
 {
     const struct operator_link *link = query->access->operator_link;
-    bool tls = query->secure != NULL;
 
     if (link != NULL && link->tls_files_unusable &&
         (cause == FAILURE_TLS || cause == FAILURE_CLOSED)) {
-        return "the server may be healthy, but this machine's TLS files are "
-               "unusable; repair these files, or add --operator --tls-dir DIR";
+        return FINDING_NO_REPLY_LOCAL_TLS_FILES;
     }
-    if (cause == FAILURE_CLOSED && !tls &&
-        tls_probe_host(query->name) == TLS_PROBE_REQUIRED) {
-        return "the port accepts only TLS; " TLS_REQUIRED_ADVICE;
+    if (cause == FAILURE_CLOSED && query->secure != NULL) {
+        return FINDING_NO_REPLY_TLS_CLOSED;
     }
     if (cause == FAILURE_CLOSED) {
-        return tls ? "the server may be at its connection limit, or the port "
-                     "may not use TLS (omit --tls-dir and the other TLS "
-                     "options); " ADVICE_FOR_CUT_OFF
-                   : "the server may be at its connection limit, or the port "
-                     "may accept only TLS (connect with --tls-dir or --tls-ca; "
-                     "see 'corral help tls'); " ADVICE_FOR_CUT_OFF;
+        return tls_probe_host(query->name) == TLS_PROBE_REQUIRED
+                   ? FINDING_NO_REPLY_TLS_REQUIRED
+                   : FINDING_NO_REPLY_CLOSED;
     }
-    if (cause != FAILURE_TLS && cause != FAILURE_CERTIFICATE_EXPIRED) {
-        return advice_for_stopped_server;
+    if (cause == FAILURE_CERTIFICATE_EXPIRED) {
+        return FINDING_NO_REPLY_CERTIFICATE_EXPIRED;
     }
-    return cause == FAILURE_CERTIFICATE_EXPIRED
-               ? "renew the certificate; see docs/operate/tls.md, "
-                 "\"Renewing a certificate\""
-               : "check the client and server certificates; see "
-                 "docs/operate/tls.md, \"TLS for clients\"";
+    return cause == FAILURE_TLS ? FINDING_NO_REPLY_TLS_FAILED
+                                : FINDING_NO_REPLY;
 }
 
 /* Returns a copy of the membership lines in a reply to hlth, which have the
@@ -122,7 +102,7 @@ static bool supports_hlth(const struct status_query *query, const char *srvr,
                 ? (char *)envi->data
                 : NULL;
     }
-    knows = reply != NULL && diagnose_supports_hlth(reply);
+    knows = reply != NULL && state_supports_hlth(reply);
     *zookeeper = reply != NULL && strstr(reply, "corral-") == NULL;
     return knows;
 }
@@ -135,12 +115,13 @@ static void *query_server_status(void *arg)
     struct failure why, ignored;
 
     if (!send_four_letter_command(query, "srvr", &srvr, &why)) {
-        diagnose_parse_replies(&server->state, "", NULL, NULL);
+        state_parse_replies(&server->state, "", NULL, NULL);
         server->state.answered = false;
         (void)snprintf(
-            server->state.problem, sizeof(server->state.problem), "%s%s",
+            server->state.failure_text, sizeof(server->state.failure_text),
+            "%s%s",
             why.cause == FAILURE_TIMEOUT ? "" : "no answer: ", why.text);
-        server->state.advice = advice_for_no_reply(query, why.cause);
+        server->state.failure = classify_failure(query, why.cause);
         server->cut_off = why.cause == FAILURE_CLOSED;
         server->refused = why.cause == FAILURE_REFUSED;
     } else {
@@ -152,10 +133,10 @@ static void *query_server_status(void *arg)
             send_four_letter_command(query, "hlth", &hlth, &ignored) &&
             strncmp((char *)hlth.data, "server\t", 7) == 0;
 
-        diagnose_parse_replies(&server->state, (char *)srvr.data,
-                               more ? (char *)mntr.data : NULL,
-                               health ? (char *)hlth.data : NULL);
-        diagnose_parse_version(&server->state, buf_text(&envi));
+        state_parse_replies(&server->state, (char *)srvr.data,
+                            more ? (char *)mntr.data : NULL,
+                            health ? (char *)hlth.data : NULL);
+        state_parse_version(&server->state, buf_text(&envi));
         server->state.runs_zookeeper = zookeeper;
         server->mntr_refused =
             !more && !health && server->state.role != SERVER_ROLE_NONE;
@@ -259,30 +240,6 @@ static const char *find_newest_membership(const struct servers *servers)
     return found;
 }
 
-/* Returns a lower bound for the number of members that were not queried. The
- * bound is based on the size of the member list and on the leader's voter
- * count. If neither is available but the ensemble is serving, at least the
- * leader is missing. */
-static size_t count_unqueried_members(const struct servers *servers,
-                                      size_t members)
-{
-    bool leads = false;
-
-    for (size_t i = 0; i < servers->count; i++) {
-        const struct server_state *state = &servers->items[i].state;
-
-        leads |= state->role == SERVER_ROLE_LEADER ||
-                 state->role == SERVER_ROLE_STANDALONE;
-        if (state->voters > (int64_t)members) {
-            members = (size_t)state->voters;
-        }
-    }
-    if (members > servers->count) {
-        return members - servers->count;
-    }
-    return servers->serves && !leads && members == 0 ? 1 : 0;
-}
-
 /* Returns true if servers contains a server with the same ID or address. The ID
  * is compared because one server can have several addresses. */
 static bool has_server(const struct servers *servers,
@@ -304,7 +261,7 @@ static bool serves_as_member(const struct server *server, uint64_t number,
                              const char *members)
 {
     return number != 0 && server->state.number == number &&
-           (diagnose_serves_as_voter(&server->state) ||
+           (state_serves_as_voter(&server->state) ||
             server->state.role == SERVER_ROLE_OBSERVER) &&
            (server->members == NULL ||
             members_share_server(server->members, members));
@@ -353,17 +310,9 @@ static size_t append_non_members(struct servers *named, struct servers *servers)
     servers->items = all;
     for (size_t i = 0; i < named->count; i++) {
         struct server *server = &named->items[i];
-        struct server_state *state = &server->state;
 
-        if (state->number == 0 || has_server(servers, server)) {
+        if (server->state.number == 0 || has_server(servers, server)) {
             continue;
-        }
-        if (state->role != SERVER_ROLE_NONE) {
-            (void)snprintf(
-                state->problem, sizeof(state->problem),
-                "this address is not in the ensemble's configuration");
-            state->advice = "if this is a new host, use 'corral server "
-                            "replace' or 'corral server add'";
         }
         all[servers->count++] = *server;
         server->members = NULL;
@@ -405,7 +354,7 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     size_t kept = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
-        all_running |= diagnose_all_members_connected(&servers->items[i].state);
+        all_running |= state_all_members_connected(&servers->items[i].state);
     }
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
@@ -419,65 +368,20 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     servers->count = kept;
 }
 
-/* Corrects the advice for members that did not reply although other servers are
- * connected to them. Such a member must not be replaced. */
-static void correct_advice_for_running_members(struct server_state *states,
-                                               size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (states[i].advice == advice_for_stopped_server &&
-            failover_is_seen_running(states, count, states[i].number)) {
-            states[i].advice =
-                "the server is running and connected to the ensemble, but does "
-                "not reply at this address; check its client port, or list an "
-                "address that reaches the server in --servers";
-        }
-    }
-}
-
-/* Diagnoses each server and computes the status of the ensemble as a whole. */
-static void diagnose_servers(struct servers *servers, const char *members,
+/* Adds what only the membership shows, such as the IDs of silent servers. */
+static void apply_membership(struct servers *servers, const char *members,
                              size_t members_count)
 {
-    struct server_state *states =
-        MEM_ARRAY(struct server_state, servers->count + 1);
-
     for (size_t i = 0; i < servers->count; i++) {
-        states[i] = servers->items[i].state;
-        if (states[i].number == 0) {
-            states[i].number =
-                members_find_server_id(members, servers->items[i].address);
+        struct server *server = &servers->items[i];
+
+        if (server->state.number == 0) {
+            server->state.number =
+                members_find_server_id(members, server->address);
         }
     }
-    servers->serves = diagnose_ensemble(states, servers->count);
-    servers->refuses_writes =
-        diagnose_are_writes_refused(states, servers->count);
-    servers->missing =
-        count_unqueried_members(servers, members_count + servers->newcomers);
+    servers->members = members_count;
     servers->voters = members_count_voters(members);
-    servers->failover =
-        failover_assess(states, servers->count - servers->newcomers,
-                        members_count, servers->voters);
-    correct_advice_for_running_members(states,
-                                       servers->count - servers->newcomers);
-    if (servers->missing > 0 ||
-        servers->failover.voters_up < servers->failover.voters) {
-        diagnose_absent_members(states, servers->count);
-    }
-    servers->archive_gap = diagnose_archives(states, servers->count);
-    diagnose_refused_handshakes(states, servers->count);
-    diagnose_loopback_clients(states, servers->count);
-    servers->replacement =
-        diagnose_replacement(states, servers->count, servers->voters);
-    servers->healthy = true;
-    for (size_t i = 0; i < servers->count; i++) {
-        servers->items[i].state = states[i];
-        servers->limits_open |= states[i].limits_open;
-        servers->root_open |= states[i].root_open;
-        servers->healthy &= states[i].problem[0] == '\0';
-    }
-    servers->whole = servers->healthy && servers->missing == 0;
-    mem_free(states);
 }
 
 void servers_deinit(struct servers *servers)
@@ -603,7 +507,8 @@ static int discover_and_query_servers(const struct server_access *access,
         use_named_addresses(&named, servers, known);
         drop_wrong_port_guesses(servers, hosts, known);
         servers->newcomers = by_name ? append_non_members(&named, servers) : 0;
-        diagnose_servers(servers, known, count);
+        apply_membership(servers, known, count);
+        health_assess(servers);
     }
     servers_deinit(&named);
     mem_free(known);

@@ -1,10 +1,10 @@
 /* Writes the status of an ensemble as JSON. */
 #include <stdio.h>
 
+#include "admin/health/servers.h"
 #include "admin/json.h"
 #include "admin/non_members.h"
 #include "admin/recovery.h"
-#include "admin/servers.h"
 
 static void write_text_or_null(struct json *json, const char *key,
                                const char *text)
@@ -15,7 +15,7 @@ static void write_text_or_null(struct json *json, const char *key,
 static void write_number_or_null(struct json *json, const char *key,
                                  int64_t value)
 {
-    if (value == STATE_UNKNOWN) {
+    if (value == HEALTH_UNKNOWN) {
         json_null(json, key);
     } else {
         json_int(json, key, value);
@@ -35,7 +35,7 @@ static void write_history_status(struct json *json,
     write_number_or_null(json, "bytes", history->bytes);
     write_number_or_null(json, "max_bytes", history->bytes_max);
     write_number_or_null(json, "since", history->since);
-    if (history->since == STATE_UNKNOWN) {
+    if (history->since == HEALTH_UNKNOWN) {
         json_null(json, "first");
     } else {
         json_hex(json, "first", (int64_t)history->first);
@@ -55,6 +55,17 @@ static void write_history_status(struct json *json,
     json_close(json, '}');
 }
 
+static void write_findings(struct json *json, const struct findings *findings)
+{
+    const struct finding *problem = findings_problem(findings);
+    const struct finding *warning = findings_warning(findings);
+
+    json_text(json, "problem", problem != NULL ? problem->message : NULL);
+    json_text(json, "warning", warning != NULL ? warning->message : NULL);
+    json_text(json, "advice",
+              findings->count > 0 ? findings->items[0].advice : NULL);
+}
+
 static void write_server_status(struct json *json, const struct server *server)
 {
     const struct server_state *state = &server->state;
@@ -67,18 +78,16 @@ static void write_server_status(struct json *json, const struct server *server)
     json_open(json, NULL, '{');
     json_text(json, "server", server->address);
     write_number_or_null(json, "number",
-                         state->number == 0 ? STATE_UNKNOWN
+                         state->number == 0 ? HEALTH_UNKNOWN
                                             : (int64_t)state->number);
     json_bool(json, "reachable", state->answered);
     write_text_or_null(json, "role", state->role_name);
-    write_text_or_null(json, "problem", state->problem);
-    write_text_or_null(json, "warning", state->warning);
-    json_text(json, "advice", state->advice);
+    write_findings(json, &state->findings);
     write_text_or_null(json, "version", state->version);
     write_text_or_null(json, "zxid", zxid);
     write_number_or_null(json, "lag", state->lag);
     write_number_or_null(json, "lag_ms", state->lag_ms);
-    write_number_or_null(json, "voters", state->voters);
+    write_number_or_null(json, "voters", state->report.voters);
     write_number_or_null(json, "leader_uptime_ms", state->leader_uptime_ms);
     write_number_or_null(json, "connections", state->connections);
     write_number_or_null(json, "outstanding", state->outstanding);
@@ -87,15 +96,17 @@ static void write_server_status(struct json *json, const struct server *server)
     write_number_or_null(json, "watches", state->watches);
     write_number_or_null(json, "ephemerals", state->ephemerals);
     write_number_or_null(json, "data_bytes", state->data_bytes);
-    write_number_or_null(json, "disk_free_bytes", state->disk_free_bytes);
-    if (state->disk_slow == STATE_UNKNOWN) {
+    write_number_or_null(json, "disk_free_bytes",
+                         state->report.disk_free_bytes);
+    if (state->report.disk_slow == HEALTH_UNKNOWN) {
         json_null(json, "disk_slow");
     } else {
-        json_bool(json, "disk_slow", state->disk_slow == 1);
+        json_bool(json, "disk_slow", state->report.disk_slow == 1);
     }
     write_number_or_null(json, "disk_sync_latency_ms",
-                         state->disk_sync_latency_ms);
-    write_number_or_null(json, "certificate_days", state->certificate_days);
+                         state->report.disk_sync_latency_ms);
+    write_number_or_null(json, "certificate_days",
+                         state->report.certificate_days);
     if (state->latency_ms < 0) {
         json_null(json, "latency_ms");
     } else {
@@ -112,7 +123,7 @@ void servers_write_json(const struct servers *servers, struct json *json)
     json_bool(json, "whole", servers->whole);
     json_int(json, "missing", (int64_t)servers->missing);
     write_number_or_null(json, "voters",
-                         servers->voters == 0 ? STATE_UNKNOWN
+                         servers->voters == 0 ? HEALTH_UNKNOWN
                                               : (int64_t)servers->voters);
     json_int(json, "voters_up", (int64_t)servers->failover.voters_up);
     write_number_or_null(json, "tolerated_failures",
