@@ -19,6 +19,7 @@ admin_libadmin_a_SOURCES = \
 	admin/health/rules.c admin/health/rules.h \
 	admin/health/servers.h admin/health/servers_json.c \
 	admin/health/state.c admin/health/state.h \
+	admin/health/verdict.c admin/health/verdict.h \
 	admin/history_json.c admin/history_json.h \
 	admin/json.c admin/json.h \
 	admin/load_merge.c admin/load_merge.h \

@@ -3,6 +3,7 @@
 #include "admin/health/failover.h"
 #include "admin/health/replacement.h"
 #include "admin/health/rules.h"
+#include "admin/health/verdict.h"
 
 /* ZooKeeper measures no time, and no leader can see how many
  * transactions wait to be applied. This limit covers those cases. */
@@ -147,4 +148,5 @@ void health_assess(struct servers *servers)
     rules_apply(servers);
     servers->healthy = !rules_found_problem(servers);
     servers->whole = servers->healthy && servers->missing == 0;
+    servers->verdict = verdict_decide(servers);
 }

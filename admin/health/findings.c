@@ -80,6 +80,19 @@ bool findings_contain(const struct findings *findings, enum finding_code code)
     return false;
 }
 
+bool findings_is_redundant(const struct findings *findings, size_t index)
+{
+    const char *advice = findings->items[index].advice;
+
+    for (size_t i = 0; i < index && advice != NULL; i++) {
+        if (findings->items[i].advice != NULL &&
+            strcmp(findings->items[i].advice, advice) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct finding *find_highest(const struct findings *findings,
                                           bool warning)
 {

@@ -46,6 +46,9 @@ void findings_add_detail(struct findings *findings, enum finding_code code,
                          const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 bool findings_contain(const struct findings *findings, enum finding_code code);
+/* Returns true if a higher finding has the same advice as the finding at this
+ * index. Both then describe one fault, so only the higher is displayed. */
+bool findings_is_redundant(const struct findings *findings, size_t index);
 /* These functions return the highest problem or warning, or NULL. */
 const struct finding *findings_problem(const struct findings *findings);
 const struct finding *findings_warning(const struct findings *findings);

@@ -39,6 +39,25 @@ enum replacement_stage {
     REPLACEMENT_SPLIT,    /* Corral has taken over, but ZooKeeper serves. */
 };
 
+enum verdict_state {
+    VERDICT_HEALTHY,
+    VERDICT_DEGRADED,
+    VERDICT_SPLIT_BRAIN,
+    VERDICT_UNAVAILABLE,
+};
+
+/* How urgently the operator must act. */
+enum verdict_severity { VERDICT_OK, VERDICT_WARNING, VERDICT_CRITICAL };
+
+/* The answer to the question whether the ensemble is healthy. */
+struct verdict {
+    enum verdict_state state;
+    enum verdict_severity severity;
+    char summary[256];  /* begins with the state, as in "Healthy: " */
+    char notes[4][160]; /* sentences that supplement the summary */
+    size_t notes_count;
+};
+
 struct servers {
     struct server *items;
     size_t count;
@@ -66,6 +85,7 @@ struct servers {
     /* A server reports that any client may change the quotas. */
     bool limits_open;
     bool root_open; /* tlsDir is set, but the ACL of "/" is open to everyone */
+    struct verdict verdict;
 };
 
 /* Returns the number of members in items. */

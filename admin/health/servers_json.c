@@ -1,7 +1,8 @@
 /* Writes the status of an ensemble as JSON. */
+#include <ctype.h>
 #include <stdio.h>
 
-#include "admin/health/servers.h"
+#include "admin/health/verdict.h"
 #include "admin/json.h"
 #include "admin/non_members.h"
 #include "admin/recovery.h"
@@ -55,6 +56,22 @@ static void write_history_status(struct json *json,
     json_close(json, '}');
 }
 
+static void write_finding(struct json *json, const struct finding *finding)
+{
+    char code[64] = "";
+
+    for (size_t i = 0; finding->name[i] != '\0' && i + 1 < sizeof(code); i++) {
+        code[i] = (char)tolower((unsigned char)finding->name[i]);
+    }
+    json_open(json, NULL, '{');
+    json_text(json, "code", code);
+    json_text(json, "severity",
+              finding->severity == SEVERITY_WARNING ? "warning" : "problem");
+    json_text(json, "message", finding->message);
+    json_text(json, "advice", finding->advice);
+    json_close(json, '}');
+}
+
 static void write_findings(struct json *json, const struct findings *findings)
 {
     const struct finding *problem = findings_problem(findings);
@@ -64,6 +81,31 @@ static void write_findings(struct json *json, const struct findings *findings)
     json_text(json, "warning", warning != NULL ? warning->message : NULL);
     json_text(json, "advice",
               findings->count > 0 ? findings->items[0].advice : NULL);
+    json_open(json, "findings", '[');
+    for (size_t i = 0; i < findings->count; i++) {
+        if (!findings_is_redundant(findings, i)) {
+            write_finding(json, &findings->items[i]);
+        }
+    }
+    json_close(json, ']');
+}
+
+static void write_verdict(struct json *json, const struct verdict *verdict)
+{
+    static const char *const severities[] = {[VERDICT_OK] = "ok",
+                                             [VERDICT_WARNING] = "warning",
+                                             [VERDICT_CRITICAL] = "critical"};
+
+    json_open(json, "verdict", '{');
+    json_text(json, "state", verdict_state_name(verdict->state));
+    json_text(json, "severity", severities[verdict->severity]);
+    json_text(json, "summary", verdict->summary);
+    json_open(json, "notes", '[');
+    for (size_t i = 0; i < verdict->notes_count; i++) {
+        json_text(json, NULL, verdict->notes[i]);
+    }
+    json_close(json, ']');
+    json_close(json, '}');
 }
 
 static void write_server_status(struct json *json, const struct server *server)
@@ -119,6 +161,7 @@ static void write_server_status(struct json *json, const struct server *server)
 void servers_write_json(const struct servers *servers, struct json *json)
 {
     json_open(json, NULL, '{');
+    write_verdict(json, &servers->verdict);
     json_bool(json, "serves", servers->serves);
     json_bool(json, "whole", servers->whole);
     json_int(json, "missing", (int64_t)servers->missing);

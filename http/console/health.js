@@ -1,8 +1,8 @@
-/* Polls the ensemble's health and summarizes it for an operator. Each server
+/* Polls the ensemble's health, and formats the gateway's verdict. Each server
  * is queried directly, so this also works without a quorum. */
 import { api, ApiError } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { escapeInvisible, formatCount, pluralize } from "./text.js";
+import { escapeInvisible } from "./text.js";
 
 /**
  * The status of one server. Unknown values are null.
@@ -13,7 +13,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {boolean} reachable the server replied to the status query
  * @property {string | null} problem
  * @property {string | null} warning a condition that will become a problem
- * @property {string | null} advice the suggested remedy
+ * @property {{message: string, advice: string | null}[]} findings
  * @property {string | null} version
  * @property {string | null} zxid in hexadecimal
  * @property {number | null} lag transactions behind the leader
@@ -33,12 +33,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * The response of /v1/ensemble.
  * @typedef {object} Report
  * @property {boolean} serves the ensemble has a quorum
- * @property {boolean} whole all servers are known and healthy
- * @property {boolean} refuses_writes writes are rejected because disks or memory are full
- * @property {number} missing the number of servers with no known client address
- * @property {number} voters the number of voters, or 0 if unknown
- * @property {number} voters_up
- * @property {number | null} tolerated_failures how many voters can be stopped
+ * @property {{severity: keyof typeof STATES, summary: string, notes: string[]}} verdict
  * @property {{message: string} | null} newest_data set only if there is no quorum
  * @property {{message: string} | null} lock_wait set while a recovery holds back locks
  * @property {{message: string} | null} non_members set if non-members are connected
@@ -52,6 +47,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @typedef {{time: number, exact: boolean, leader: string, epoch: bigint}} Election
  */
 
+const STATES = /** @type {const} */ ({ ok: "good", warning: "warn", critical: "bad" });
 const ELECTIONS_KEPT = 200;
 const POLL_MS = 10000;
 // The polling interval while the Ensemble page is open or during an outage.
@@ -64,20 +60,17 @@ function nameOfServer({ number, server }) {
 }
 
 /**
- * Returns one message for each distinct problem, with the affected servers and
+ * Returns one message for each distinct finding, with the affected servers and
  * the suggested remedy.
  * @param {Server[]} servers
  */
-function describeProblems(servers) {
+function describeFindings(servers) {
     /** @type {Map<string, string[]>} */
     const lines = new Map();
 
     for (const server of servers) {
-        const wrong = server.problem ?? server.warning;
-
-        if (wrong !== null) {
-            const line = `${wrong}${server.advice === null ? ""
-                : `.\nSuggested action: ${server.advice}`}.`;
+        for (const { message, advice } of server.findings) {
+            const line = `${message}${advice === null ? "" : `.\nSuggested action: ${advice}`}.`;
 
             lines.set(line, [...lines.get(line) ?? [], nameOfServer(server)]);
         }
@@ -86,61 +79,17 @@ function describeProblems(servers) {
 }
 
 /**
- * Classifies the ensemble's health and describes it in one message.
+ * Arranges the report's verdict, findings and notes for display.
  * @param {Report} report
  * @returns {Verdict}
  */
-export function assessHealth(report) {
-    const { servers, serves, whole, missing, voters, voters_up: up } = report;
-    const help = [...describeProblems(servers),
-        ...[report.newest_data, report.lock_wait, report.non_members]
-            .flatMap((note) => note?.message.split("\n") ?? [])];
-    const spare = report.tolerated_failures;
-    /** @type {(state: State, text: string) => Verdict} */
-    const verdict = (state, text) => ({ state, text, help });
-    const warned = servers.some(({ warning }) => warning !== null);
-    const has = (/** @type {string} */ name) => servers.some(({ role }) => role === name);
+export function formatVerdict(report) {
+    const { severity, summary, notes } = report.verdict;
 
-    if (!serves) {
-        return verdict("bad", `Unavailable: ${voters < 2
-            ? "no server is accepting client requests."
-            : servers.every(({ reachable }) => reachable)
-                ? "all servers are running, but there is no quorum."
-            : `there is no quorum. At least ${Math.floor(voters / 2) + 1} of the ${
-                formatCount(voters)} voters must be running and able to reach each other.`}`);
-    }
-    if (report.refuses_writes) {
-        return verdict("bad", "Out of disk space or memory: the servers reject writes "
-            + "that add data. Reads and deletions still work.");
-    }
-    if (has("standalone") && !has("leader")) {
-        return verdict(whole && !warned ? "good" : "warn",
-            whole && !warned ? "Healthy: the standalone server is available."
-                : "Degraded: the standalone server is available but needs attention.");
-    }
-    if (missing > 0 || voters === 0) {
-        return verdict("warn", missing === 0 ? "The ensemble is available."
-            : `The ensemble is available. The status of ${pluralize(missing, "server")} `
-            + "cannot be checked because no client address is known.");
-    }
-    if (voters === 1 && servers.length > 1) {
-        return verdict("warn", "At risk: the ensemble has only one voter and cannot "
-            + "tolerate its failure. To add a voter, run “corral server promote ID”.");
-    }
-    if (spare === null) {
-        return verdict("warn", "The ensemble is available, but its fault tolerance is "
-            + "unknown because the leader did not reply.");
-    }
-    if (spare === 0) {
-        return verdict("warn", `At risk: the ensemble is available with ${up} of ${voters} `
-            + `voters and cannot tolerate ${up < voters ? "another" : "a"} failure.`);
-    }
-
-    return whole && !warned
-        ? verdict("good", "Healthy: the ensemble is available and can tolerate "
-            + `${pluralize(spare, "server failure")}.`)
-        : verdict("warn", "Degraded: the ensemble is available and can tolerate "
-            + `${pluralize(spare, "more failure")}.`);
+    return { state: STATES[severity], text: summary,
+        help: [...notes, ...describeFindings(report.servers),
+            ...[report.newest_data, report.lock_wait, report.non_members]
+                .flatMap((note) => note?.message.split("\n") ?? [])] };
 }
 
 class Health {
@@ -250,7 +199,7 @@ class Health {
             }
             this.recordElection(report);
             this.report = report;
-            this.publish(assessHealth(report));
+            this.publish(formatVerdict(report));
         } catch (error) {
             this.report = null;
             this.publish(error instanceof ApiError && error.status === 0

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Dict, Iterator, List
 
 from harness import named_tests
+from harness.checks import equal
 from harness.health_reports import CONDITIONS, SCENARIOS, MockEnsemble, combine
 
 FACTS = ('serves', 'whole', 'missing', 'voters', 'voters_up',
@@ -37,15 +38,28 @@ def abbreviate(line: str, seen: Dict[str, None]) -> str:
     return line[:30] + '...' if repeated else line
 
 
+def check_text(text: str, report: Any) -> None:
+    """Checks that the text contains the verdict and findings of the JSON."""
+    verdict = report['verdict']
+    title = verdict['state'].replace('_', ' ').capitalize()
+    assert verdict['summary'].startswith(title + ': '), verdict
+    for sentence in [verdict['summary'], *verdict['notes']] + [
+            finding[key] or '' for server in report['servers']
+            for finding in server['findings'] for key in ('message', 'advice')]:
+        assert sentence in ' '.join(text.split()), (sentence, text)
+
+
 def test_each_condition_gets_the_recorded_answer(mocks: MockEnsemble) -> None:
-    lines = ['# Exit status; ' + ', '.join(FACTS)]
+    lines = ['# Exit status and severity; ' + ', '.join(FACTS)]
     seen: Dict[str, None] = {}
     for name, condition in {**SCENARIOS, **CONDITIONS}.items():
         mocks.set(condition)
         code, text = mocks.status()
         report = mocks.report()
-        lines.append('%s: %d; %s' % (
-            name, code, ' '.join(str(report[key]) for key in FACTS)))
+        check_text(text, report)
+        lines.append('%s: %d %s; %s' % (
+            name, code, report['verdict']['severity'],
+            ' '.join(str(report[key]) for key in FACTS)))
         answer = ['%s %s: %s' % (server['server'], key, server[key])
                   for server in report['servers']
                   for key in ('problem', 'warning') if server[key]]
@@ -80,6 +94,26 @@ def test_each_pair_of_conditions_gets_the_recorded_answer(
                                          single[other])))
         lines.append(('%-20s %s' % (name, ' '.join(cells))).rstrip())
     compare('health_pairs.txt', lines)
+
+
+def test_no_finding_recommends_a_new_ensemble_while_a_quorum_exists(
+        mocks: MockEnsemble) -> None:
+    for name, condition in CONDITIONS.items():
+        if not name.startswith('no quorum'):
+            mocks.set(combine(condition, CONDITIONS['isolated, data lost']))
+            assert '--new-ensemble' not in mocks.status('--json')[1], name
+
+
+def test_each_fault_of_a_server_is_shown_with_its_own_advice(
+        mocks: MockEnsemble) -> None:
+    mocks.set(combine(CONDITIONS['full memory'],
+                      CONDITIONS['expired certificate']))
+    report = mocks.report()
+    check_text(mocks.status()[1], report)
+    equal([(finding['code'], finding['advice'].split()[0])
+           for finding in report['servers'][1]['findings']],
+          [('memory_full', 'delete'),
+           ('certificate_prevents_failover', 'renew')])
 
 
 if __name__ == '__main__':

@@ -180,7 +180,8 @@ def test_status_names_the_server_with_a_slow_disk() -> None:
         wait_for(lambda: exit_status(leader) == 1, 'a disk that hangs')
         text = degraded_report(leader.hosts)
         assert 'Stopping a voter now can cause an outage' in text, text
-        assert 'Slow disk on server %d %s' % (slow.id, slow.hosts) in text
+        assert 'also: slow disk: write latency' in text, text
+        assert '%d %s: check the disk' % (slow.id, slow.hosts) in text, text
 
 
 class Misaddressed(NamedPorts):

@@ -212,14 +212,14 @@ def log_in(desk: Desk) -> None:
 def kill_a_server(desk: Desk) -> None:
     page = desk.browser
     page.go('ensemble')
-    page.see('Healthy: .* tolerate 1 server failure', '.summary')
+    page.see('Healthy: .* tolerate 1 failure', '.summary')
     victim = desk.ensemble.leader()  # read_the_charts() needs an election.
     victim.kill()
     page.see('down', '.servers')
-    page.see('2 of 3 voters and cannot tolerate another', '.summary')
+    page.see('cannot tolerate another failure .2 of 3 voters', '.summary')
     assert page.driver.execute_async_script(SELECT, '.page .summary li')
     victim.start()
-    page.see('Healthy: .* tolerate 1 server failure', '.summary')
+    page.see('Healthy: .* tolerate 1 failure', '.summary')
 
 
 def know_one_server(desk: Desk) -> None:
@@ -266,7 +266,7 @@ def read_the_charts(desk: Desk) -> None:
     desk.ensemble.leader().kill()
     page.until(lambda: count(markers) > before, 'the new election')
     desk.ensemble.leader().kill()
-    page.see('Unavailable: there is no quorum', '.page .summary')
+    page.see('Unavailable: a quorum requires', '.page .summary')
     if desk.ensemble.kind == 'corral':
         page.see('No new metrics are available', '.load')
     page.find('.chart', 'Requests per second')
@@ -307,7 +307,7 @@ def test_the_console_explains_and_recovers_from_a_lost_quorum() -> None:
         with Web('--servers', ensemble.hosts) as web:
             page = Browser(web.url)
             try:
-                page.see('no quorum. At least 2 of the 3 voters', '.alarm')
+                page.see('a quorum requires 2 of the 3 voters', '.alarm')
                 page.see(r'%s\)?: no answer.*\nSuggested action: check that '
                          'the server is running' %
                          ensemble.servers[2].hosts, '.alarm')
@@ -323,7 +323,7 @@ def test_the_console_explains_and_recovers_from_a_lost_quorum() -> None:
                 page.click('#edit')
                 page.type('.data textarea', 'typed')
                 ensemble.servers[1].kill()
-                page.see('Unavailable: there is no quorum', '.alarm')
+                page.see('Unavailable: a quorum requires', '.alarm')
                 page.click('#save')
                 page.see('Your changes have been kept', '.toast')
                 ensemble.servers[1].start()
@@ -350,8 +350,8 @@ def test_a_full_disk_raises_an_alert_on_the_znode_page() -> None:
                 page.click('#edit')
                 page.type('.data textarea', 'typed')
                 disk.free_bytes(0)
-                page.see('Out of disk space(?s:.*)Suggested action: free up '
-                         'disk space', '.alarm')
+                page.see('Writes that add data are rejected(?s:.*)Suggested '
+                         'action: free up disk space', '.alarm')
                 page.click('#save')
                 page.see('Cannot save: the servers are out of disk space',
                          '.toast')

@@ -77,12 +77,18 @@ static int format_server_name(const struct server *server, char *text,
                     server->address);
 }
 
+/* Returns the indentation of the lines that continue text at this column. */
+static size_t wrap_indent(size_t column)
+{
+    return column > COLUMNS - 40 ? 4 : column;
+}
+
 /* Prints text and a newline, starting at the given column of the current line.
  * Text that does not fit wraps onto indented lines. */
 static void print_wrapped(const struct cli *cli, enum cli_color color,
                           const char *text, size_t column)
 {
-    size_t indent = column > COLUMNS - 40 ? 4 : column;
+    size_t indent = wrap_indent(column);
 
     while (column + strlen(text) > COLUMNS) {
         size_t room = column < COLUMNS ? COLUMNS - column : 0;
@@ -103,20 +109,26 @@ static void print_wrapped(const struct cli *cli, enum cli_color color,
     cli_println(cli, color, text);
 }
 
-static enum cli_color finding_color(const struct finding *finding)
+/* Prints a server's findings, each on its own line. */
+static void print_health(const struct cli *cli, const struct findings *findings,
+                         size_t column)
 {
-    return finding->severity == SEVERITY_WARNING ? CLI_YELLOW : CLI_RED;
-}
-
-static void print_health(const struct cli *cli,
-                         const struct server_state *state, size_t column)
-{
-    if (state->findings.count > 0) {
-        const struct finding *highest = &state->findings.items[0];
-
-        print_wrapped(cli, finding_color(highest), highest->message, column);
-    } else {
+    if (findings->count == 0) {
         cli_println(cli, CLI_GREEN, "ok");
+    }
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = &findings->items[i];
+        size_t start = column;
+
+        if (findings_is_redundant(findings, i)) {
+            continue;
+        }
+        if (i > 0) {
+            start = (size_t)printf("%*salso: ", (int)wrap_indent(column), "");
+        }
+        print_wrapped(
+            cli, finding->severity == SEVERITY_WARNING ? CLI_YELLOW : CLI_RED,
+            finding->message, start);
     }
 }
 
@@ -150,170 +162,68 @@ static void print_server_table(const struct cli *cli,
                        state->role != SERVER_ROLE_NONE ? state->role_name : "-",
                        zxid, lag, clients, disk, display_version(state));
         cli_print(cli, CLI_PLAIN, line);
-        print_health(cli, state, strlen(line));
+        print_health(cli, &state->findings, strlen(line));
     }
 }
 
-static size_t count_responding_servers(const struct servers *servers)
+static void print_verdict(const struct cli *cli, const struct verdict *verdict)
 {
-    size_t count = 0;
+    static const enum cli_color colors[] = {[VERDICT_OK] = CLI_PLAIN,
+                                            [VERDICT_WARNING] = CLI_YELLOW,
+                                            [VERDICT_CRITICAL] = CLI_RED};
+
+    print_wrapped(cli, colors[verdict->severity], verdict->summary, 0);
+    for (size_t i = 0; i < verdict->notes_count; i++) {
+        print_wrapped(cli, colors[verdict->severity], verdict->notes[i], 0);
+    }
+}
+
+static bool has_advice(const struct findings *findings, const char *advice)
+{
+    for (size_t i = 0; i < findings->count; i++) {
+        if (findings->items[i].advice != NULL &&
+            strcmp(findings->items[i].advice, advice) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Prints a piece of advice with all servers to which it applies, unless it
+ * applies to a server before `first` and has therefore been printed. */
+static void print_advice_once(const struct cli *cli,
+                              const struct servers *servers, size_t first,
+                              const char *advice)
+{
+    struct buf line = {0};
+    char name[400];
 
     for (size_t i = 0; i < servers->count; i++) {
-        count += servers->items[i].state.answered;
+        if (!has_advice(&servers->items[i].state.findings, advice)) {
+            continue;
+        }
+        if (i < first) {
+            return;
+        }
+        (void)format_server_name(&servers->items[i], name, sizeof(name));
+        buf_printf(&line, "%s%s", line.len > 0 ? ", " : "", name);
     }
-    return count;
+    buf_printf(&line, ": %s", advice);
+    cli_println(cli, CLI_PLAIN, buf_text(&line));
+    buf_deinit(&line);
 }
 
-static bool is_degraded(const struct servers *servers)
-{
-    return !servers->healthy ||
-           servers->failover.voters_up < servers->failover.voters;
-}
-
-/* Prints how many voter failures an available ensemble can tolerate. */
-static void print_fault_tolerance(const struct cli *cli,
-                                  const struct servers *servers)
-{
-    const struct failover *failover = &servers->failover;
-    int64_t spare = failover->tolerated_failures;
-    bool some_down = failover->voters_up < failover->voters;
-    struct buf text = {0};
-
-    buf_printf(&text, "%s: the ensemble is available ",
-               is_degraded(servers) ? "Degraded" : "Healthy");
-    if (spare == 0) {
-        buf_printf(&text, "but cannot tolerate %s failure",
-                   some_down ? "another" : "a");
-    } else {
-        buf_printf(&text, "and can tolerate %" PRId64 "%s failure%s", spare,
-                   some_down ? " more" : "", spare == 1 ? "" : "s");
-    }
-    buf_printf(&text, " (%zu of %zu voters are up).", failover->voters_up,
-               failover->voters);
-    cli_println(cli, is_degraded(servers) ? CLI_YELLOW : CLI_PLAIN,
-                buf_text(&text));
-    buf_clear(&text);
-    if (spare == 0) {
-        buf_append_text(&text, "Stopping a voter now can cause an outage.");
-    } else {
-        buf_printf(&text, "You can stop %" PRId64 " voter%s without an outage.",
-                   spare, spare == 1 ? "" : "s");
-    }
-    cli_println(cli, spare == 0 ? CLI_YELLOW : CLI_PLAIN, buf_text(&text));
-    buf_deinit(&text);
-}
-
-/* Prints why an ensemble that is not serving clients is unavailable. */
-static void print_outage(const struct cli *cli, const struct servers *servers)
-{
-    size_t answers = count_responding_servers(servers);
-    char line[200];
-
-    if (servers->voters < 2 || servers->missing > 0) {
-        (void)snprintf(line, sizeof(line), "%s",
-                       answers > 0
-                           ? "Unavailable: no server is serving clients."
-                           : "Unavailable: no server replied. If the ensemble "
-                             "has other servers, specify one with -s "
-                             "HOST:PORT. For a server on another port of this "
-                             "machine, add --operator.");
-    } else if (answers == servers->count) {
-        (void)snprintf(line, sizeof(line),
-                       "Unavailable: no server is serving clients. The HEALTH "
-                       "column shows the reason for each server.");
-    } else {
-        (void)snprintf(line, sizeof(line),
-                       "Unavailable: a quorum requires %zu of the %zu voters "
-                       "to be running and connected to each other.",
-                       servers->voters / 2 + 1, servers->voters);
-    }
-    cli_println(cli, CLI_RED, line);
-}
-
-/* Prints the stage of a replacement of ZooKeeper. The number of failures that
- * the ensemble tolerates would only warn against the next step. */
-static void print_replacement(const struct cli *cli,
-                              const struct servers *servers)
-{
-    static const char *const summaries[] = {
-        [REPLACEMENT_WAITING] =
-            "Degraded: ZooKeeper is serving clients until a majority of the "
-            "voters runs Corral. Writes will pause while you replace the "
-            "server "
-            "that completes the majority.",
-        [REPLACEMENT_BLOCKED] =
-            "Degraded: ZooKeeper is serving clients, but a replaced server is "
-            "not ready to take over. Do not replace another server.",
-        [REPLACEMENT_SWITCHED] =
-            "Degraded: Corral has taken over. You can replace the servers that "
-            "still run ZooKeeper without an outage.",
-        [REPLACEMENT_SPLIT] =
-            "Split brain: ZooKeeper is serving clients although Corral has "
-            "taken over. Each lacks the other's writes.",
-    };
-
-    print_wrapped(cli,
-                  servers->replacement == REPLACEMENT_BLOCKED ||
-                          servers->replacement == REPLACEMENT_SPLIT
-                      ? CLI_RED
-                      : CLI_YELLOW,
-                  summaries[servers->replacement], 0);
-}
-
-/* Prints whether the ensemble is available and how many more voter failures it
- * can tolerate. */
-static void print_quorum_summary(const struct cli *cli,
-                                 const struct servers *servers)
-{
-    if (servers->refuses_writes) {
-        cli_println(cli, CLI_RED,
-                    "Writes that add data are rejected because disk space or "
-                    "memory is low.");
-    }
-    if (!servers->serves) {
-        print_outage(cli, servers);
-    } else if (servers->replacement != REPLACEMENT_NONE) {
-        print_replacement(cli, servers);
-    } else if (servers->failover.voters == 1 && servers->count > 1) {
-        cli_println(cli, CLI_YELLOW,
-                    "The ensemble has only one voter and cannot tolerate its "
-                    "failure. Run 'corral server promote N' to add a voter.");
-    } else if (servers->failover.voters > 1 &&
-               servers->failover.tolerated_failures == HEALTH_UNKNOWN) {
-        cli_println(cli, CLI_YELLOW,
-                    "The ensemble is available. To find out how many voters "
-                    "you can stop, list all servers in --servers.");
-    } else if (servers->failover.voters > 1) {
-        print_fault_tolerance(cli, servers);
-    }
-}
-
-/* Prints each distinct piece of advice once, with the servers to which it
- * applies. */
 static void print_advice(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
-        const char *advice = servers->items[i].state.findings.items[0].advice;
-        struct buf line = {0};
-        bool repeated = false;
+        const struct findings *findings = &servers->items[i].state.findings;
 
-        for (size_t k = 0; k < servers->count && advice != NULL; k++) {
-            const struct server *other = &servers->items[k];
-            char name[400];
-
-            if (other->state.findings.items[0].advice == NULL ||
-                strcmp(other->state.findings.items[0].advice, advice) != 0) {
-                continue;
+        for (size_t k = 0; k < findings->count; k++) {
+            if (findings->items[k].advice != NULL &&
+                !findings_is_redundant(findings, k)) {
+                print_advice_once(cli, servers, i, findings->items[k].advice);
             }
-            repeated = repeated || k < i;
-            (void)format_server_name(other, name, sizeof(name));
-            buf_printf(&line, "%s%s", line.len > 0 ? ", " : "", name);
         }
-        if (advice != NULL && !repeated) {
-            buf_printf(&line, ": %s", advice);
-            cli_println(cli, CLI_PLAIN, buf_text(&line));
-        }
-        buf_deinit(&line);
     }
 }
 
@@ -373,30 +283,6 @@ static void print_history_states(const struct cli *cli,
     }
 }
 
-/* Names each server with a slow disk. The server's row may show only a problem
- * that the disk has caused, such as lag. */
-static void print_slow_disks(const struct cli *cli,
-                             const struct servers *servers)
-{
-    for (size_t i = 0; i < servers->count; i++) {
-        const struct health_report *report = &servers->items[i].state.report;
-        int64_t latency_ms = report->disk_slow == 1
-                                 ? report->disk_sync_latency_ms
-                                 : report->sync_ms;
-        char name[400], line[500];
-
-        if (findings_contain(&servers->items[i].state.findings,
-                             FINDING_DISK_SLOW)) {
-            (void)format_server_name(&servers->items[i], name, sizeof(name));
-            (void)snprintf(line, sizeof(line),
-                           "Slow disk on server %s: a write takes %" PRId64
-                           " ms.",
-                           name, latency_ms);
-            cli_println(cli, CLI_YELLOW, line);
-        }
-    }
-}
-
 /* Prints the lines that describe() produces. The lines are not wrapped, because
  * they contain commands. */
 static void print_notes(const struct cli *cli, const struct servers *servers,
@@ -449,17 +335,9 @@ static void print_status(struct cli *cli, const struct servers *servers)
     } else {
         print_server_table(cli, servers);
         print_history_states(cli, servers);
-        print_slow_disks(cli, servers);
-        print_quorum_summary(cli, servers);
-        if (servers->archive_gap) {
-            cli_println(cli, CLI_RED,
-                        "The log archive has a gap, so point-in-time recovery "
-                        "needs a new backup.");
-        }
+        print_verdict(cli, &servers->verdict);
         print_advice(cli, servers);
-        if (servers->replacement == REPLACEMENT_NONE) {
-            print_notes(cli, servers, recovery_describe_newest_data);
-        }
+        print_notes(cli, servers, recovery_describe_newest_data);
         print_notes(cli, servers, recovery_describe_lock_wait);
         print_notes(cli, servers, non_members_describe);
         if (servers->limits_open) {
@@ -483,7 +361,7 @@ static void print_status(struct cli *cli, const struct servers *servers)
 
 static int exit_status(const struct servers *servers)
 {
-    if (!servers->serves) {
+    if (servers->verdict.state == VERDICT_UNAVAILABLE) {
         return CLI_UNREACHABLE;
     }
     return servers->healthy ? CLI_OK : CLI_FAILED;

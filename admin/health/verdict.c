@@ -1,0 +1,208 @@
+/* Decides the ensemble's state, and writes the summary that all front ends
+ * display. */
+#include "admin/health/verdict.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/array_size.h"
+#include "base/check.h"
+
+static const struct {
+    const char *name, *title;
+    enum verdict_severity severity; /* the lowest severity of the state */
+} states[] = {
+    [VERDICT_HEALTHY] = {"healthy", "Healthy", VERDICT_OK},
+    [VERDICT_DEGRADED] = {"degraded", "Degraded", VERDICT_WARNING},
+    [VERDICT_SPLIT_BRAIN] = {"split_brain", "Split brain", VERDICT_CRITICAL},
+    [VERDICT_UNAVAILABLE] = {"unavailable", "Unavailable", VERDICT_CRITICAL},
+};
+
+const char *verdict_state_name(enum verdict_state state)
+{
+    return states[state].name;
+}
+
+static void raise_severity(struct verdict *verdict,
+                           enum verdict_severity severity)
+{
+    verdict->severity =
+        severity > verdict->severity ? severity : verdict->severity;
+}
+
+__attribute__((format(printf, 3, 4))) static void
+summarize(struct verdict *verdict, enum verdict_state state, const char *format,
+          ...)
+{
+    int len = snprintf(verdict->summary, sizeof(verdict->summary),
+                       "%s: ", states[state].title);
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(verdict->summary + len,
+                    sizeof(verdict->summary) - (size_t)len, format, args);
+    va_end(args);
+    verdict->state = state;
+    raise_severity(verdict, states[state].severity);
+}
+
+__attribute__((format(printf, 3, 4))) static void
+add_note(struct verdict *verdict, enum verdict_severity severity,
+         const char *format, ...)
+{
+    va_list args;
+
+    CHECK(verdict->notes_count < ARRAY_SIZE(verdict->notes));
+    va_start(args, format);
+    (void)vsnprintf(verdict->notes[verdict->notes_count++],
+                    sizeof(verdict->notes[0]), format, args);
+    va_end(args);
+    raise_severity(verdict, severity);
+}
+
+static void describe_outage(const struct servers *servers,
+                            struct verdict *verdict)
+{
+    size_t answers = 0;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        answers += servers->items[i].state.answered;
+    }
+    if (servers->voters >= 2 && servers->missing == 0 &&
+        answers < servers->count) {
+        summarize(verdict, VERDICT_UNAVAILABLE,
+                  "a quorum requires %zu of the %zu voters to be running and "
+                  "connected to each other.",
+                  servers->voters / 2 + 1, servers->voters);
+    } else if (answers > 0) {
+        summarize(verdict, VERDICT_UNAVAILABLE,
+                  "no server is serving clients.");
+    } else {
+        summarize(verdict, VERDICT_UNAVAILABLE, "no server replied.");
+        add_note(
+            verdict, VERDICT_OK,
+            "If the ensemble has other servers, specify one with -s HOST:PORT. "
+            "For a server on another port of this machine, add --operator.");
+    }
+}
+
+/* Omits the number of failures that the ensemble tolerates, which would only
+ * warn against the next step. */
+static void describe_replacement(enum replacement_stage stage,
+                                 struct verdict *verdict)
+{
+    static const char *const summaries[] = {
+        [REPLACEMENT_WAITING] =
+            "ZooKeeper is serving clients until a majority of the voters runs "
+            "Corral. Writes will pause while you replace the server that "
+            "completes the majority.",
+        [REPLACEMENT_BLOCKED] =
+            "ZooKeeper is serving clients, but a replaced server is not ready "
+            "to take over. Do not replace another server.",
+        [REPLACEMENT_SWITCHED] =
+            "Corral has taken over. You can replace the servers that still run "
+            "ZooKeeper without an outage.",
+        [REPLACEMENT_SPLIT] = "ZooKeeper is serving clients although Corral "
+                              "has taken over. Each lacks the other's writes.",
+    };
+
+    summarize(verdict,
+              stage == REPLACEMENT_SPLIT ? VERDICT_SPLIT_BRAIN
+                                         : VERDICT_DEGRADED,
+              "%s", summaries[stage]);
+    if (stage == REPLACEMENT_BLOCKED) {
+        raise_severity(verdict, VERDICT_CRITICAL);
+    }
+}
+
+static void describe_tolerance(const struct failover *failover,
+                               enum verdict_state state,
+                               struct verdict *verdict)
+{
+    int64_t spare = failover->tolerated_failures;
+    bool some_down = failover->voters_up < failover->voters;
+    const char *plural = spare == 1 ? "" : "s";
+    char tolerance[64];
+
+    if (spare == 0) {
+        (void)snprintf(tolerance, sizeof(tolerance),
+                       "but cannot tolerate %s failure",
+                       some_down ? "another" : "a");
+        add_note(verdict, VERDICT_WARNING,
+                 "Stopping a voter now can cause an outage.");
+    } else {
+        (void)snprintf(tolerance, sizeof(tolerance),
+                       "and can tolerate %" PRId64 "%s failure%s", spare,
+                       some_down ? " more" : "", plural);
+        add_note(verdict, VERDICT_OK,
+                 "You can stop %" PRId64 " voter%s without an outage.", spare,
+                 plural);
+    }
+    summarize(verdict, some_down ? VERDICT_DEGRADED : state,
+              "the ensemble is available %s (%zu of %zu voters are up).",
+              tolerance, failover->voters_up, failover->voters);
+}
+
+static void describe_service(const struct servers *servers,
+                             struct verdict *verdict)
+{
+    const struct failover *failover = &servers->failover;
+    enum verdict_state state =
+        servers->healthy ? VERDICT_HEALTHY : VERDICT_DEGRADED;
+    bool standalone = false;
+
+    for (size_t i = 0; i < servers->count; i++) {
+        standalone |= servers->items[i].state.role == SERVER_ROLE_STANDALONE;
+    }
+    if (failover->voters == 1 && servers->count > 1) {
+        summarize(
+            verdict, state,
+            "the ensemble has only one voter and cannot tolerate its failure.");
+        add_note(verdict, VERDICT_WARNING,
+                 "Run 'corral server promote N' to add a voter.");
+    } else if (failover->voters == 1 ||
+               (standalone && failover->voters_up == 0)) {
+        summarize(verdict, state, "the %s server is available%s.",
+                  standalone ? "standalone" : "only",
+                  servers->healthy ? "" : " but needs attention");
+    } else if (failover->tolerated_failures == HEALTH_UNKNOWN) {
+        summarize(
+            verdict, state,
+            "the ensemble is available, but its fault tolerance is unknown.");
+        add_note(verdict, VERDICT_WARNING,
+                 "To find out how many voters you can stop, run 'corral "
+                 "status' with all servers in --servers.");
+    } else {
+        describe_tolerance(failover, state, verdict);
+    }
+}
+
+struct verdict verdict_decide(const struct servers *servers)
+{
+    struct verdict verdict = {0};
+
+    if (servers->refuses_writes) {
+        add_note(&verdict, VERDICT_CRITICAL,
+                 "Writes that add data are rejected because disk space or "
+                 "memory is low.");
+    }
+    if (!servers->serves) {
+        describe_outage(servers, &verdict);
+    } else if (servers->replacement != REPLACEMENT_NONE) {
+        describe_replacement(servers->replacement, &verdict);
+    } else {
+        describe_service(servers, &verdict);
+    }
+    if (servers->archive_gap) {
+        add_note(&verdict, VERDICT_WARNING,
+                 "The log archive has a gap, so point-in-time recovery needs a "
+                 "new backup.");
+    }
+    for (size_t i = 0; i < servers->count; i++) {
+        if (servers->items[i].state.findings.count > 0) {
+            raise_severity(&verdict, VERDICT_WARNING);
+        }
+    }
+    return verdict;
+}
