@@ -88,6 +88,24 @@ static bool are_writes_refused(const struct servers *servers)
            full_disks_block_quorum(leader, full, full_bits);
 }
 
+/* Returns the number of servers, counting a member only once even if the
+ * connect string contains several of its addresses. */
+static size_t count_distinct_servers(const struct servers *servers)
+{
+    size_t count = servers->newcomers;
+
+    for (size_t i = 0; i < servers_count_members(servers); i++) {
+        uint64_t number = servers->items[i].state.number;
+        bool repeated = false;
+
+        for (size_t k = 0; k < i && number != 0; k++) {
+            repeated |= servers->items[k].state.number == number;
+        }
+        count += !repeated;
+    }
+    return count;
+}
+
 /* Returns a lower bound for the number of members that were not queried. The
  * bound is based on the size of the member list and on the leader's voter
  * count. If neither is available but the ensemble is serving, at least the
@@ -95,6 +113,7 @@ static bool are_writes_refused(const struct servers *servers)
 static size_t count_unqueried_members(const struct servers *servers)
 {
     size_t members = servers->members + servers->newcomers;
+    size_t queried = count_distinct_servers(servers);
     bool leads = false;
 
     for (size_t i = 0; i < servers->count; i++) {
@@ -106,8 +125,8 @@ static size_t count_unqueried_members(const struct servers *servers)
             members = (size_t)state->report.voters;
         }
     }
-    if (members > servers->count) {
-        return members - servers->count;
+    if (members > queried) {
+        return members - queried;
     }
     return servers->serves && !leads && members == 0 ? 1 : 0;
 }

@@ -41,6 +41,8 @@ enum replacement_stage {
 
 enum verdict_state {
     VERDICT_HEALTHY,
+    VERDICT_INCOMPLETE, /* No problem is known, but some members are unchecked.
+                         */
     VERDICT_DEGRADED,
     VERDICT_SPLIT_BRAIN,
     VERDICT_UNAVAILABLE,

@@ -14,6 +14,7 @@ static const struct {
     enum verdict_severity severity; /* the lowest severity of the state */
 } states[] = {
     [VERDICT_HEALTHY] = {"healthy", "Healthy", VERDICT_OK},
+    [VERDICT_INCOMPLETE] = {"incomplete", "Incomplete", VERDICT_WARNING},
     [VERDICT_DEGRADED] = {"degraded", "Degraded", VERDICT_WARNING},
     [VERDICT_SPLIT_BRAIN] = {"split_brain", "Split brain", VERDICT_CRITICAL},
     [VERDICT_UNAVAILABLE] = {"unavailable", "Unavailable", VERDICT_CRITICAL},
@@ -148,8 +149,9 @@ static void describe_service(const struct servers *servers,
                              struct verdict *verdict)
 {
     const struct failover *failover = &servers->failover;
-    enum verdict_state state =
-        servers->healthy ? VERDICT_HEALTHY : VERDICT_DEGRADED;
+    enum verdict_state state = !servers->healthy      ? VERDICT_DEGRADED
+                               : servers->missing > 0 ? VERDICT_INCOMPLETE
+                                                      : VERDICT_HEALTHY;
     bool standalone = false;
 
     for (size_t i = 0; i < servers->count; i++) {
@@ -170,9 +172,7 @@ static void describe_service(const struct servers *servers,
         summarize(
             verdict, state,
             "the ensemble is available, but its fault tolerance is unknown.");
-        add_note(verdict, VERDICT_WARNING,
-                 "To find out how many voters you can stop, run 'corral "
-                 "status' with all servers in --servers.");
+        raise_severity(verdict, VERDICT_WARNING);
     } else {
         describe_tolerance(failover, state, verdict);
     }
@@ -193,6 +193,13 @@ struct verdict verdict_decide(const struct servers *servers)
         describe_replacement(servers->replacement, &verdict);
     } else {
         describe_service(servers, &verdict);
+    }
+    if (servers->serves && servers->missing > 0) {
+        add_note(&verdict, VERDICT_WARNING,
+                 "At least %zu of the servers could not be checked because "
+                 "their client addresses are unknown. Run 'corral status' with "
+                 "all servers in --servers.",
+                 servers->missing);
     }
     if (servers->archive_gap) {
         add_note(&verdict, VERDICT_WARNING,

@@ -149,6 +149,7 @@ SCENARIOS: Dict[str, Condition] = {
     'ZooKeeper': {1: {**STANDALONE, **ON_ZOOKEEPER}},
     'hidden members': {1: dict(lines=None, connected_voters=None,
                                synced_voters=None)},
+    'one server at two addresses': {3: dict(server=2)},
     'hidden absent member': {1: {
         **LEADER_WITHOUT_2, 'lines': None, 'members_absent': 1,
         'connected_voters': None, 'synced_voters': None,

@@ -228,8 +228,8 @@ def know_one_server(desk: Desk) -> None:
     with Web('--servers', desk.ensemble.leader().hosts) as web:
         desk.browser.driver.get(web.url)
         desk.browser.go('ensemble')
-        desk.browser.see('is available. The status of 2 servers cannot',
-                         '.summary')
+        desk.browser.see('Incomplete: (?s:.*)2 of the servers could not be '
+                         'checked', '.summary')
 
 
 def read_the_charts(desk: Desk) -> None:

@@ -305,13 +305,6 @@ static void warn_about_missing_info(const struct cli *cli,
                                     const struct servers *servers)
 {
     (void)fflush(stdout);
-    if (servers->serves && servers->missing > 0) {
-        cli_notice(cli,
-                   "at least %zu of the servers could not be queried because "
-                   "/zookeeper/config does not list their client addresses "
-                   "(list all servers in --servers)",
-                   servers->missing);
-    }
     for (size_t i = 0; i < servers->count; i++) {
         if (servers->items[i].mntr_refused) {
             cli_notice(cli,
